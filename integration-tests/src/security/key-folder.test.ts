@@ -72,7 +72,7 @@ describe('P10: a folder of keys', () => {
     const counts: number[] = [];
     for (const trustedKeys of [pair.trustedKey + next, next, pair.trustedKey, pair.trustedKey]) {
       await write('c', { trustedKeys });
-      holder.reload();
+      await holder.reload();
       counts.push(warnings.length);
     }
     assert.deepEqual(counts, [0, 0, 1, 1]);

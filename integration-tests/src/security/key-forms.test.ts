@@ -44,12 +44,17 @@ before(async () => {
 
 /** Reads a valid folder in which one file is replaced by `saved`. */
 function open(file: KeyFile, saved: Saved): KeyFiles {
+  using opened = follow(file, saved);
+  return opened;
+}
+
+/** Like `open`, but the folder is reloaded until the result is disposed of. */
+function follow(file: KeyFile, saved: Saved): KeyFiles {
   const files: Partial<Record<KeyFile, Saved>> = { ...good, [file]: saved };
   for (const [name, content] of Object.entries(files)) {
     writeFileSync(join(root, keyFileNames[name as KeyFile]), content);
   }
-  using opened = new KeyFiles({ party: partyPathsIn(keyPathsIn(root), root) });
-  return opened;
+  return new KeyFiles({ party: partyPathsIn(keyPathsIn(root), root) });
 }
 
 const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
@@ -205,14 +210,14 @@ describe('P10: a file of keys', () => {
 
   it('is reloaded by a running member, which then accepts the CAs in it and dials other members', async () => {
     const { ca, cert } = good;
-    using keys = open('ca', ca);
+    using keys = follow('ca', ca);
     const { tls } = keys;
     assert.ok(tls !== undefined);
     await using member = await startMember('a', 'elector', tls);
     // This is how `cat` joins files if the first has no final newline.
     writeFileSync(join(root, 'ca.pem'), foreign.ca.trimEnd() + ca);
     writeFileSync(join(root, 'cert.pem'), cert.trimEnd() + ca);
-    keys.reload();
+    await keys.reload();
     for (const each of [authority, foreign]) {
       const other = new TlsKeeper({
         ...(await materialOf(each, uriOf('node', 'b'))),
@@ -224,8 +229,8 @@ describe('P10: a file of keys', () => {
     }
   });
 
-  it('causes an error if it is briefly missing, and never a fallback to plain text', () => {
-    using keys = open('ca', good.ca);
+  it('causes an error if it is briefly missing, and never a fallback to plain text', async () => {
+    using keys = follow('ca', good.ca);
     assert.ok(keys.tls !== undefined);
     const single = { tlsCa: undefined, tlsCert: undefined, tlsKey: undefined };
     rmSync(join(root, 'cert.pem'));
@@ -233,7 +238,7 @@ describe('P10: a file of keys', () => {
       () => openKeyFiles({ keys: root, insecure: false, trustedKeys: undefined, ...single }),
       { code: 'BAD_CONFIGURATION', message: /has no cert\.pem; give a folder written by/ },
     );
-    keys.reload();
+    await keys.reload();
     assert.equal(keys.tls.material.cert, good.cert);
   });
 

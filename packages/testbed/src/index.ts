@@ -17,6 +17,7 @@ export {
   totalUsage,
 } from './program/processes.ts';
 export type { ProcessUsage } from './program/processes.ts';
+export { lockFile } from './program/lock-file.ts';
 export { npmLaunchers, whenAnyEnds } from './program/launchers.ts';
 export { runProgram, startProgram } from './program/program.ts';
 export { readFlags } from './program/read-flags.ts';

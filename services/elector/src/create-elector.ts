@@ -80,7 +80,8 @@ export async function startElector(
     const isNamed = (options.id ?? identity?.name) !== undefined;
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     if (lapses) warnOfStateFolder(options, lapses);
-    const etcdAccess = { ...access, tls: etcdTls ?? (() => credentials.etcd) };
+    const tls = etcdTls ?? (() => credentials.etcd);
+    const etcdAccess = { ...access, tls, refresh: extras.refreshUser };
     const meter = registry && new ElectorMeter();
     const allExtras = { ...extras, lapses, warn, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {

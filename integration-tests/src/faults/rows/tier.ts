@@ -1,7 +1,8 @@
 /** Faults of one or several electors and nodes. */
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually } from '@herald/testbed';
+import { eventually, lockFile } from '@herald/testbed';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 
@@ -75,6 +76,22 @@ export const tierRows: readonly FaultRow[] = [
       });
       const after = await cluster.stepDown();
       return cluster.recovered({ after });
+    },
+  },
+  {
+    id: 'keys-stalled',
+    fault: 'the key folders of all electors and nodes stall, and the leader steps down meanwhile',
+    run: async (cluster) => {
+      const holders = [...cluster.electorIds, 'node'];
+      const files = holders.map((holder) => join(cluster.keysOf(holder), 'ca.pem'));
+      const locks = await Promise.all(files.map(lockFile));
+      try {
+        await Promise.all(locks.map((lock) => lock.met()));
+        const after = await cluster.stepDown();
+        return await cluster.recovered({ after });
+      } finally {
+        for (const lock of locks) await lock[Symbol.asyncDispose]();
+      }
     },
   },
   /**

@@ -31,65 +31,66 @@ function follow(names: readonly string[]): FileSet<string, string> {
       return Object.values(texts).join('+');
     },
     report: (outcome, text) => reports.push(`${outcome}: ${text}`),
+    onStall: (text) => reports.push(`stalled: ${text}`),
   });
 }
 
-test('files are loaded together, at the start and whenever one is replaced', () => {
+test('files are loaded together, at the start and whenever one is replaced', async () => {
   write('cert', 'c1');
   write('key', 'k1');
   const files = follow(['cert', 'key']);
   assert.equal(files.opened, 'c1+k1');
   write('key', 'k2');
-  files.reload();
+  await files.reload();
   assert.equal(files.opened, 'c1+k2');
   assert.deepEqual(reports, [`replaced: files were replaced: ${path('cert')}, ${path('key')}`]);
 });
 
-test('the swap of a symbolic link, by which orchestrators replace secrets, is noticed', () => {
+test('the swap of a symbolic link, by which orchestrators replace secrets, is noticed', async () => {
   write('first', 'one');
   write('second', 'two');
   symlinkSync(path('first'), path('keys'));
   const files = follow(['keys']);
   symlinkSync(path('second'), path('next'));
   renameSync(path('next'), path('keys'));
-  files.reload();
+  await files.reload();
   assert.equal(files.opened, 'two');
 });
 
-test('rejected contents change nothing, are reported once, and are retried at each reload', () => {
+test('rejected contents change nothing, are reported once, and are retried at each reload', async () => {
   write('cert', 'one');
   const files = follow(['cert']);
   write('cert', 'bad until tomorrow');
-  files.reload();
-  files.reload();
+  await files.reload();
+  await files.reload();
   assert.equal(files.opened, 'one');
   const refusal = `refused: ${path('cert')} holds bad until tomorrow. The previous files stay in use`;
   assert.deepEqual(reports, [refusal]);
   // The file is unchanged, but has become valid with time.
   refuses = () => false;
-  files.reload();
+  await files.reload();
   assert.equal(files.opened, 'bad until tomorrow');
   assert.match(reports[1] ?? '', /^replaced: /);
 });
 
-test('a mistake is reported again if it recurs after it was fixed', () => {
+test('a mistake is reported again if it recurs after it was fixed', async () => {
   write('cert', 'one');
   const files = follow(['cert']);
   for (const text of ['bad', 'one', 'bad']) {
     write('cert', text);
-    files.reload();
+    await files.reload();
   }
   assert.equal(reports.length, 2);
 });
 
-test('a file that vanishes for a moment changes nothing', () => {
+test('a file that vanishes for a moment changes nothing', async () => {
   write('cert', 'one');
   const files = follow(['cert']);
   rmSync(path('cert'));
-  files.reload();
+  await files.reload();
   assert.match(reports[0] ?? '', /cert cannot be read: ENOENT/);
   write('cert', 'one');
-  files.reload();
+  await files.reload();
   assert.equal(files.opened, 'one');
   assert.equal(reports.length, 1);
 });

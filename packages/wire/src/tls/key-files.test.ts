@@ -12,26 +12,30 @@ test('a slow replacement causes no warning, and a lasting mistake one for all re
   writeFileSync(password, 'one');
   t.mock.timers.enable({ apis: ['setInterval', 'setTimeout'] });
   const warned = t.mock.method(process, 'emitWarning', () => undefined).mock;
-  const pass = (seconds: number): void => {
-    for (let count = 0; count < seconds * 2; count++) t.mock.timers.tick(500);
-  };
   using first = new KeyFiles({ etcd: { password } });
   using second = new KeyFiles({ etcd: { password } });
+  const pass = async (seconds: number): Promise<void> => {
+    for (let count = 0; count < seconds; count++) {
+      t.mock.timers.tick(1_000);
+      // Waits for the poll that the tick may have begun.
+      await Promise.all([first.reload(), second.reload()]);
+    }
+  };
 
-  pass(4);
+  await pass(4);
   rmSync(password);
-  pass(14);
+  await pass(14);
   writeFileSync(password, 'two');
-  pass(60);
+  await pass(60);
   assert.deepEqual([first.etcd.password, second.etcd.password], ['two', 'two']);
   assert.equal(warned.callCount(), 0);
 
   for (const count of [1, 2]) {
     rmSync(password);
-    pass(600);
+    await pass(100);
     assert.equal(warned.callCount(), count);
     writeFileSync(password, `new ${count}`);
-    pass(5);
+    await pass(5);
   }
   assert.match(String(warned.calls[0]?.arguments[0]), /ENOENT.*The previous files stay in use/);
 });

@@ -48,7 +48,7 @@ export interface Credentials extends Disposable {
 export interface KeyFilesOptions {
   /** Default: a process warning for a rejection that lasts. */
   readonly report?: FileReport | undefined;
-  /** Called when a signing key that was removed is trusted again. Default: a process warning. */
+  /** Called when a read stalls, or a signing key that was removed is trusted again. Default: a process warning. */
   readonly warn?: ((text: string) => void) | undefined;
   readonly intervalMs?: number | undefined;
 }
@@ -92,21 +92,29 @@ export class KeyFiles implements Credentials {
    */
   constructor(
     { party, etcd }: KeySources,
-    { report: tell, warn = emitWarning, intervalMs = reloadIntervalMs }: KeyFilesOptions = {},
+    { report: tell, warn, intervalMs = reloadIntervalMs }: KeyFilesOptions = {},
   ) {
-    this.#warn = warn;
+    this.#warn = warn ?? emitWarning;
     const report: FileReport = (outcome, text) => {
       this.reloads[outcome]++;
       if (tell !== undefined) tell(outcome, text);
       else if (outcome === 'refused') this.#warnIfLasting(text, patienceInPolls * intervalMs);
     };
-    if (party !== undefined) {
-      this.#party = new FileSet({ paths: party, open: openParty, report });
-    }
-    if (etcd !== undefined) this.#etcd = new FileSet({ paths: etcd, open: openEtcd, report });
-    this.#timer = setInterval(() => {
-      this.reload();
-    }, intervalMs).unref();
+    const onStall = (text: string): void => {
+      // One stall can hold up both sets, and many clients.
+      if (this.#party?.isStalled === true && this.#etcd?.isStalled === true) return;
+      if (warn === undefined) lapses.report('keys', text, text);
+      else warn(text);
+    };
+    const open = (texts: FileTexts<keyof PartyPaths>, before: Party | undefined): Party => {
+      const trustedBefore = before?.trust.keyIds ?? [];
+      const opened = openParty(texts, before);
+      this.#warnOfReturningKeys(trustedBefore, opened.trust.keyIds);
+      return opened;
+    };
+    this.#party = party && new FileSet({ paths: party, open, report, onStall });
+    this.#etcd = etcd && new FileSet({ paths: etcd, open: openEtcd, report, onStall });
+    this.#timer = setInterval(() => void this.reload(), intervalMs).unref();
   }
 
   get tls(): TlsKeeper | undefined {
@@ -125,16 +133,20 @@ export class KeyFiles implements Credentials {
     return this.#etcd?.opened ?? {};
   }
 
-  /** Reads the files now. */
-  reload(): void {
-    const trustedBefore = this.trust?.keyIds ?? [];
-    this.#party?.reload();
-    this.#warnOfReturningKeys(trustedBefore);
-    this.#etcd?.reload();
+  /** Reads the files now. It takes as long as their disk does. */
+  async reload(): Promise<void> {
+    await Promise.all([this.#party?.reload(), this.reloadEtcd()]);
+  }
+
+  /** Like `reload`, but only for the files for etcd. */
+  async reloadEtcd(): Promise<void> {
+    await this.#etcd?.reload();
   }
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
+    this.#party?.[Symbol.dispose]();
+    this.#etcd?.[Symbol.dispose]();
     this.#isDisposed = true;
   }
 
@@ -152,8 +164,7 @@ export class KeyFiles implements Credentials {
    * Warns if a signing key that was removed is trusted again. The key is still accepted, because an
    * operator may be undoing a rotation on purpose.
    */
-  #warnOfReturningKeys(trustedBefore: readonly string[]): void {
-    const trusted = this.trust?.keyIds ?? [];
+  #warnOfReturningKeys(trustedBefore: readonly string[], trusted: readonly string[]): void {
     for (const keyId of this.#removedKeyIds.filter((each) => trusted.includes(each))) {
       this.#warn(
         `the signing key ${keyId} was removed, and is trusted again. If it came with a folder of "herald certs", ` +

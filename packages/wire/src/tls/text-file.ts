@@ -3,6 +3,7 @@
  * Windows and other tools save.
  */
 import { readFileSync, statSync } from 'node:fs';
+import type { Stats } from 'node:fs';
 import { messageOf } from '@herald/core';
 import { WireError } from '../errors.ts';
 import { textIn } from '../pem.ts';
@@ -10,18 +11,29 @@ import { textIn } from '../pem.ts';
 /** About four times the size of a trust store with all public CAs. */
 export const keyFileBytesMax = 1_048_576;
 
-/** @throws WireError `INVALID_VALUE` that names the file. */
+/**
+ * Blocks the event loop, so it is only for a start. See `background-read.ts`.
+ *
+ * @throws WireError `INVALID_VALUE` that names the file.
+ */
 export function readText(path: string): string {
   try {
-    const found = statSync(path);
-    if (!found.isFile()) throw new Error('it must be a regular file');
-    if (found.size > keyFileBytesMax)
-      throw new Error(`it must be at most ${keyFileBytesMax} bytes long`);
+    checkKeyFile(statSync(path));
     return textIn(readFileSync(path));
   } catch (error) {
-    const reason = messageOf(error);
-    throw new WireError('INVALID_VALUE', undefined, `${path} cannot be read: ${reason}`, error);
+    throw unreadable(path, error);
   }
+}
+
+export function checkKeyFile(found: Stats): void {
+  if (!found.isFile()) throw new Error('it must be a regular file');
+  if (found.size > keyFileBytesMax)
+    throw new Error(`it must be at most ${keyFileBytesMax} bytes long`);
+}
+
+export function unreadable(path: string, error: unknown): WireError {
+  const rule = `${path} cannot be read: ${messageOf(error)}`;
+  return new WireError('INVALID_VALUE', undefined, rule, error);
 }
 
 /**

@@ -94,6 +94,7 @@ export async function serveElector(
   const { keys } = openSecurity(context, etcdPathsOf(options));
   const given = toElectorOptions(options, elections);
   const etcd = { endpoints: options.etcd, waitMs: options.etcdWaitMs };
+  const { refresh: refreshUser, ...access } = etcdAccess(options, keys);
   const all: GivenOptions = {
     ...given,
     health,
@@ -108,13 +109,14 @@ export async function serveElector(
     tls: keys.tls,
     trustedKeys: keys.trust,
     signingKey: keys.signer,
-    etcd: { ...etcd, ...etcdAccess(options, keys) },
+    etcd: { ...etcd, ...access },
   };
   const extras: ElectorExtras = {
     changeLevel,
     checksPortOnly,
     connectionsPerAddressMax,
     keyFiles: keys,
+    refreshUser,
     warn: (field, text) => {
       logger.warn(`${flagOf(field, options)}: ${text}`);
     },

@@ -2,11 +2,15 @@
  * Finds the files with the certificates and the password for etcd, and reads their current
  * contents.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { describeError, keyPathsOf, ProcessError } from '@herald/program';
 import { KeyFiles, partyPathsIn } from '@herald/wire';
 import type { EtcdPaths } from '@herald/wire';
 import type { EtcdAccess } from '../etcd/connection.ts';
 import type { EtcdCommandOptions } from './etcd-options.ts';
+
+/** How long a sign-in waits for the files. A sound disk takes a few milliseconds, and a lease lasts seconds. */
+const readMsMax = 200;
 
 /**
  * Certificates are loaded only for `https://` endpoints, because the `--keys` folder may hold
@@ -39,16 +43,25 @@ export function etcdAccess(
   { etcdUsername: username }: EtcdCommandOptions,
   keys: KeyFiles,
 ): EtcdAccess {
+  let reading: Promise<void> | undefined;
+  // Sign-ins share the wait for a read, so a read that hangs delays only the first of them.
+  const refresh = (): Promise<void> =>
+    (reading ??= Promise.race([
+      keys.reloadEtcd().finally(() => {
+        reading = undefined;
+      }),
+      pause(readMsMax),
+    ]));
   return {
     tls: () => {
       const { ca, cert, key } = keys.etcd;
       return { ca, cert, key };
     },
     ...(username && {
+      refresh,
       user: () => {
-        // Reload now, because after a password change in etcd the elector has to sign in again
-        // before its lease ends.
-        keys.reload();
+        // The last will asks at each renewal, and so learns of a new password before the next poll.
+        void refresh();
         return { username, password: keys.etcd.password ?? '' };
       },
     }),

@@ -28,6 +28,8 @@ export interface EtcdAccess {
   readonly tls?: () => EtcdTls;
   /** Called for each sign-in. */
   readonly user?: () => EtcdUser;
+  /** See `SignInOptions.refresh`. */
+  readonly refresh?: (() => Promise<void>) | undefined;
 }
 
 /**

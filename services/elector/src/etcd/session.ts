@@ -92,7 +92,8 @@ const firstAnswerMs = 500;
 /** Undefined if no user is configured. */
 export function signInOf(options: Omit<EtcdSessionOptions, 'onCall'>): SignIn | undefined {
   const { access, clock = processClock, onUserUnneeded: onUnneeded, random } = options;
-  return access?.user && new SignIn({ user: access.user, clock, random, onUnneeded });
+  const { user, refresh } = access ?? {};
+  return user && new SignIn({ user, refresh, clock, random, onUnneeded });
 }
 
 export class EtcdSession implements Disposable {

@@ -33,6 +33,11 @@ export interface EtcdUser {
 export interface SignInOptions {
   /** Called before each attempt, so that rotated credentials are used. */
   readonly user: () => EtcdUser;
+  /**
+   * Brings `user` up to date, and must end soon. It is awaited before a sign-in, because after a
+   * password change in etcd the elector has to sign in again before its lease ends.
+   */
+  readonly refresh?: (() => Promise<void>) | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** Called when etcd has authentication switched off. */
@@ -94,7 +99,8 @@ export class SignIn {
    *   during the back-off, without a call.
    */
   async fetch(spent: Token | undefined, authenticate: Authenticate): Promise<Token> {
-    const { clock } = this.#options;
+    const { clock, refresh } = this.#options;
+    if (refresh && (this.#token === undefined || this.#token === spent)) await refresh();
     let own: Promise<void> | undefined;
     while (this.#token === undefined || this.#token === spent) {
       const waitMs = (this.#lastAttempt?.awaitedUntilMs ?? -Infinity) - clock.nowMs();

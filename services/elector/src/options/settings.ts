@@ -98,6 +98,8 @@ export interface ElectorExtras {
    * files, and omit the label `elector`, because a command runs only one elector.
    */
   readonly keyFiles?: Credentials;
+  /** Reads the command's password for etcd again. */
+  readonly refreshUser?: EtcdAccess['refresh'];
   readonly meter?: Meter;
   /** The simulator replaces the clock, randomness, etcd, the disk and the guardian with these. */
   readonly clock?: Clock;

@@ -28,7 +28,7 @@ export function openSecurity(
   };
   const keys = own('keys', openKeyFiles(options, { report, warn, ...(etcd && { etcd }) }));
   const reload = (): void => {
-    keys.reload();
+    void keys.reload();
   };
   // From now on SIGHUP does not end the process.
   process.on('SIGHUP', reload);
