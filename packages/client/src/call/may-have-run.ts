@@ -1,4 +1,4 @@
-/** P5.3: whether any work of a call may have run. Only this file changes that, and only from false to true. */
+/** Tracks whether any work of a call may have run (P5.3). Only this file changes that, and only from false to true. */
 import { HeraldClientError } from '../errors.ts';
 
 export class WorkTrace {

@@ -1,13 +1,10 @@
 /**
- * The time limit of a call. A limit that the user has set is exact. The default limit restarts whenever the leader
- * announces a hand-over, because the leader may wait for its work for longer than a call normally waits.
+ * The time limit of a call. The default limit can grow, because a leader that hands over may wait for its work for
+ * longer than a call normally waits.
  *
- * Rule P5.7: A `timeoutMs` of the call or its client is exact. Without one, a call times out 5 s after its start. That
- * limit restarts whenever the leader announces a hand-over, up to 15 s in total. An operator's order has no such
- * maximum. A stub's call without a deadline has the same default limit, unless the client sets `timeoutMs`. In that
- * case it is repeated for a fixed 5 s. Work with a `timeoutMs` of `Infinity` has its client's limit, which restarts
- * at the end of the lease after a run that has reached the leader, and during a run unless members report that
- * nobody has led for that long.
+ * Rule P5.7: A `timeoutMs` of the call or its client is exact. Without one, a call has 5 s, which restart whenever the
+ * leader announces a hand-over, up to 15 s in total. An operator's order has no such maximum. A stub's call without a
+ * deadline has the default limit too, or a fixed 5 s if its client sets `timeoutMs`.
  */
 import { defaults, handOverTuning } from '../base/tuning.ts';
 
@@ -49,7 +46,10 @@ export class TimeLimit {
     return this.#startedAtMs + this.#ms;
   }
 
-  /** @param atMs May lie in the future. */
+  /**
+   * P5.7: work with a `timeoutMs` of `Infinity` has its client's limit. It restarts during a run, unless nobody has led
+   * for that long. After a run that reached the leader it restarts at the end of the lease, so `atMs` may lie ahead.
+   */
   restart(atMs: number): void {
     this.#startedAtMs = atMs;
     this.#ms = this.#firstMs;

@@ -1,17 +1,11 @@
 /**
- * The members that a client may ask, shared by all of its elections: the seeds, which are never
- * forgotten, and a sample of the cluster. The client keeps two connections open: one to the *home*,
- * which it watches, and one to the *spare*, which it asks next if the home fails. Other members are
- * asked in a random but stable order, so that elections that fail over at the same time share one
- * new connection.
+ * The members that a client may ask, shared by all of its elections: the seeds, which are never forgotten, and a sample
+ * of the cluster. They are asked in a random but stable order, so that elections that fail over at the same time share
+ * one new connection.
  *
- * Rule P13.2: A client keeps two connections to members, however many elections it follows: one to its home member,
- * which it watches, and one to a spare. While no member can be reached, only one election searches for one, on behalf
- * of all. While a search waits for silent members, it retries a failed seed every 0.75 s. So do searches that only meet
- * refusals. Redirects may open 15 new connections, and then one in 2 s.
- *
- * A client keeps a spare connection, and asks it first. A request costs a tenth of a handshake, and a leader's crash
- * must not make every client dial. Refused: a retry budget: it limits requests, not connections.
+ * Rule P13.2: A client keeps two connections to members, however many elections it follows: one to the *home*, which it
+ * watches, and one to the *spare*, which it asks next. A request costs a tenth of a handshake, and a leader's crash
+ * must not make every client dial. `pickSeedAgain` and `pace.ts` limit further connections.
  */
 import { jittered, pickSome } from '@herald/core';
 import type { Address, Random, Role } from '@herald/core';
@@ -123,7 +117,7 @@ export class EndpointPool {
   }
 
   /**
-   * Picks a seed to ask again: one that has answered, or one that has failed, even if it is still ejected.
+   * P13.2: picks a seed to ask again: one that has answered, or one that has failed, even if it is still ejected.
    * All elections together retry one seed in `seedAgainMs`.
    *
    * @param isUnanswered The caller has no answer yet, so it need not wait for a seed that another election has reached.

@@ -1,15 +1,10 @@
 /**
- * Fetches samples of the members. A sample gives the client further endpoints, so that it keeps
- * working after its seeds are gone. It also tells the client which addresses it may be redirected
- * to. Older members and custom transports answer with all members, which works too.
+ * Fetches samples of the members. A sample gives the client further endpoints, so that it outlives its seeds. Older
+ * members and custom transports answer with all members, which works too.
  *
- * Rule P13.4: A client that watches an elector moves to a node whose records are as new, and returns to an elector only
- * as a last resort. It fetches a sample of members when its home changes, and every four minutes. An address that is
- * not in the sample is used only after a member has confirmed it. A seed may confirm an address that it named. Any
- * other member may do so only if the client has tried two further members, or all that it knows, without an answer.
- *
- * Clients ask seeds and members only, and follow a leader only if its elector is a member. An elector that is not in
- * their sample of members must be confirmed first (P13.4). A lying node must not send clients anywhere.
+ * Rule P13.4: An address outside the sample, whether of a redirect or of a leader's elector, is used only after a
+ * member has confirmed it, because a lying node must not send clients just anywhere. A client that watches an elector
+ * moves to a node whose records are as new (`watch-keeper.ts`), and returns to an elector only as a last resort.
  */
 import type { Address } from '@herald/core';
 import type { MemberInfo } from '@herald/wire';

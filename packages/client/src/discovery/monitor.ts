@@ -1,18 +1,12 @@
 /**
- * Keeps the record of one election up to date. While calls are made, a single watch of one node
- * supplies it. Calls wait for that watch, and cause a request only if the watch cannot give them
- * what they need. Only one search runs at a time, no matter how many calls wait. `watch-keeper.ts`
- * decides when the watch moves, and `second-opinions.ts` decides when other members are asked as
- * well.
+ * Keeps the record of one election up to date, by a single watch of one node. Calls wait for that watch, and cause a
+ * request only if it cannot give them what they need. All waiting calls share one search. `watch-keeper.ts` decides
+ * when the watch moves, and `second-opinions.ts` when other members are asked as well.
  *
  *   nothing to watch ──find──► watching ──silent: find beside it─────────► the first that answers
  *       ▲    ▲                  │  │  └───at an elector, or provisional──► reopened
  *       │    └──ended, lied─────┘  └──────overdue: second opinions───────► left, if others know more
  *       └──nobody asked for a while
- *
- * Small classes decide whom a client asks, and a simulation tries them together. Programs see the hedges, redirects and
- * attempts of each call, so every rule has to stay, whatever holds it. Refused: one pure state machine: it needs the
- * same rules, and a driver for streams and calls on top.
  */
 import { Backoff, isNewer, isSameChange } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';

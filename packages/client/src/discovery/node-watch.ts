@@ -1,12 +1,8 @@
 /**
- * The watch of one node, which passes its records to `Belief`. It detects two conditions. The node
- * is *silent* if it or the network hangs. Its leader is *overdue* if renewals are missing, because
- * the node is cut off or there is no leader. Both are detected with `startPatientTimer`, which
- * waits longer after a pause of this process, so the node is not blamed for the pause.
- *
- * A watched node repeats its answer every second. After 1.3 s of silence a second node is watched too. Silence then
- * means a fault of the node or of the path to it, not of the leader. Refused: relying on renewals: when a leader dies,
- * all clients would change nodes at once.
+ * The watch of one node, which passes its records to `Belief` and tells two faults apart. A node repeats its answer
+ * every second, so it is *silent* only if it or the network hangs. Its leader is *overdue* if renewals are missing,
+ * because the node is cut off or nobody leads. That alone is no reason to leave the node, or all clients would move at
+ * once when a leader dies.
  */
 import { isBehind, isNewer, jittered, LinkClock, messageOf } from '@herald/core';
 import type { Address, Version } from '@herald/core';
@@ -161,6 +157,7 @@ export class NodeWatch {
     const isOverdueFirst = !this.isOverdue && this.#overdueAtMs < silentAtMs;
     const atMs = isOverdueFirst ? this.#overdueAtMs : silentAtMs;
     this.#cancelTimer();
+    // A patient timer, so that the node is not blamed for a pause of this process.
     this.#cancelTimer = startPatientTimer(this.#parts.clock, atMs - nowMs, () => {
       if (isOverdueFirst) {
         this.isOverdue = true;

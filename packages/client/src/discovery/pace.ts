@@ -1,9 +1,8 @@
 /**
- * Decides how long a client waits for members, for all of its elections. A delay that the program has set is used
- * exactly. The defaults grow when members have been slow, because a late answer is cheaper than another connection.
+ * Decides how long a client waits for members, for all of its elections.
  *
- * Rule P13.3: A client still uses a slow answer, and gives each further request more time. If the client's own process
- * was paused, it does not blame the node for the delay. Delays that a program has set are used exactly.
+ * Rule P13.3: A client still uses a slow answer, and gives each further request more time, because a late answer is
+ * cheaper than another connection. It blames no node for its own pauses. Delays that a program has set are exact.
  */
 import { Backoff, TokenBucket } from '@herald/core';
 import type { Random } from '@herald/core';

@@ -1,21 +1,12 @@
 /**
- * P13.1: decides when a client asks a member other than its watched node (a second opinion), and
- * which member it asks. One schedule serves all of the client's elections. A node that reports no
- * leader may be cut off or lying, but nearly always there really is no leader. So the first opinion
- * is requested at once from the spare, the member to which the client keeps a second connection.
- * Later opinions become rarer but never stop, and few of them open a connection.
+ * Decides when a client asks a member other than its watched node (a second opinion), and which one. A node that
+ * reports no leader may be cut off or lying, but nearly always there really is none, and clients that kept asking
+ * around would overload the nodes in every outage of etcd. While all is well, the same request keeps the spare
+ * connected, and finds a node for a client that watches an elector.
  *
- * While all is well, the same request keeps a spare connected, and finds a node for a client that
- * watches an elector.
- *
- * Rule P13.1: If its node answers but names no leader, a client asks its spare member (P13.2) for a second opinion,
- * once for each election. All later second opinions are limited for the client as a whole: nine in the first minute,
- * and four in each minute after that. They may open three new connections, and then one a minute. None is opened before
- * the leader has been gone for a second. From the third minute on, every fourth goes to a seed.
- *
- * To get a second opinion from other nodes, a client opens at most three connections in the first minute. If half of
- * the nodes are cut off, one client in 16 needs more, unless it reaches an elector. Refused: asking around until a
- * leader is found: an outage of etcd then overloads the nodes.
+ * Rule P13.1: If its node answers but names no leader, a client asks its spare (P13.2) at once, for each election.
+ * Later opinions share one schedule, which slows down but never stops, and few of them open a connection
+ * (`opinionTuning`).
  */
 import { TokenBucket } from '@herald/core';
 import type { Address, Random } from '@herald/core';

@@ -1,9 +1,8 @@
 /**
- * Rule P5.4: A call of a gRPC stub goes to the leader that its channel knows. Only calls that did not run are sent
- * again.
+ * The public surface of `@herald/client/grpc`: ordinary stubs that follow the leader.
+ *
+ * Rule P5.4: A stub's call goes to the leader that its channel knows. Only calls that did not run are sent again.
  */
-
-/** The public surface of `@herald/client/grpc`: ordinary stubs that follow the leader. */
 export { leaderChannel, leaderChannelOptions, registerHeraldResolver } from './leader-channel.ts';
 export type {
   HeraldResolverOptions,

@@ -1,13 +1,9 @@
 /**
- * A message of a stub's call, as it was when the caller wrote it. grpc-js serializes a message at
- * once, so callers and serializers reuse their objects and buffers. But a call that follows the
- * leader may send a message later, or several times, so it needs a copy.
+ * A copy of a message of a stub's call. grpc-js serializes a message at once, so callers and serializers reuse their
+ * objects and buffers. But a call that follows the leader may send a message later, or several times.
  *
  * Rule P5.6: If a stub or `client.fetch` repeats a request, it sends the content that the request had when the caller
  * made it. If it cannot do that, the call fails.
- *
- * Interceptors after Herald's run for each attempt, with a copy of the message as you wrote it. A message with private
- * fields cannot be copied. If you change such a message after the call has begun, a repeat fails with INTERNAL.
  */
 import { status } from '@grpc/grpc-js';
 import type { InterceptorOptions } from '@grpc/grpc-js';
@@ -31,7 +27,7 @@ export class KeptMessage {
    * interceptor may still convert the message into a valid one.
    */
   readonly #bytes: Buffer | Error;
-  /** For later interceptors, which expect a message and not its bytes. */
+  /** For interceptors after Herald's, which run for each attempt and expect a message, not its bytes. */
   readonly #copy: unknown;
   /**
    * True once the caller's write has returned, because the caller may have changed the message

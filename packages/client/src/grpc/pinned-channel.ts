@@ -1,4 +1,4 @@
-/** K3: a channel that reaches one elector or none, although its address may be that of a balancer. */
+/** A channel that reaches one elector or none, although its address may be that of a balancer (K3). */
 import { connectivityState, InterceptingCall } from '@grpc/grpc-js';
 import type { ChannelInterface, Interceptor } from '@grpc/grpc-js';
 import { addresseeKey } from '@herald/wire';

@@ -1,16 +1,7 @@
 /**
- * Observes whether a request of Node's `fetch` has reached a connection. The error cannot show
- * this, because an abort looks the same before and after the request was sent. But a dispatcher has
- * to notify the request's handler before it writes, so this file intercepts that notification. If
- * the request was aborted earlier, the handler refuses the write.
- *
- * This file also hides redirects from `fetch` while a stream is uploaded. `fetch` keeps all of a
- * body in memory unless `redirect` is `error` (Fetch Standard, "HTTP-network-or-cache fetch"), and
- * in that mode it would drop a redirect. And it hides a leader's 421, after which `fetch` would send
- * the request to the same server again, on a new connection.
- *
- * `client.fetch` observes its dispatcher to learn whether a request left, and follows each redirect as a new call. An
- * error does not show how far the request came. Refused: a dependency on undici; redirects inside `fetch`.
+ * Observes whether a request of Node's `fetch` has reached a connection. The error cannot show this, because an abort
+ * looks the same before and after the request was sent. But a dispatcher has to notify the request's handler before it
+ * writes, so this file intercepts that notification. If the request was aborted earlier, the handler refuses the write.
  */
 import type { FetchDispatcher } from '../options/http-options.ts';
 import { copyOf } from './response-copy.ts';
@@ -64,6 +55,9 @@ export class DispatchWatch {
    * only when one of the classes of `fetch` is first used.
    */
   constructor(given: FetchDispatcher | undefined, isStreamed: boolean, isForLeader: boolean) {
+    // Two answers are hidden from `fetch`. After a 421 it would send the request to the same server again. And it would
+    // drop a redirect if `redirect` is `error`, the only mode in which it does not keep a whole upload in memory
+    // (Fetch Standard, "HTTP-network-or-cache fetch").
     const isHidden = (status: unknown): boolean =>
       status === misdirectedRequest ? isForLeader : isStreamed && redirectStatuses.has(status);
     const fallback = given ?? shared[generations[0].key] ?? shared[generations[1].key];

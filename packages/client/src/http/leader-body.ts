@@ -1,9 +1,6 @@
 /**
- * The body of a response that ends with its leadership, for the option `endWithLeader`. A lost
- * machine closes no connection, so its stream would otherwise just fall silent.
- *
- * The leader is followed only while a read is waiting. So a body that nobody reads keeps neither the
- * client's watch nor itself alive.
+ * The body of a response that ends with its leadership. A lost machine closes no connection, so its stream would
+ * otherwise just fall silent.
  *
  * Rule P5.12: With `endWithLeader`, a response's body fails 500 ms after a read finds that its leader has resigned or
  * was replaced, or that nobody has led for the client's time limit.
@@ -58,6 +55,7 @@ export function leaderBody(
     };
     reader ??= source.getReader();
     keepLooking();
+    // Only a waiting read follows the leader, so a body that nobody reads keeps neither the watch nor itself alive.
     const cleanups = [
       monitor.keepFreshForWork(clock.nowMs()),
       belief.onChange(look),

@@ -1,18 +1,10 @@
 /**
- * The client's view of one election: the newest record that it has seen, and when a node last confirmed it. P2 is
- * enforced here: only `observe` stores a record, and it never replaces a record with an older one.
+ * The client's view of one election: the newest record that it has seen, and when a node last confirmed it. There is
+ * one for each election, because several would disagree on what is fresh.
  *
- * Rule P2.3: A client also changes its record in one place, and only to a newer one.
+ * Rule P2.3: Only `observe` stores a record, and it never replaces a record with an older one.
  *
- * A bare epoch in `minEpoch` refers to the current lineage. One exception keeps a call from waiting for an epoch from
- * before the raise. Suppose that the client last saw epoch 900, and that the new lineage is at epoch 5. Then any leader
- * of the new lineage satisfies `minEpoch: 900` and `901`. This ends when the new lineage's epoch is at most one below
- * the number that you ask for.
- *
- * A client holds one record for each election, fed by one watch. Several ways to learn the leader would disagree on
- * what is fresh.
- *
- * Rule P7.4: A client accepts only records that a trusted key has signed.
+ * Rule P7.4: A client that has trusted keys accepts only records that one of them has signed.
  */
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';
@@ -132,12 +124,11 @@ export class Belief {
   }
 
   /**
-   * Infers the lineage of an epoch that came without one. Returns `undefined` while no record is
-   * known.
+   * Infers the lineage of an epoch that came without one, or `undefined` while no record is known.
    *
-   * Normally this is the current lineage. But epochs can restart when the lineage is raised. So the
-   * former lineage is returned if two conditions hold: `epoch` equals the last epoch before the
-   * raise or is one higher, and `epoch` is more than one ahead of the current epoch.
+   * Normally this is the current lineage. But epochs can restart when the lineage is raised, and a call must not wait
+   * for an epoch from before. If the last one was 900, then 900 and 901 mean the former lineage, until the new
+   * lineage's epoch is at most one below them.
    */
   lineageOf(epoch: bigint): number | undefined {
     const current = this.#known?.sealed.record.version;

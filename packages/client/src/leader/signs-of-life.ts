@@ -1,15 +1,6 @@
 /**
- * What the records of one leadership show of its leader, and how long a caller therefore waits for
- * that leader once it is replaced. Pure.
- *
- * Rule P5.8: `client.fetch` waits for the answer to a request that it has sent and cannot repeat, up to the call's limit,
- * if the former leader is alive: it was replaced while its record was valid, or it retracted that record in time. A client
- * without a working watch may have missed renewals, so it takes the record for valid. Other work that is not idempotent
- * waits for `lastAnswerMs`. After health checks that timed out, no work waits for more than 500 ms. The elector does not
- * report other failures of a check, because a service that drains still answers.
- *
- * Rule P5.11: After a retraction in time, a stub's call that was not sent waits for the successor, for up to 5 s. A
- * vacancy, or a record that has merely expired, fails it at once.
+ * What the records of one leadership show of its leader, and how long a caller therefore waits for that leader once it
+ * is replaced. Pure.
  */
 import type { HeldRecord, LeaderClaim } from '@herald/core';
 import { defaults } from '../base/tuning.ts';
@@ -50,7 +41,10 @@ export interface Replacement {
 }
 
 /**
- * For how long after the replacement work that is not idempotent may wait for its answer.
+ * Rule P5.8: After the replacement, work that is not idempotent waits `lastAnswerMs` for its answer. A request that
+ * `client.fetch` has sent waits up to the call's limit if the former leader is alive: it was replaced while its record
+ * was valid, or retracted it in time. After health checks that timed out, no work waits for more than 500 ms. The
+ * elector does not report other failures of a check, because a service that drains still answers.
  *
  * @param isSent Whether a request of `client.fetch` may have reached the leader. Undefined for other work.
  */
@@ -67,7 +61,10 @@ export function patienceMs(
   return isSent === true && isAlive ? Infinity : lastAnswerMs;
 }
 
-/** For how much longer a stub holds back its calls, because a successor is expected. */
+/**
+ * Rule P5.11: After a retraction in time, a stub's call that was not sent waits for the successor, for up to 5 s. A
+ * vacancy, or a record that has merely expired, fails it at once.
+ */
 export function successorDueInMs(
   { retractedAtMs = -Infinity }: SignsOfLife,
   nowMs: number,

@@ -1,16 +1,12 @@
 /**
  * Runs the work of `withLeader`, and decides whether to retry it. Work that was refused before it ran is retried at the
- * current leader. Work that may have run is retried only if it is declared idempotent. The work's own errors go to the
- * caller.
+ * current leader. Work that may have run is retried only if it is declared idempotent.
  *
  *   find ──leader──► run ──returned──────────────────────────────► done
  *    ▲                ├──threw an error of its own───────────────► rethrown
  *    │                ├──may have run, and is not idempotent─────► UNREACHABLE, ABORTED
  *    └───follow, or───┴──refused by this leader, or idempotent
  *        back off
- *
- * Rule P5.9: If a leader has refused work and named a later epoch, a client without a working watch sends it only
- * idempotent work, until its record is renewed, replaced or expired.
  */
 import { messageOf, parseEpoch, tryRead, validForMs } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -252,8 +248,9 @@ async function awaitListing(
 }
 
 /**
- * P5.9: a leader that has named a successor may close its server at any moment, and a request that meets the closing
- * connection cannot be repeated. A client with a working watch hears of the successor long before that.
+ * Rule P5.9: If a leader has refused work and named a later epoch, a client without a working watch sends it only
+ * idempotent work, until its record is renewed, replaced or expired. Such a leader may close its server at any moment,
+ * and a request that meets the closing connection cannot be repeated. A watch would report the successor long before.
  */
 function isLeaving(
   { belief, hints, monitor }: Followed,
