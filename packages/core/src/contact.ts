@@ -1,8 +1,4 @@
-/**
- * The identity of a member, how to reach it, and whether its certificate confirms that identity.
- *
- * Rule P10.4: A member must have the id that its certificate names.
- */
+/** The identity of a member, how to reach it, and whether its certificate confirms that identity. */
 import type { Address, NodeId } from './ids.ts';
 
 export type Role = 'node' | 'elector';
@@ -24,7 +20,9 @@ export interface CertifiedIdentity {
   readonly nodeId?: NodeId;
 }
 
-/** Why `member` does not match the certificate of its link; undefined if it does. */
+/**
+ * Rule P10.4: A member must have the id that its certificate names. Returns why it does not match, if it does not.
+ */
 export function impostureOf(
   vouched: CertifiedIdentity | undefined,
   member: Contact,

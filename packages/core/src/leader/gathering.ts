@@ -1,19 +1,11 @@
 /**
- * P6.9: lets the renewals of many services share messages and signature checks.
+ * Lets the renewals of many services share messages and signature checks. A punctual renewal first travels only up the
+ * tree to its root, the elector that issues the pilot's records. A few times a second, the root signs all that it has
+ * gathered as one batch, and sends that down the tree. If the batch does not come, the members on the way send the
+ * renewal down by themselves. So nothing depends on the root, or on all members gathering.
  *
- * A punctual renewal first travels only up the tree to its root, which is the elector that issues
- * the pilot's records. A few times a second, the root signs all that it has gathered as one batch,
- * and sends that down the tree. If the batch does not come, the members on the way send the renewal
- * down by themselves. So nothing depends on the root, or on all members gathering.
- *
- * Changes, repairs and late renewals never wait.
- *
- * Rule P6.9: If more than ten electors lead, their renewals are aggregated and share messages. A renewal then waits for
- * up to a ninth of its lease, or a sixth if the aggregating elector is lost or of an earlier release. Changes,
- * retractions, repairs and late renewals never wait.
- *
- * The renewals of more than ten services are aggregated at one elector. A node would otherwise handle a message and a
- * signature each second for each service. Refused: delaying at every hop, which adds up and saves no signature check.
+ * Rule P6.9: If more than ten electors lead, a renewal waits for up to a ninth of its lease, or a sixth if the root is
+ * lost or of an earlier release. Changes, retractions, repairs and late renewals never wait.
  */
 import type { ElectionName, LinkId, NodeId } from '../ids.ts';
 import type { Outbox } from '../outbox.ts';

@@ -1,12 +1,10 @@
 /**
- * The leader record, which is what Herald spreads. A record has a version, and names either a
- * leader or a vacancy. This file also computes the age and the remaining validity of a held record.
+ * The leader record, which is what Herald spreads: a version, and either a leader or a vacancy.
  *
- * Rule P4.1: The age needs no common clock: each hop adds how long it held the record and how long the record was on
+ * Rule P4.1: Its age needs no common clock: each hop adds how long it held the record and how long the record was on
  * its way, including waits in queues and sockets. It is never less than the true age if clocks run at the same rate.
  *
- * Rule P4.2: An answer is valid for the stated validity less its age. Then the record is expired, and watchers are
- * told. They are also told when a renewal makes it valid again.
+ * Rule P4.2: It is valid for the stated validity less its age. Watchers are told when it expires, and when it revives.
  */
 import type { Address, ElectionName, NodeId } from '../ids.ts';
 import type { Version } from '../version.ts';

@@ -1,25 +1,14 @@
 /**
- * Recovers records that the broadcast tree failed to deliver. Two members tell each other which
- * versions they hold, and each sends what the other lacks. A repair starts with a round
- * (`links/rounds.ts`), or when a record is about to expire.
+ * Recovers records that the broadcast tree failed to deliver. Two members tell each other which versions they hold, and
+ * each sends what the other lacks. A repair starts with a round (`links/rounds.ts`), or when a record is about to
+ * expire.
+ *
+ * Rule P3.5: A member's record does not expire if, throughout the last lease, the member had a path to the living
+ * leader that lost no message and ran through no member that was paused or far behind. No validity is lengthened for
+ * this. So in an overload, a renewal that seems to have used over 60 % of its validity can expire before the next one.
  *
  * Rule P14.5: Late renewals do not multiply the traffic. A member that is itself far behind asks only one link per
  * round for them, and a digest never makes a peer repeat a renewal.
- *
- * If a record misses a renewal, the member requests it once on all links. Any link may be dead without having been
- * detected yet, and one request per link is cheap even if all members send them. Refused: a longer validity; renewals
- * on lazy links.
- *
- * When a record has used 70 % of its validity (95 % at most, if it arrived late), the member sends its version over all
- * links, once, unless it is itself more than 250 ms behind with its work. A peer that lacks the renewal too sends it as
- * soon as it has it. A peer that lacks only the very next renewal gets no repair for 250 ms, because the tree is
- * probably delivering it. A digest makes a peer repeat a change that it has already sent, but not a renewal.
- *
- * Rule P3.5: A member's record does not expire if, throughout the last lease, the member had a path to the living
- * leader that lost no message. Such a path cannot run through a member that was paused or far behind. Herald does not
- * lengthen any validity to achieve this. The exception is an overload. If a renewal arrives with over 60 % of its
- * validity used, it can expire before the next one arrives. The same applies if it only seems that old, because its
- * link's delay was measured during the overload.
  */
 import type { Outbox } from '../outbox.ts';
 import type { DigestEntry, DigestFrame, WantFrame } from '../frames.ts';
