@@ -1,26 +1,14 @@
 /**
- * The scenario `electors`: a seed chooses the settings, the kinds of faults, and when and where each strikes.
+ * The scenario `electors`: a seed chooses the settings, the kinds of faults, and when and where
+ * each strikes. It runs the real elector, because tests with short real leases fail on busy
+ * machines.
  *
- * With every third seed, two more machines have the job in their crontabs. Their `herald once` runs under the same
- * checks, and has faults of its own.
+ * - Before the faults, ordinary events must end no leadership (`ordinary-events.ts`).
+ * - After every step, the promises are checked (`checks.ts`, `job-checks.ts`,
+ *   `hand-over-checks.ts`).
+ * - After the last fault, somebody must lead in time, and the job must run (`recovery.ts`).
  *
- * Before the faults: slow answers, an election in etcd, a busy process and one long block end no leadership, up to the
- * margins of P15.
- *
- * After every step: the leader holds the oldest key in etcd, and neither its deadline nor its record outlasts its
- * lease. Tokens grow, and no due time is claimed or begun twice. After a restore, no due time begins that had passed on
- * all clocks when the lineage was raised. An elector calls etcd at most 250 times in 5 s, and never blocks the event
- * loop. Until its time limit, a planned change stops no run and does not hand over during work. At the limit it hands
- * over.
- *
- * After the last fault: somebody leads within two leases, two stop timeouts and 8 s, or 30 s more if a password was
- * refused. Within another 20 s etcd and all electors hold what was proclaimed last, and the job runs.
- *
- * The gossip between these electors is simplified. The guardian's process is left out, and so is the first read of
- * `herald once`, a shortcut by which most of its processes skip the election.
- *
- * The real elector runs in the simulator because tests with short real leases fail on busy machines. A broken safety
- * rule seldom leads to two leaders, so each step is checked.
+ * The gossip between these electors is simplified, and the guardian's process is left out.
  */
 import { seededRandom } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';

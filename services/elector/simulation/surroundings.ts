@@ -1,8 +1,8 @@
+/** What the machines of a simulation share. */
 import type { LeaderRecord, NodeId, Random } from '@herald/core';
 import type { VirtualTime } from '@herald/simulator';
 import type { EtcdCluster } from './etcd-cluster.ts';
 
-/** What the machines of a simulation share. */
 export interface Surroundings {
   readonly time: VirtualTime;
   readonly random: Random;

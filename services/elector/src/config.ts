@@ -1,9 +1,6 @@
 /**
  * The limits, timings and defaults of an elector, each with its formula and its reason. The
  * protocol's numbers are defined elsewhere.
- *
- * Rule P1.2: etcd keeps the lease for the granted TTL after the renewal arrived, so a successor can lead only after
- * that deadline. The margin covers clocks of different speed.
  */
 import { limits } from '@herald/core';
 

@@ -1,16 +1,12 @@
 /**
- * A candidate's key in etcd, `PREFIX/CLUSTER/ELECTION/LEASE`, and its value. As in etcd's own
- * election recipe (`concurrency.Election`, `etcdctl elect`), each candidate has one key under the
- * election's name, named after its lease. So candidates that are not Herald's can take part, and
- * the keys of different clusters never mix.
+ * A candidate's key in etcd, and its value. The key follows etcd's own recipe (`etcdctl elect`), so
+ * candidates that are not Herald's can take part. They can store any text and still lead, whereas
+ * Herald's values are human-readable JSON.
  *
- * Herald's values are human-readable JSON. Other candidates can store any text and still lead.
- *
- * Rule P1.6: Two clusters on one etcd never meet, because keys are `PREFIX/CLUSTER/ELECTION/LEASE`. Deeper keys belong
- * to other users of etcd, so Herald neither deletes them nor fetches their values. etcd may refuse one election,
- * because a permission is missing or the answer is too large. The elector then leaves that election, reports the cause,
- * and retries with back-off. Its other elections go on. Only if etcd also refuses to delete its key in that election
- * does the elector give up its lease, and it does so only once.
+ * Rule P1.6: Two clusters on one etcd never meet, because keys are `PREFIX/CLUSTER/ELECTION/LEASE`.
+ * Herald neither deletes deeper keys nor fetches their values. If etcd refuses one election, the
+ * elector leaves it, reports why and retries, while the others go on (`read-plan.ts`). It gives up
+ * its lease only if etcd also refuses to delete its key there, and then only once.
  */
 import { assert, limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { Address, ClusterName, ElectionName, Leader, NodeId } from '@herald/core';

@@ -1,12 +1,9 @@
 /**
- * The single loop that runs all elections of an elector: read etcd, decide, act. A watch event, a
- * silent leader or a call from the application only triggers the next pass (one round of the loop).
- * After any failure the loop starts over. The lease is renewed beside the loop (`renewer.ts`), and
- * a renewal whose read shows something new triggers a pass too.
+ * The single loop that runs all elections of an elector. Events only trigger its next *pass*, and
+ * after any failure it starts over. The lease is renewed beside the loop (`renewer.ts`).
  *
- * One lease carries all keys of an elector, and one read covers all elections. So a thousand
- * elections need no more calls to etcd than one, but an elector that loses its lease loses them
- * all. A pass has three steps:
+ * One lease carries all keys, and one read covers all elections. So a thousand elections need no
+ * more calls to etcd than one, but they are all lost with the lease. A pass has three steps:
  *
  *   1. release: delete ended keys and revoke ended leases, because successors wait for that;
  *   2. read, and then decide and act for each election (`reconciler.ts`);
@@ -99,7 +96,7 @@ export class ControlLoop implements LoopHandle {
       this.#keepRenewing(lease);
     });
     lineageTracker.onChange(() => {
-      // Leases and revisions from before etcd lost its history are not valid afterwards.
+      // P2.4: leases and revisions from before etcd lost its history are not valid afterwards.
       const isAccepted = lineageTracker.refusal === undefined;
       this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'lineage-lost');
       if (isAccepted) cache.forgetRevisions();
@@ -325,7 +322,9 @@ export class ControlLoop implements LoopHandle {
     }
   }
 
-  /** A standby that renews its lease but cannot read would block all candidates behind it. */
+  /**
+   * P15.1: a standby that renews its lease but cannot read would block all candidates behind it.
+   */
   #withdrawIfUnread(): void {
     const { clock, ttlSeconds } = this.#context;
     this.#unreadSinceMs ??= clock.nowMs();

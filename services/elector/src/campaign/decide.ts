@@ -17,33 +17,7 @@
  * | less than the tier knows by now              |                                  | (wait for the next read)       |
  *
  * To *vouch* is to publish a leader's record on its behalf. The tier can be *ahead* of a read,
- * because another elector may have read later. But the record that the tier held before the read
- * began came from a committed state of the same etcd, so the read must show that or something
- * newer. If it does not, etcd was wiped, or restored from a backup. A stale read does not get here,
- * because `lineage/` discards a read whose lineage or revision is behind the tier's.
- *
- * Rule P1.4: An elector leads only after a linearizable read showed that its key has the lowest create revision. A
- * renewal counts only together with a linearizable read that was sent no earlier and passes the check of history
- * (P2.4). Leaderships whose keys that read lacks end in the same step. A renewal from an earlier Raft term than its
- * read does not count, because a deposed leader of etcd may have answered it.
- *
- * Rule P4.3: The stated validity never exceeds the rest of the lease. An elector publishes its own leadership. If it
- * falls silent, other electors vouch for it, which means that they publish its record. etcd gives all leases their full
- * time again when it restarts or changes its own leader, so they vouch only if the leader has certainly renewed its
- * lease since then. A dead leader therefore does not reappear when etcd comes back. A leader that steps down publishes
- * that fact even if etcd does not answer. Whether the leader or another elector publishes a record, its validity counts
- * from the request to etcd, not from the answer. Others may vouch for a slow successor before it has read that it
- * leads. It refuses calls until it has read that.
- *
- * For P2.4, a read that shows an earlier revision than is already known is discarded. The loss counts as certain only
- * when a second read, which goes through Raft's log, confirms it. In the new lineage, a running elector keeps no lease
- * and no revision of the old one.
- *
- * Other electors vouch for a silent leader only after two TTLs in one Raft term. A dead leader must not reappear after
- * an outage. Refused: comparing the remaining time: etcd reports whole seconds.
- *
- * Rule P7.7: A candidate that is not Herald's (`etcdctl elect`) is named as leader only with `--allow-foreign`.
- * Otherwise the election is reported as held by an unknown candidate.
+ * because another elector may have read later.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
 import type {
@@ -114,6 +88,8 @@ export type Step =
 /** Returns the steps to take, in order. An empty list means wait. */
 export function decide(situation: Situation): readonly Step[] {
   const { view, own } = situation;
+  // This record came from a committed state before the read began, so the read must show it or
+  // something newer, unless etcd was wiped or restored. `lineage/` has discarded stale reads.
   const before = view.gossipBefore?.sealed.record.version;
   const detail = before && contradiction(view, before);
   if (detail !== undefined) {
@@ -126,6 +102,10 @@ export function decide(situation: Situation): readonly Step[] {
   return [...judgeOwnKey(view, own), ...(correction === undefined ? [] : [correction])];
 }
 
+/**
+ * Rule P1.4: An elector leads only after a linearizable read showed that its key has the lowest
+ * create revision. A renewal counts only together with such a read (`renewer.ts`).
+ */
 function judgeOwnKey(view: ElectionView, own: OwnKey | undefined): readonly Step[] {
   if (own === undefined || own.epoch === 0n) return [];
   if (view.lineage !== own.lineage) return [{ do: 'resign', why: 'lineage-raised' }];
@@ -176,9 +156,12 @@ function signAgain({ self, gossip }: Situation): Step | undefined {
 }
 
 /**
- * The milliseconds until this elector has to vouch for the leader (publish a record on its behalf),
- * because none of the leader's records has arrived for a while. Infinity if this elector must not
- * vouch.
+ * The milliseconds until this elector has to vouch for the leader; Infinity if it must not.
+ *
+ * Rule P4.3: A record's validity counts from the request to etcd, and never exceeds the rest of the
+ * lease. A leader publishes its own record, and retracts it when it steps down, even if etcd does
+ * not answer. Others vouch for it if it falls silent, but only if it is certainly alive. They may
+ * vouch for a slow successor, which refuses calls until it has read that it leads.
  */
 export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): number {
   const leader = view.candidates[0];
@@ -195,15 +178,12 @@ export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): 
 }
 
 /**
- * For how long this elector may vouch for a leader that publishes no record itself, in
- * milliseconds; 0 if it may not.
+ * For how many milliseconds this elector may vouch for a silent leader; 0 if it may not.
  *
- * An elector normally publishes its own leadership, so others vouch for it only if it is certainly
- * still renewing its lease. A live lease does not prove that, because etcd resets all leases after
- * a restart and whenever etcd's own leader changes. A reset lease lasts for the TTL plus etcd's
- * election timeout, which is less than two TTLs. So a lease that outlasts two TTLs within one raft
- * term must have been renewed. Candidates that are not Herald's publish nothing, and their lease is
- * proof enough.
+ * A dead leader must not reappear after an outage, but etcd resets all leases when it restarts or
+ * changes its own leader. A reset lease lasts for the TTL plus etcd's election timeout, which is
+ * less than two TTLs. So a lease that outlasts two TTLs within one raft term must have been
+ * renewed. Candidates that are not Herald's publish nothing, and their lease is proof enough.
  *
  * @param termAgeMs How long etcd is known to have been in the raft term of this answer.
  */
@@ -272,8 +252,9 @@ function isOwn({ proposal }: CandidateKey, { id, electorAddress }: ThisElector):
 }
 
 /**
- * Whether this elector may publish the candidate's name as the leader. If records are not signed,
- * it may name any candidate, because there is no signature to protect.
+ * Rule P7.7: A candidate that is not Herald's (`etcdctl elect`) is named as leader only with
+ * `--allow-foreign`, or if there is no signature to protect. Otherwise its election is reported as
+ * held by an unknown candidate.
  */
 function isNamed({ proposal }: CandidateKey, { allowForeign, signingKeyId }: ThisElector): boolean {
   return proposal.kind === 'herald' || allowForeign || signingKeyId === '';

@@ -4,13 +4,9 @@
  * A read asks for the keys that changed since the last read, and for the total number of keys. The
  * cache then holds every existing key, and possibly some deleted ones. So if the two counts match,
  * the cache is proven correct. Otherwise a deletion was missed, and all keys are read again.
+ * Progress notifications of a watch would be cheaper, but can overtake events (etcd-io/etcd#15220).
  *
- * This relies on two properties of etcd: the count of a range ignores `min_mod_revision`
- * (`apply.go`, `pruneKVs`), and the ranges of one transaction show one revision. Progress
- * notifications of a watch would be cheaper, but they can overtake events (etcd-io/etcd#15220).
- *
- * Rule P1.12: A candidate's key without a lease never leads. A mirror of etcd can leave such a key, and so can a backup
- * that is made with get and put. The key is deleted before a candidate behind it leads.
+ * Rule P1.12: A candidate's key without a lease never leads. No other leads until it is deleted.
  */
 import { assert } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -148,6 +144,8 @@ export class ElectionCache {
       this.#deletions.delete(key);
     }
     for (const key of keys) this.#put(key);
+    // etcd's count ignores `min_mod_revision` (`apply.go`, `pruneKVs`), and the ranges of one
+    // transaction show one revision.
     if (!isWhole && this.#known.size !== count) {
       this.#proof = undefined;
       return undefined;

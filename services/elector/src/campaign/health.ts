@@ -1,15 +1,11 @@
 /**
- * Checks whether an elector's service is healthy enough to lead. An explicit failure counts at
- * once. A timeout can be the fault of this process, so only several in a row count. An unhealthy
- * service has to pass several checks, so that a flapping service does not move the leadership each
- * time.
- *
- * The service counts as hanging only if each of those checks ran into its time limit, or if a check
- * gave up at a limit of its own, which is a failure at once. Callers then stop
- * waiting for its answers (P5.8). A refusal, a reset or an error is no hang, because a service
- * that drains fails its checks in those ways while it still answers the requests that it has.
+ * Runs the health check of an elector's service.
  *
  * Rule K1: `herald elector` leads only while its service passes its health check.
+ *
+ * An explicit failure counts at once. A timeout can be the fault of this process, so only several
+ * in a row count. An unhealthy service has to pass several checks, so that a flapping service does
+ * not move the leadership each time.
  */
 import { isInstance, tryRead } from '@herald/core';
 import type { Lapses } from '@herald/wire';
@@ -105,6 +101,8 @@ export async function* healthOf(
       if (answers >= answersNeeded) isFit = true;
     } else {
       const { detail, kind, what } = found;
+      // Callers stop waiting for a service that hangs (P5.8). A refusal, a reset or an error is no
+      // hang, because a service that drains fails in those ways while it still answers requests.
       const isHang = kind === 'own-timeout' || timeouts >= silencesMax;
       problem = new CheckError(`the health check ${what}`, detail, isHang);
       [answers, silences] = [0, silences + 1];

@@ -1,12 +1,9 @@
 /**
- * Whether this elector belongs to the cluster that it was configured to join. With the wrong keys
- * or the wrong cluster name, the elector would lead beside that cluster's own leader, so the
- * leader's work would be done twice.
+ * Whether this elector belongs to the cluster that it was told to join.
  *
- * Rule P1.13: An elector that was told to join members does not stand for election if all those that answered have
- * refused it, because it would lead beside the leader of that cluster. Candidates in etcd may also reject each other's
- * certificate or cluster name. An elector that has met no member then yields to a candidate that was there first, or
- * that other members accept. It stands again when it meets a member, or no other elector is a candidate.
+ * Rule P1.13: An elector does not stand for election if all members that answered have refused it.
+ * With the wrong keys or cluster name, it would lead beside that cluster's own leader. If
+ * candidates in etcd refuse each other, the table in `strangers.ts` says which one yields.
  */
 import type { Logger } from '@herald/program/log';
 import type { Gossip } from '../gossip.ts';

@@ -1,8 +1,8 @@
 /**
- * P15.4: tells the operator why a lease was lost, or nearly lost, and which lease would be safe.
+ * Tells the operator why a lease was lost, or nearly lost, and which lease would be safe.
  *
- * Rule P15.4: If a lease is lost, or renewed after more than 60 % of it has passed, a warning names the cause: the
- * process was blocked, or etcd was slow or unreachable, or both.
+ * Rule P15.4: If a lease is lost, or renewed after more than 60 % of it has passed, a warning names
+ * the cause: the process was blocked, or etcd was slow or unreachable, or both.
  */
 import { LogThrottle } from '@herald/member';
 import { describeTrouble, isElectorError } from '../errors.ts';

@@ -1,21 +1,15 @@
 /**
- * P15: renews one lease until it ends. Nothing else that an elector does can delay this.
+ * Renews one lease until it ends. Each renewal sends a keep-alive together with a linearizable
+ * read, because a keep-alive shows neither that etcd has a quorum nor that the keys still exist.
+ * The renewal counts from the moment of sending, if its read passes the check of history (P2.4).
  *
- * A renewal is two calls that are sent together: a keep-alive, and a linearizable read. The read
- * shows that the keys still exist and that etcd has a quorum, which a keep-alive does not check.
- * Renewals leave on a fixed beat, and none waits for the one before it: etcd never answers a call
- * that it has forwarded to a dead Raft leader, whereas a slow answer is of use until the deadline.
+ * Rule P15.1: Renewals leave on a fixed beat, and wait neither for each other nor for other work,
+ * because etcd never answers a call that it has forwarded to a dead Raft leader. A slow answer
+ * counts until the deadline. They run on the program's thread, so a leader that hangs loses its
+ * lease.
  *
- * Rule P13.8: An elector that takes over many elections renews its lease meanwhile. So a slow takeover does not cost it
- * the lease, and pass the same work on to the next elector. That needs some processor time to spare. The renewals of its
- * records wait for the takeover, but only while those have more than half of the lease left.
- *
- * Rule P15.1: Renewals are sent on a fixed beat. They wait neither for each other nor for other work of the elector,
- * and an answer counts until the deadline. They run on the program's own thread, so a leader that hangs loses its
- * lease. A standby that cannot read its elections for two leases leaves them.
- *
- * The renewal of a lease and the read that confirms it are sent together. If the read reaches a quorum in the same Raft
- * term and finds the key, the lease was renewed no earlier than the moment of sending. Refused: a second read.
+ * Rule P13.8: An elector that takes over many elections renews its lease meanwhile, if it has some
+ * processor time to spare. Otherwise it would lose them, and pass the same work on.
  */
 import { ElectorError, isElectorError } from '../errors.ts';
 import { isEarlierTerm } from '../etcd/lease-calls.ts';

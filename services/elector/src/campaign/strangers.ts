@@ -1,7 +1,7 @@
 /**
- * P1.13 for candidates that were found through etcd. A stranger is a candidate with another CA or
- * cluster name: if it leads, no member learns of it. The two refuse each other, so the refusal does
- * not show which of them has the wrong keys.
+ * Decides whether an elector yields to a *stranger*, which is a candidate in etcd with another CA
+ * or cluster name (P1.13). If a stranger leads, no member learns of it. The two refuse each other,
+ * so the refusal does not show which of them has the wrong keys.
  *
  * | this elector           | the stranger                         | then                                      |
  * | ---------------------- | ------------------------------------ | ----------------------------------------- |
@@ -10,9 +10,8 @@
  * | has met no member      | is ahead of it, or marked accepted   | it yields                                 |
  * |                        | is behind it, and not marked         | it stands                                 |
  *
- * An elector yields (stays out of the election) until it meets a member, or no other elector has a
- * key. Elections are judged separately, so none is left without a candidate. Without a stranger,
- * nothing is written or waited for.
+ * An elector that yields stays out of the election until it meets a member, or no other elector has
+ * a key. Elections are judged separately, so none is left without a candidate.
  */
 import type { ElectionName } from '@herald/core';
 import type { Logger } from '@herald/program/log';

@@ -1,10 +1,4 @@
-/**
- * The ways in which an elector gives up a leadership: a step-down, a pause, or closing.
- * `term/term.ts` waits for the work.
- *
- * Rule P1.9: If a leadership is handed to a named elector, no other candidate leads in between. The leader deletes the
- * keys of the candidates ahead of that elector while its own key still exists, so none of them can lead.
- */
+/** The ways to give up a leadership: step down, pause or close. `term/term.ts` waits for work. */
 import type { NodeId } from '@herald/core';
 import type { Campaign } from '../campaign/campaign.ts';
 import type { ElectorContext } from '../campaign/context.ts';
@@ -93,14 +87,13 @@ export async function leave(campaign: Campaign, mode: HandOverMode): Promise<voi
 }
 
 /**
- * Makes `to` the first standby. In etcd the lowest create revision leads, so the candidates in
- * between have to give up their keys and create new ones. The leader deletes those keys while its
- * own still exists, so none of these candidates can lead. They detect the deletion like any other
- * loss of their key.
+ * Makes `to` the first standby. The candidates ahead of it lose their keys, and create new ones.
+ *
+ * Rule P1.9: If a leadership is handed to a named elector, no other candidate leads in between,
+ * because the leader deletes those keys while its own still exists.
  *
  * @param leader This elector's key, which is the lowest.
- * @throws ElectorError `HAND_OVER_REFUSED` with the reason why `to` cannot lead next. Nothing has
- *   changed then.
+ * @throws ElectorError `HAND_OVER_REFUSED` if `to` cannot lead next. Nothing has changed then.
  */
 async function moveToFront(
   { etcd, gossip }: ElectorContext,

@@ -1,9 +1,8 @@
 /**
- * Tracks a program's `leadership()` loops. A running loop body counts as work in progress, so a
- * hand-over waits for it. A leader whose loop has ended or hangs does no work, which is reported.
+ * Tracks a program's `leadership()` loops, so that a hand-over can wait for their bodies.
  *
- * Rule P16.5: A leader warns if its program has left its `leadership()` loop or is stuck in it, or if its command has
- * not passed its check within 5 s. `herald status` shows a note. The leader keeps leading.
+ * Rule P16.5: A leader whose program has left its loop or is stuck in it keeps leading, but warns,
+ * and `herald status` shows a note. So does one whose command has not passed its check within 5 s.
  */
 import type { Campaign } from '../campaign/campaign.ts';
 import type { Clock } from '../time/clock.ts';

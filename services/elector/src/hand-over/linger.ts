@@ -1,14 +1,8 @@
 /**
- * Keeps a former leader's process alive until its callers have moved to the successor (P12). While
- * it is alive, they get a refusal and can safely retry. If a connection closes during a request,
- * they cannot tell whether the call ran.
- *
- * No fixed time is enough on a busy machine, because the successor, a caller or this process may stall for longer.
- *
- * Rule P12.4: The leader hands over after the stop timeout at the latest, and logs what it was waiting for. It does not
- * wait at all if it loses its lease, learns of a successor, receives a second signal or fails a health check. However,
- * health checks are ignored once a hand-over has begun. A program that is shutting down keeps running until its callers
- * have had time to learn of the successor.
+ * Keeps a former leader's process alive until its callers have moved to the successor (P12.4).
+ * While it is alive, they get a refusal and can safely retry. If a connection closes during a
+ * request, they cannot tell whether the call ran. No fixed time is enough, because on a busy
+ * machine the successor, a caller or this process may stall for longer.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { successorOf } from './successor.ts';

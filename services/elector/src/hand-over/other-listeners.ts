@@ -1,19 +1,11 @@
 /**
- * Finds out whether the other listeners of a signal leave it to Herald to end the process.
+ * Finds out whether the other listeners of a signal leave it to Herald to end the process. Patterns
+ * of source recognise the usual ones in every runtime, and dry runs recognise others in Node.
  *
- * Rule P12.6: Herald leaves the end of the process to a program's own signal handler. But some listeners, such as that
- * of `signal-exit`, end the process only if they are the only listener. After its hand-over, Herald raises the signal
- * again only if every other listener is of that kind, and only after the electors of an earlier Herald have closed.
- *
- * Patterns of source recognise the usual ones in every runtime. They are narrow, because a wrong match would cut a
- * clean-up. They match `signal-exit`, an earlier Herald, the hook of Prisma 4 (in Node), a listener that begins with
- * `if (process.listenerCount(signal) > 1) return;`, and one that compares that count and then calls `process.exit` or
- * `process.kill` without a callback or `await`.
- *
- * In Node and `tsx`, two dry runs recognise other spellings: the listener has no effect beside Herald's, and has one
- * alone. They show nothing if it logs, contains `await`, or reads an imported or exported variable of an ES module,
- * because V8 takes these for effects. A dry run stops a process with a large heap for seconds, so there is none until
- * every listener has shown that it counts. One that does not count is the program's own handler.
+ * Rule P12.6: Herald leaves the end of the process to a program's own signal handler. But some
+ * listeners, such as that of `signal-exit`, end the process only if they are alone. If all others
+ * are of that kind, Herald raises the signal again after its hand-over, once the electors of an
+ * earlier Herald have closed.
  */
 import { whenAllCount } from './counting.ts';
 import { countsElsewhere, isIdle, isNode } from './dry-run.ts';
@@ -57,6 +49,7 @@ export interface Ending {
 /** Matches `process.listenerCount(signal)` and `process.listeners('SIGTERM').length`. */
 const count = String.raw`process\.(?:listenerCount|listeners|rawListeners)\((?:[\w$]+|.SIG\w+.)\)(?:\.length)?\s*`;
 
+// These patterns are narrow, because a wrong match would cut a clean-up short.
 const ofSignalExit = /\.listeners\(.*\bcount\b.*\(.exit.,\s*null\b.*\.kill\(/s;
 const endsIfAlone = new RegExp(
   String.raw`${count}[<>=!].*(?:\.kill\(process\.pid|process\.exit\()`,
@@ -116,7 +109,9 @@ export function whenLeftToHerald(
   };
   // Decide as early as possible: once a handler has begun its clean-up, it may look like one that
   // waits to be alone, and take Herald's call for a second signal. Only the last listener can be
-  // alone, so it is the one that must not get past its count.
+  // alone, so it is the one that must not get past its count. But a dry run stops a large heap for
+  // seconds, so all must first show that they count. One that does not is the program's own
+  // handler.
   if (unknown.every(({ listener }) => mayCount.test(String(listener)))) decide();
   else whenAllCount(signal, own, counting.length, decide);
 }
@@ -177,6 +172,11 @@ function kindOf(source: string, isWrapped: boolean): Kind {
   return returnsUnlessAlone.test(source) ? 'begins-alone' : 'unknown';
 }
 
+/**
+ * Whether the listener has an effect only when it is alone. Dry runs cannot tell if it logs,
+ * awaits, or reads an imported or exported variable of an ES module, because V8 takes these for
+ * effects.
+ */
 function beginsAlone(signal: NodeJS.Signals, other: Other): boolean {
   const { raw, listener, present } = other;
   return isIdle(signal, listener, present) && !isIdle(signal, listener, isOnce(other) ? [] : [raw]);

@@ -1,10 +1,9 @@
 /**
- * The shutdown sequence of an elector, whether it is triggered by a signal (`signals.ts`), by
- * `close()`, or by the end of its command.
+ * The steps in which an elector shuts down: on a signal, on `close()`, or when its command ends.
  *
- * Rule P12.5: The program's own `stepDown()`, `pause()` and `close()` wait for work only with `graceful`. They never
- * wait for the run from which they are called. If a planned change is under way, `close()` waits for it instead of
- * cutting it short. A run that has just returned is always recorded.
+ * Rule P12.5: The program's own `stepDown()`, `pause()` and `close()` wait for work only with
+ * `graceful`, and never for the run that calls them. `close()` waits for a planned change that is
+ * under way. A run that has just returned is always recorded.
  */
 import type { Campaign } from '../campaign/campaign.ts';
 import type { ElectorContext } from '../campaign/context.ts';

@@ -1,10 +1,10 @@
 /**
- * On SIGTERM and SIGINT electors hand over before their process ends (P12), and a second signal skips the waits. Then the
- * program ends the process, if it listens for the signal itself; otherwise the signal does, as it would without an elector.
+ * Closes the electors of a process on SIGTERM and SIGINT. A second signal skips the waits. Then the
+ * program's own handler ends the process, or else the signal does, as it would without an elector.
  *
- * Rule P1.7: A process that receives SIGTERM or SIGINT hands over first (P12), so its successor does not wait for the
- * lease. A closing elector asks up to three endpoints of etcd to take the lease back, and tries once more if that
- * fails, until the timeout of `close()`.
+ * Rule P1.7: The process hands over first (P12), so its successor does not wait for the lease. It
+ * asks up to three endpoints to take the lease back, and once more after a failure, within the
+ * timeout of `close()`.
  */
 import { constants } from 'node:os';
 import { isMainThread } from 'node:worker_threads';

@@ -1,9 +1,9 @@
 /**
- * The history key of an election, `PREFIX/CLUSTER/.history/ELECTION`. It has no lease, and its value
- * is human-readable JSON. Times are in milliseconds since 1970, by the clock of the entry's leader.
+ * The format of an election's history, `PREFIX/CLUSTER/.history/ELECTION`: human-readable JSON,
+ * with times by the clock of each entry's leader.
  *
- * Rule P16.1: The last 20 leaderships of an election are kept in one key in etcd, so they survive a restart of every
- * member. A value that an elector cannot read is left alone.
+ * Rule P16.1: The last 20 leaderships are kept in one key without a lease, so they survive a
+ * restart of every member. A value that an elector cannot read is left alone.
  */
 import { limits, parseNodeId, parseToken } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId } from '@herald/core';

@@ -1,12 +1,9 @@
 /**
- * Turns the stored entries into the list that operators see. Pure.
+ * Turns the stored entries into the list that operators see. Pure. A leader knows the cause and the
+ * time of its end, but may not live to record them. Its successor knows when it last heard it.
  *
- * Two electors can know of a leadership's end. Its leader knows the cause and the exact time, but
- * may not live to record them. Its successor knows when it last heard that leader. The successor's
- * figures need only one clock, so they limit the gap if the two clocks disagree.
- *
- * Rule P16.3: The time without a leader lies within the stated range if the clocks of both electors agree. If they do
- * not, it is still limited to what the successor has measured by its own clock.
+ * Rule P16.3: The time without a leader lies within the stated range if the clocks of both electors
+ * agree. If they do not, it is still limited to what the successor has measured by its own clock.
  */
 import { limits } from '@herald/core';
 import type { FencingToken, NodeId } from '@herald/core';

@@ -1,21 +1,10 @@
 /**
- * P16: records this elector's leaderships in etcd, and finds out why each former leadership ended.
+ * Records this elector's leaderships in etcd, and finds out why each former leadership ended.
  *
- * The campaign only leaves a note here. One loop writes the notes of all elections a moment later,
- * beside the control loop, and nothing but a shutdown waits for it. A failed write is repeated, and
- * is no trouble of the elector.
- *
- * Rule P16.2: Each leader records its own start, and its end with the cause. Without that start its cause is unknown.
- * Without that end it counts as vanished, unless gossip shows that it gave up in time and did not crash. Its successor
- * then waits longer, and finally records the cause as unknown, unless it had to wait for the lease to end. The
- * successor counts the change as unplanned unless the cause is a shutdown, a step-down, a pause or the exit code 0. If
- * the cause is unknown, or the history cannot be read, it counts the change if gossip shows a crash: the leader's record
- * has expired, or its member is gone without having left.
- *
- * Rule P16.4: The history delays no renewal and no hand-over. It is written 300 ms after a change or when a takeover is over, in batches, and only
- * after a read that passed the check of P2.4. A failed write is repeated. A shutdown waits for it for a second at most,
- * within the timeout of `close()`. After 60 rounds of writes in quick succession, an elector writes only twice a
- * minute.
+ * Rule P16.4: The history delays no renewal and no hand-over. The campaign only leaves a note here,
+ * and one loop writes the notes of all elections a moment later, in batches and at a limited rate.
+ * A failed write is repeated, and is no trouble of the elector. A shutdown waits for the write for
+ * a second at most, within the timeout of `close()`.
  */
 import { Backoff, limits, TokenBucket } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
@@ -101,6 +90,13 @@ interface Takeover {
   untilMs: number;
 }
 
+/**
+ * Rule P16.2: Each leader records its own start, and its end with the cause. Without that start the
+ * cause is unknown. Without that end the leader counts as vanished, unless gossip shows that it
+ * gave up in time and did not crash. Its successor then waits longer, and records the cause as
+ * unknown. A change counts as unplanned by its cause (`isUnplanned`) or, if no start can be read,
+ * if gossip shows a crash.
+ */
 export class HistoryWriter implements LeadershipRecorder {
   readonly #options: HistoryWriterOptions;
   readonly #sightings: Sightings;

@@ -12,24 +12,6 @@
  * |                                             | a later due time has come      | claim the latest one            |
  * |                                             | none has                       | wait for the next one           |
  * | was due later than the next due time        |                                | refuse: a clock is wrong        |
- *
- * Rule P11.8: A run, a start or a release that a wrong clock has dated in the future blocks the job, and is reported until
- * an operator forgets the runs. It is not corrected, because the leader's own clock may be the wrong one.
- *
- * Nothing is claimed while the job is held, and no due time from before its release. A manual run is never claimed again.
- *
- * The decision uses the last run's due time rather than its end, or a due time that passed during
- * the run would be lost. Due times of different schedules are comparable, so a change of schedule
- * repeats no run.
- *
- * Rule P11.5: No run is claimed while a hold is stored in etcd, because the claim's transaction also requires that the
- * operators' orders are unchanged since they were read. Due times before the release are skipped.
- *
- * Rule P11.3: The leader runs the latest due time that has passed, if that is later than the last one for which a run
- * began. Earlier due times are skipped.
- *
- * Rule P11.4: A run that did not finish is reported. It is begun again only if the job is configured to retry, with at
- * most three attempts in total. A run that failed is never retried.
  */
 import { limits } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId } from '@herald/core';
@@ -86,7 +68,16 @@ export type RunStep =
 /** A run, or else the job's start. */
 export type Misdated = Pick<Run, 'dueMs'> & Partial<Pick<Run, 'by'>>;
 
-/** @param found The record in etcd; undefined if there is none. */
+/**
+ * Rule P11.3: The leader runs the latest due time that has passed, if that is later than the due
+ * time of the last run. Earlier ones are skipped. The last run's end does not count, or a due time
+ * that passed during the run would be lost. A change of schedule repeats no run.
+ *
+ * Rule P11.4: A run that did not finish is reported. It is begun again only with `retry`, for at
+ * most three attempts in total. A manual run, or a run that failed, is never retried.
+ *
+ * @param found The record in etcd; undefined if there is none.
+ */
 export function decideRun(
   found: JobRecord | undefined,
   self: JobLeader,
@@ -154,7 +145,7 @@ export function standingOf(
   return dueMs < schedule.latest(nowMs) ? 'past' : 'current';
 }
 
-/** The error for a last run or a start that is dated in the future, which blocks all further runs. */
+/** The error for what `findMisdated` has found. */
 export function futureRunError(
   election: ElectionName,
   { by, dueMs }: Misdated,
@@ -219,7 +210,12 @@ export function startOf({ hasBegun, sinceMs }: JobRecord, { release }: Orders): 
   return Math.max(hasBegun === true ? sinceMs : 0, release?.atMs ?? 0) || undefined;
 }
 
-/** The last run, or else the start, if it lies so far ahead that a clock must be wrong, and suppresses a run. */
+/**
+ * The last run, or else the start, if it lies so far ahead that a clock must be wrong.
+ *
+ * Rule P11.8: Such a run, start or release blocks the job, and is reported until an operator
+ * forgets the runs. It is not corrected, because the leader's own clock may be the wrong one.
+ */
 export function findMisdated(
   last: Misdated | undefined,
   startedMs: number | undefined,

@@ -1,9 +1,6 @@
 /**
  * Holds what all jobs of one elector share, and handles operators' requests about any job of the
- * cluster.
- *
- * Standbys also check whether a job was started. Nodes ask about jobs only while their web UI is open. A leader without
- * the schedule must not hide a silent job. If runs were gossiped, each would be sent to the whole fleet.
+ * cluster. Runs are read from etcd on request, because gossip would send each to the whole fleet.
  */
 import type { ElectionName } from '@herald/core';
 import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';

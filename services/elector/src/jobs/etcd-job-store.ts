@@ -1,13 +1,13 @@
 /**
- * Stores the record of a job's runs in etcd. A write succeeds only if three things are unchanged:
- * the writer's leader key, the record and the orders, and the mark of the accepted history. So no
- * two leaders claim the same run, no leader claims a run of a held job, and no leader writes to an
- * etcd that was replaced.
+ * Reads and writes a job's record and its orders in etcd.
  *
- * Rule P11.1: A leader claims a due time in one transaction, before its run begins. The transaction succeeds only if
- * the leader's key, the record of the last runs and the mark of etcd's history are unchanged since they were read. If
- * the answer is lost, the leader reads the record again. If that shows its claim, it writes the claim once more,
- * because the read may be stale. A record that is older than one that this leadership has read or written is not used.
+ * Rule P11.1: A leader claims a due time in one transaction before the run begins. That succeeds
+ * only if its key, the record and the mark of etcd's history are unchanged since they were read. If
+ * the answer is lost and a new read shows the claim, the leader writes it once more, because the
+ * read may be stale. It never uses an older record than one that this leadership has seen.
+ *
+ * Rule P11.5: No run is claimed while a hold is stored in etcd, because the orders must be
+ * unchanged too. Due times before the release are skipped.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';

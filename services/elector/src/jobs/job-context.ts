@@ -1,8 +1,4 @@
-/**
- * Herald detects that `close()` or `stepDown()` is called from inside the leader's work only if that work is a job's
- * run. The detection needs `AsyncLocalStorage`, which slows down every promise of the process up to Node 22. Runs are
- * rare. Refused: the same for loops and guarded calls.
- */
+/** What a job needs from its elector and its election. */
 import type { NodeId, Random, Warn } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';

@@ -1,16 +1,13 @@
 /**
- * The driver of a job, for a schedule and for `herald once`. While its elector leads, it reads the
- * record of its runs, decides, and acts. A run is first claimed in etcd, with a write that only the
- * leader can make. Then the leadership is checked against the clock, and then the run begins. So a
- * due time is begun at most once, even if a process is killed or paused, or a message is lost. If
- * the answer to a claim is lost, the record is read again, and the leadership recognizes its own
- * claim.
+ * Drives a job, for a schedule and for `herald once`. While its elector leads, it reads the record
+ * of the runs, and carries out what `decide-run.ts` decides.
  *
- * Rule P11.2: After the claim the leader checks its own deadline (P1.1), and then the run begins.
+ * Rule P11.2: The leader claims a run in etcd, then checks its own deadline (P1.1), and then
+ * begins. So a due time is begun at most once, even if a process is killed or paused.
  *
- * Rule P12.1: First, the leader stops claiming new runs of its job. It otherwise leads as usual until the current run
- * has ended and its result is written, or until the finish timeout has passed. A run that was never told to stop is
- * recorded with its own result. A run that was told to stop is recorded as cut off, whatever it returns.
+ * Rule P12.1: In a planned change the leader claims no new run, but leads as usual until the
+ * current run's result is written, or the finish timeout has passed. A run that was told to stop is
+ * recorded as cut off, whatever it returns.
  */
 import { assertNever, Backoff, isInstance } from '@herald/core';
 import type { NodeId } from '@herald/core';

@@ -1,9 +1,4 @@
-/**
- * When a job is due next, from its record.
- *
- * The next run is planned from the last run's due time, not from its end. Otherwise a run that became due during a long
- * run would be lost. Refused: making up for every missed time.
- */
+/** When a job is due next, from its record, or why a wrong clock keeps it from becoming due. */
 import type { ElectionName } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
 import { findMisdated, futureRunError } from './decide-run.ts';

@@ -1,12 +1,10 @@
 /**
- * What operators have ordered for a job, and the manual runs that resulted. Orders have their own
- * key in etcd, because an elector of an earlier build drops unknown fields when it rewrites the
- * job's record. The separate key also keeps a manual run from changing the last due time. This file
- * does no I/O.
+ * What operators have ordered for a job, and the manual runs that resulted. Pure. Orders have their
+ * own key in etcd, because an earlier build drops unknown fields when it rewrites the job's record.
  *
- * Rule P11.6: An operator's order to run begins at most one run. That run is claimed after the result of the previous
- * run was recorded, and does not change the last due time. The order is dropped if the lineage is raised. Orders are
- * refused while an elector that would ignore them is a candidate.
+ * Rule P11.6: An order to run begins at most one run, after the previous result was recorded, and
+ * does not change the last due time. It is dropped if the lineage is raised. Orders are refused
+ * while an elector that would ignore them is a candidate.
  */
 import { limits } from '@herald/core';
 import type { ElectionName } from '@herald/core';

@@ -1,10 +1,9 @@
 /**
- * One run of a job by a short-lived process, such as one that cron starts. The process handles
- * either the latest due time before its start, or one manual run. `job.ts` does the work as for any
- * schedule, and this file only decides when the process is done.
+ * One run of a job by a short-lived process: either the latest due time before its start, or one
+ * manual run. `job.ts` does the work, and this file only decides when the process is done.
  *
- * `herald once` takes the due time from its schedule. It is a candidate, but not a member. On a machine that is late,
- * cron starts it at another minute. It lives only for seconds, so members should not link to it.
+ * The due time comes from the schedule, because a late machine starts the process at another
+ * minute. The process is a candidate but not a member, because it lives only for seconds.
  */
 import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';

@@ -2,12 +2,8 @@
  * Computes when a job is due, from five crontab fields and a time zone. Pure, so every machine gets
  * the same answer at any time.
  *
- * The calculation is croner's, the only library of its kind that handles daylight saving changes: a
- * time of day that occurs twice is due once, and one that is skipped is due right after the gap. If
- * croner and Debian's cron read a line differently, cron's reading is used.
- *
- * Schedules are in UTC by default, even for `herald once`. Another default would run jobs twice during an upgrade.
- * Refused: the machine's time zone.
+ * A time of day that occurs twice is due once, and one that is skipped is due right after the gap.
+ * If croner and Debian's cron read a line differently, cron's reading is used.
  */
 import { Cron } from 'croner';
 import type { CronOptions } from 'croner';

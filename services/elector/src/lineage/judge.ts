@@ -1,32 +1,13 @@
 /**
  * Decides whether etcd still has the history that this elector and the tier know. A pure function
- * of one linearizable read, of what was known before that read was begun, and of the mark that
- * electors leave in etcd.
+ * of one linearizable read, and of what was known before that read began.
  *
- * The mark identifies one of etcd's histories. A snapshot holds it like any other key, so it
- * records two facts that a restore can change:
- *
- * - The cluster that it was written in. etcd makes that id from the peers' addresses and the
- *   cluster's token (`RaftCluster.genID`), so the id reveals every restore under a new token, but
- *   no restore under the same flags.
- * - The *surplus*: the number of entries in raft's log minus the number of etcd's revisions. Each
- *   revision is an entry, so the surplus never shrinks while an etcd lives, and `snapshot restore`
- *   begins a new log. This is only a hint. The new log regains the surplus through entries that are
- *   not revisions, such as leases and `alarm list`, and some releases show the log to root only.
- *
- * An etcd that was wiped has no mark. One whose disk was rolled back, or whose log has regained the
- * surplus, looks just as it did at that earlier time, so only an elector that knows a later
- * revision can notice the loss. The first elector that notices writes the loss into the mark for
- * all others.
- *
- * A stale read looks like a loss too, so `tracker.ts` confirms the verdict before it acts.
+ * Electors identify a history by its *mark*, the key `.lineage`. A wipe removes the mark, and a
+ * restore can contradict its cluster id or its surplus. An etcd whose disk was rolled back looks
+ * just as it did earlier, so only an elector that knows a later revision can notice that loss.
  *
  * An elector leaves an accepted history only for a higher lineage, which only an operator can
- * write. The elections are checked as well: `campaign/decide.ts` compares the tier's record of each
- * with etcd's candidates.
- *
- * The key `.lineage` holds the id of etcd's cluster, and how far the index of Raft's log was ahead of etcd's revision.
- * A wipe removes the key, a new token changes the id, and a restore starts a new log.
+ * write. A stale read looks like a loss too, so `tracker.ts` confirms the verdict before it acts.
  */
 import { formatVersion } from '@herald/core';
 import type { Version } from '@herald/core';
@@ -39,11 +20,16 @@ export const lineageMax = 2 ** 32 - 1;
 export interface Mark {
   /** Counter of etcd's histories; 0 is the first. */
   readonly lineage: number;
-  /** The cluster that the mark was written in, as etcd's answers name it. */
+  /**
+   * The cluster that the mark was written in. etcd makes this id from the peers' addresses and the
+   * token (`RaftCluster.genID`), so it reveals no restore under the same flags.
+   */
   readonly clusterId: string;
   /**
-   * A lower bound of how far the raft log was ahead of the revision. Absent if etcd did not report
-   * it, and in marks of earlier builds.
+   * A lower bound of the raft log's index minus the revision. It never shrinks while an etcd lives,
+   * but `snapshot restore` begins a new log. It is only a hint, because that log can regain it
+   * within a few dozen requests, such as grants. Absent if etcd did not report its log, and in
+   * marks of earlier builds.
    */
   readonly surplus?: bigint | undefined;
   /** Why this history was lost; absent while it is intact. */

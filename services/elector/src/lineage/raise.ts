@@ -1,12 +1,9 @@
 /**
- * Recovers from a lost history by writing a mark with a higher lineage. An operator requests this
- * through any elector. This file decides when a raise is allowed, and to which lineage.
+ * Recovers from a lost history by writing a mark with a higher lineage, at an operator's request.
  *
  * The lineage is raised only if that is needed, so a command given by mistake changes nothing.
- * After a loss it is raised only when no leader can be left. Leases of the old etcd mean nothing in
- * the new one, so a successor must not begin before its predecessor's last record has expired.
- *
- * `lineage raise` waits until the last leader's record has expired. The new etcd does not know the old leases.
+ * After a loss it is raised only when the last leader's record has expired, because the new etcd
+ * does not know the old leases.
  */
 import { formatVersion, recordStatus, validForMs } from '@herald/core';
 import type { Logger } from '@herald/program/log';

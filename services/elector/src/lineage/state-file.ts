@@ -1,22 +1,14 @@
 /**
- * Saves etcd's latest known revision in a folder, for the elector's next start. An etcd whose disk
- * was rolled back looks just as it did at that earlier time. Unless an elector remembers a later
- * revision, that etcd issues the same epochs a second time.
+ * Saves etcd's latest known revision in a folder, so that a restarted elector still notices an etcd
+ * that was rolled back and would issue the same epochs again.
  *
- * **When it is written.** An epoch has to be in the file before its elector leads, or a crash right
- * afterwards would lose the epoch. The elector writes it as soon as its key is created, so a
- * standby that takes over does not wait for the disk. Other electors' epochs are written when their
- * records arrive. So there is one write for each of this elector's keys and for each new leader,
- * and none for a renewal. Revisions could also be reserved in steps, ahead of their use, which
- * would save some of these writes; but a revision that was reserved and never reached would look
- * like a loss.
+ * An epoch has to be in the file before its elector leads, or a crash would lose it. It is written
+ * when the key is created, so a takeover does not wait for the disk. Other electors' epochs are
+ * written when their records arrive. If the folder cannot be used, the elector warns and leads
+ * anyway.
  *
- * **How.** A temporary file is written and synced, renamed, and the folder is synced: a crash
- * leaves the previous file or the new one. Each elector writes a file of its own and reads those of
- * its whole cluster, so that electors that share a folder do not overwrite each other's state.
- *
- * If the folder cannot be used, the elector leads anyway. A warning is logged, and the next write
- * tries again.
+ * Each elector writes a file of its own and reads those of its whole cluster, so electors can share
+ * a folder.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';

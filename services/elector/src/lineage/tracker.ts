@@ -1,27 +1,13 @@
 /**
- * Tracks the etcd history that an elector has accepted, or the reason why it refuses the current
- * one. All elections of the elector share it.
+ * Tracks the etcd history that an elector has accepted, or why it refuses the current one.
  *
- * A refusal lasts until an operator raises the lineage, whatever etcd shows meanwhile. The revision
- * of a wiped etcd eventually passes the old one, but that repairs nothing. The first elector to
- * refuse writes the reason into the mark (the key that identifies etcd's history), so electors that
- * start later, or that have not noticed the loss, refuse too.
+ * A refusal lasts until an operator raises the lineage, even if the revision of a wiped etcd passes
+ * the old one. The first elector to refuse writes the reason into the mark (`judge.ts`), so all
+ * others refuse too.
  *
  * One read is not enough to refuse, because older etcd releases can answer with stale data. A read
- * that shows a loss opens a *doubt*. During a doubt all reads are discarded, so no leadership
- * begins and no renewal counts. A read through raft's log, which cannot be stale, settles the
- * doubt.
- *
- * An answer from another cluster is refused at once, unless a higher lineage is known. In that case
- * the change of cluster is no surprise, and the read may simply predate the new cluster's mark.
- *
- * A restore under the same cluster token begins a new Raft log, but that sign can be gone after a few dozen requests.
- * With authentication on, etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31 and 3.6.0 to 3.6.11 show their log only
- * to root.
- *
- * A loss of history is confirmed by a read through Raft's log, and by looking up the latest write that the elector saw.
- * Older etcd can answer with stale data, and the revision of a restored one can catch up between two reads. Refused: a
- * lower Raft term as proof: a deposed leader reports one too.
+ * that shows a loss opens a *doubt*. All reads are then discarded, so no leadership begins and no
+ * renewal counts, until a read through raft's log, which cannot be stale, settles the doubt.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
@@ -338,6 +324,8 @@ export class LineageTracker {
   }
 
   #isDoubtful(verdict: LineageVerdict): boolean {
+    // Another cluster is refused at once, unless a higher lineage is known. The read may then
+    // simply predate the new cluster's mark.
     if (verdict.kind === 'lost' && verdict.isElsewhere) {
       return this.#refusal === undefined && verdict.lineage > this.lineage;
     }
@@ -384,7 +372,7 @@ export class LineageTracker {
   }
 
   /**
-   * Returns a verdict of loss if etcd's history lacks the latest write that this elector has seen.
+   * Looks up the witness, because the revision of a restored etcd can catch up between two reads.
    */
   async #missingWrite(limits?: CallLimits): Promise<LineageVerdict | undefined> {
     const { lineage } = this;
@@ -414,6 +402,10 @@ export class LineageTracker {
     void this.#markAsLost(read);
   }
 
+  /**
+   * With authentication on, etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31 and 3.6.0 to
+   * 3.6.11 show their log only to root.
+   */
   #warnOfStatus(): void {
     if (this.#hasWarnedOfStatus) return;
     this.#hasWarnedOfStatus = true;

@@ -1,5 +1,6 @@
 /**
- * Runs a command while, and only while, an elector leads.
+ * Runs a command while, and only while, an elector leads. A command that ends by itself gives up
+ * the leadership, unless it is the run of a job.
  *
  * | what happens                        | how the command ends                               |
  * | ----------------------------------- | -------------------------------------------------- |
@@ -9,19 +10,6 @@
  * | it fails its check                  | SIGKILL, and then the leadership is given up       |
  * | this process is killed              | by its guardian: SIGTERM, SIGKILL at the deadline  |
  * | this process is stopped             | by its guardian: SIGKILL at the deadline           |
- *
- * When the command ends by itself, its leadership is given up. A job keeps its leadership, and its
- * command runs again when it is due. Background processes of a job's command belong to the run, and
- * have until the stop timeout to end by themselves.
- *
- * A command is ended when its leadership ends, and started again for the next one. Herald could not tell whether a
- * running command had obeyed an order to stop leading. Refused: telling a standby to stop leading.
- *
- * Rule P1.10: The command of `herald run` runs only while `herald run` leads. It starts only after the guardian has
- * been told of it. The lease is given back only when no process of the command's session can run and the file of
- * `--standby` is gone, even after a failed health check. If the lease is not renewed, `herald run` or its guardian ends
- * the session and removes that file by the leader's deadline. Without the `/proc` of Linux, only the command's process
- * group is ended.
  */
 import { assert } from '@herald/core';
 import { aborted, visibleText } from '@herald/program';
@@ -77,6 +65,12 @@ export interface RunnerOptions extends StopOptions {
 /** An elector with one election and a last will. */
 export type RunningElector = Pick<Elector, 'elections' | 'includeInLastWill'>;
 
+/**
+ * Rule P1.10: The command starts only after the guardian has been told of it. The lease is given
+ * back only when no process of its session can run and the file of `--standby` is gone, even after
+ * a failed check. If the lease is not renewed, this process or its guardian ends the session and
+ * removes that file by the deadline. Without Linux's `/proc`, only the process group is ended.
+ */
 export class Runner {
   readonly #options: RunnerOptions;
   #group: CommandGroup | undefined;
@@ -172,7 +166,8 @@ export class Runner {
   }
 
   /**
-   * Runs the command for one due time of a job.
+   * Runs the command for one due time of a job. Its background processes belong to the run, and
+   * have until the stop timeout to end by themselves.
    *
    * @throws CommandFailed with the exit code, when that is not 0
    */

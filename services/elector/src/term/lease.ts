@@ -1,9 +1,11 @@
 /**
- * The lease of an elector, with the deadline that each renewal moves. All tickets (`ticket.ts`) end with it.
+ * The lease of an elector, with the deadline that each renewal moves.
  *
- * Rule P1.1: `isLeader()` compares its deadline with the clock when it is called. No timer has to fire first. The
- * deadline is the time when the renewal was sent, plus the granted TTL, minus a margin. All leaderships of a process
- * share one lease, so all of them end if it is lost.
+ * Rule P1.1: `isLeader()` compares the deadline with the clock when it is called, so no timer has
+ * to fire first. All leaderships of an elector share the lease, and end with it.
+ *
+ * Rule P1.2: etcd counts the TTL from the arrival of a renewal, and the elector from its sending,
+ * so a successor can lead only after the deadline. A margin covers clocks of different speed.
  */
 import { assert } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
@@ -52,10 +54,7 @@ export class Lease {
     return this.#tickets;
   }
 
-  /**
-   * The deadline on this clock: the end of the lease minus a margin. The end is counted from when
-   * the renewal was sent. etcd starts counting later, so a successor begins after this deadline.
-   */
+  /** The deadline on this clock: the end of the lease minus the margin. */
   get untilMs(): number {
     return this.#untilMs;
   }

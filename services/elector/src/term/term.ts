@@ -4,13 +4,11 @@
  *     1. the run finishes ──▶ 2. nothing new begins ──▶ 3. work in progress ends ──▶ 4. the ticket ends
  *                                `open` ends here                                       `held` ends here
  *
- * The ticket (`ticket.ts`) leads during all these steps, so its lease and its record are
- * still renewed. If the ticket ends for any reason, all waits end at once. Each request for a
- * hand-over goes through these steps on its own. The request with the shortest wait therefore
- * decides, and a later request never extends a limit.
+ * Each request for a hand-over goes through these steps on its own. So the request with the
+ * shortest wait decides, and a later one never extends a limit.
  *
- * Rule P12.2: Once a running job has finished, the leader stops accepting new work: `isLeader()` is false, signals
- * abort, the guard and `/leader` refuse, and a command gets SIGTERM.
+ * Rule P12.2: From step 2 on, `isLeader()` is false, signals abort, the guard and `/leader` refuse,
+ * and a command gets SIGTERM.
  */
 import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -75,6 +73,13 @@ const isOfJob: WorkFilter = ({ kind }) => kind === 'run' || kind === 'result';
 const isKillable: WorkFilter = ({ kill }) => kill !== undefined;
 const isAny: WorkFilter = () => true;
 
+/**
+ * Rule P12.4: The leader hands over after the stop timeout at the latest, and logs what it was
+ * waiting for. All waits end at once if the ticket ends, as with a lost lease or a known successor,
+ * or at a second signal. A failed health check ends a leadership without waiting too, but is
+ * ignored once a hand-over has begun. A process that shuts down then stays for its callers
+ * (`linger.ts`).
+ */
 export class Term {
   readonly ticket: Ticket;
   /** The leadership as loops and runs see it: it ends when nothing new may begin. */

@@ -1,9 +1,8 @@
 /**
- * The work that is in progress under one leadership. A hand-over waits for it.
+ * The work that is in progress under one leadership.
  *
- * Rule P12.3: The leader keeps its key until the bodies of its `leadership()` loops, its guarded calls, its run and its
- * command have ended. P1 also holds in this phase. The lease and the record are still renewed, and guarded calls in
- * progress still see a valid leadership.
+ * Rule P12.3: In a planned change the leader keeps its key until this work has ended. Meanwhile the
+ * lease and the record are renewed, so P1 holds, and guarded calls still see a valid leadership.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Changes } from '../time/wait.ts';
@@ -77,8 +76,8 @@ export class WorkInProgress {
 }
 
 /**
- * Tracks which piece of work the calling code belongs to. Up to Node 22 this tracking slows down
- * every promise of the process, so it is enabled only for runs of a job, and disabled between them.
+ * Lets `close()` and `stepDown()` detect the work that calls them. Up to Node 22 this slows down
+ * every promise of the process, so it is enabled only during runs of a job, which are rare.
  */
 const context = new AsyncLocalStorage<Work>();
 let contextUsers = 0;

@@ -1,7 +1,7 @@
+/** A clock for tests that jumps to its next timer whenever nothing else is left to do. */
 import assert from 'node:assert/strict';
 import { Clock, processClock } from '../time/clock.ts';
 
-/** Jumps to its next timer whenever nothing else is left to do. */
 export class JumpingClock extends Clock {
   #atMs = 0;
   readonly #timers = new Set<{ readonly dueMs: number; readonly then: () => void }>();
