@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { after, test } from 'node:test';
 import { eventually, ownNetwork, runHerald, startEtcd, startHerald } from '@herald/testbed';
+import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
+import { tlsCluster } from '../test-support/tls-party.ts';
 
 ownNetwork();
 
@@ -63,4 +65,25 @@ test('members lead, join and hand over by their last will, and name the slow nam
   delayMs = 'never';
   await first.kill();
   await second.logged('leadership started');
+});
+
+test("TLS checks etcd's name, and not the address behind it", async () => {
+  delayMs = 0;
+  await using certificates = await TemporaryCertificates.create(tlsCluster);
+  const hosts = ['127.0.0.1', 'right.test'];
+  const { files: server } = await certificates.write('etcd', { commonName: 'etcd', hosts });
+  const { files: client } = await certificates.write('client', { commonName: 'client' });
+  await using secure = await startEtcd({ tls: { server, client } });
+  const electorAt = (host: string) =>
+    startHerald([
+      ...['elector', '--id', 'one', '--election', 'payments', '--listen', '127.0.0.1:0'],
+      ...['--advertise', '127.0.0.1:1'],
+      ...['--etcd', secure.endpoint.replace('127.0.0.1', host), '--etcd-ca', client.ca],
+      ...['--etcd-cert', client.cert, '--etcd-key', client.key, '--etcd-wait', '5s'],
+    ]);
+  await using right = electorAt('right.test');
+  await using wrong = electorAt('wrong.test');
+  await right.logged('leadership started');
+  await wrong.ended();
+  assert.match(wrong.stdout + wrong.stderr, /wrong.test. is not in the cert's altnames/);
 });

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
 import { once } from 'node:events';
+import { syncBuiltinESMExports } from 'node:module';
 import { createServer } from 'node:net';
 import { describe, it } from 'node:test';
 import { linkId, parseAddress } from '@herald/core';
 import type { CloseCause } from '@herald/core';
-import { listenOnLoopback } from '@herald/testbed';
+import { eventually, listenOnLoopback } from '@herald/testbed';
+import { lateLookUpOf } from '@herald/wire/look-up-host';
 import { causeIn, Dialer } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 
@@ -29,6 +32,38 @@ describe('a dial', () => {
     server.close();
     await once(server, 'close');
     assert.equal(await look(), 'refused');
+  });
+
+  it('that waits for the name server is not blamed on the peer, until that look-up has failed', async (t) => {
+    let fail = (): void => undefined;
+    const unanswered = () =>
+      new Promise((_, reject) => {
+        fail = () => reject(Object.assign(new Error('no such name'), { code: 'ENOTFOUND' }));
+      });
+    t.mock.method(dns, 'lookup', unanswered);
+    syncBuiltinESMExports();
+    t.after(() => {
+      t.mock.restoreAll();
+      syncBuiltinESMExports();
+    });
+    const causes: CloseCause[] = [];
+    const dialer = new Dialer(undefined, new FrameCounter(), {
+      dialed: () => assert.fail('the name has no address'),
+      failed: (_link, _reason, cause) => causes.push(cause),
+    });
+    const address = parseAddress('slow.test:7400');
+    dialer.dial({ kind: 'dial', link: linkId(1), address, how: 'look' });
+    dialer.dial({ kind: 'dial', link: linkId(2), address, how: 'link' });
+    await eventually('both dials to end', () => causes.length === 2);
+    fail();
+    await eventually('the look-up to end', () => lateLookUpOf('slow.test') === undefined);
+    dialer.dial({ kind: 'dial', link: linkId(3), address, how: 'look' });
+    await eventually('a second of waiting', () =>
+      / [1-9]\d*\./.test(lateLookUpOf('slow.test') ?? ''),
+    );
+    fail();
+    await eventually('the third dial to end', () => causes.length === 3);
+    assert.deepEqual(causes, ['ended', 'ended', 'lost']);
   });
 
   it('that fails on this machine is not blamed on the peer', () => {

@@ -5,7 +5,7 @@
 import { connect } from 'node:net';
 import { connectivityState } from '@grpc/grpc-js';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { splitAddress } from '@herald/core';
+import { hostOf, splitAddress } from '@herald/core';
 import type { Address, CloseCause, Effect, LinkId, CertifiedIdentity } from '@herald/core';
 import {
   GossipClient,
@@ -16,10 +16,12 @@ import {
   memberFactsIn,
 } from '@herald/wire';
 import type { ReceivedMessage, SentMessage } from '@herald/wire';
-import { socketLookup } from '@herald/wire/look-up-host';
+import { lookUpPatiently, socketLookup, whyNoAddress } from '@herald/wire/look-up-host';
 import { dialedStream } from './grpc-streams.ts';
 import type { FrameStream } from './link-stream.ts';
 import type { FrameCounter } from './frame-counter.ts';
+import { dropOldest } from './oldest.ts';
+import { isName } from './seed-names.ts';
 import type { Gatekeeper } from './tls/index.ts';
 
 export interface DialerListener {
@@ -28,12 +30,18 @@ export interface DialerListener {
   failed(link: LinkId, reason: string, cause: CloseCause): void;
 }
 
+/** How long a dial waits for the first address of a name. It must end before the core gives up. */
+const firstLookUpMs = 500;
+const unknownHostsMax = 1_024;
+
 export class Dialer {
   readonly #gate: Gatekeeper | undefined;
   readonly #listener: DialerListener;
   readonly #frames: FrameCounter;
   /** What cancels each dial that is in progress. */
   readonly #pending = new Map<LinkId, () => void>();
+  /** Names whose slow look-up has failed. */
+  readonly #unknownHosts = new Set<string>();
 
   constructor(gate: Gatekeeper | undefined, frames: FrameCounter, listener: DialerListener) {
     this.#frames = frames;
@@ -48,6 +56,7 @@ export class Dialer {
    * fail after a mass failure.
    */
   dial({ link, address, how }: Extract<Effect, { kind: 'dial' }>): void {
+    if (isName(address)) this.#endIfNameIsSlow(link, hostOf(address));
     if (how === 'link') this.#openChannel(link, address);
     else {
       this.#connect(link, address, () => {
@@ -72,6 +81,23 @@ export class Dialer {
     if (!this.#pending.has(link)) return; // cancelled
     this.cancel(link);
     this.#listener.failed(link, reason, cause);
+  }
+
+  /**
+   * A dial that still waits for the name server reveals nothing about the peer, but its time-out
+   * would close links and raise a suspicion. The look-up goes on, for the next dial. If it fails,
+   * later dials count, because the name of a stopped container can fail slowly too.
+   */
+  #endIfNameIsSlow(link: LinkId, host: string): void {
+    setTimeout(() => {
+      const cause = whyNoAddress(host);
+      if (cause === undefined || this.#unknownHosts.has(host)) return;
+      lookUpPatiently(host).catch(() => {
+        this.#unknownHosts.add(host);
+        dropOldest(this.#unknownHosts, unknownHostsMax);
+      });
+      this.#fail(link, cause, 'ended');
+    }, firstLookUpMs).unref();
   }
 
   #connect(link: LinkId, address: Address, accepted: () => void): void {

@@ -7,6 +7,7 @@ import { limits } from '@herald/core';
 import type { Address, CloseCause, Effect, LinkId, MemberView } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import { readableReason, wrongPort, wrongPortAdvice } from '@herald/wire';
+import { slowLookUpAdvice } from '@herald/wire/look-up-host';
 import { Acceptance } from './acceptance.ts';
 import { nowMs } from './clock.ts';
 import { localFailure } from './dialer.ts';
@@ -50,6 +51,7 @@ const explanations: readonly (readonly [RegExp, string])[] = [
     /no greeting in time|nobody answers/,
     'timed out: that machine is gone, a firewall drops what we send, or it is not a Herald port',
   ],
+  [/the name server has not answered/, `the name server is slow: ${slowLookUpAdvice}`],
   [wrongPort, wrongPortAdvice],
   [/UNIMPLEMENTED|without gRPC status/, wrongPortAdvice],
   [
