@@ -6,6 +6,7 @@
  */
 import { LogThrottle } from '@herald/member';
 import { describeTrouble, isElectorError } from '../errors.ts';
+import { isUnreachable } from '../etcd/etcd-errors.ts';
 import type { Cause } from '../term/cause.ts';
 import type { Lease } from '../term/lease.ts';
 import type { LoopContext } from './context.ts';
@@ -149,7 +150,7 @@ export class RenewalReport {
   }
 
   get #isRefused(): boolean {
-    return this.#error !== undefined && !isElectorError(this.#error, 'ETCD_UNREACHABLE');
+    return this.#error !== undefined && !isUnreachable(this.#error);
   }
 
   #warnOfCloseCall(isAnswered: boolean): void {

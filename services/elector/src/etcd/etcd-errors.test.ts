@@ -13,7 +13,6 @@ const texts = {
     '15 DATA_LOSS: etcdserver: corrupt cluster',
     '2 UNKNOWN: etcdserver: too many requests',
     '16 UNAUTHENTICATED: etcdserver: invalid auth token',
-    '3 INVALID_ARGUMENT: etcdserver: revision of auth store is old',
     '12 UNIMPLEMENTED: Received HTTP status code 404',
     '9 FAILED_PRECONDITION: etcdserver: a reason of the future',
   ],

@@ -9,7 +9,7 @@
 import { ClientClosedError } from 'etcd3';
 import { messageOf } from '@herald/core';
 import { readableReason } from '@herald/wire';
-import { ElectorError } from '../errors.ts';
+import { ElectorError, isElectorError } from '../errors.ts';
 import type { ElectorErrorCode } from '../errors.ts';
 
 /**
@@ -36,7 +36,9 @@ const refusals = {
     'Received HTTP status code', // grpc-js: the server is not etcd, or is a proxy without an etcd
   ],
   /** The token is no longer valid. Nothing was done. */
-  token: ['invalid auth token', 'revision of auth store is old', 'revision in header is old'],
+  token: ['invalid auth token'],
+  /** Users or roles were edited after the token was issued. Nothing was done, and every member refuses it. */
+  edited: ['revision of auth store is old', 'revision in header is old'],
   /** This user may not do this. Nothing was done. */
   user: [
     'user name is empty',
@@ -60,6 +62,8 @@ export type RefusalKind = keyof typeof refusals;
 const codeByRefusal: Readonly<Record<RefusalKind, ElectorErrorCode>> = {
   member: 'ETCD_UNREACHABLE',
   token: 'ETCD_UNREACHABLE',
+  // It passes by itself, and callers give up at `ETCD_REFUSED`.
+  edited: 'ETCD_UNREACHABLE',
   user: 'ETCD_REFUSED',
   open: 'ETCD_REFUSED',
   lease: 'LEASE_LOST',
@@ -77,6 +81,15 @@ export function refusalKindOf(error: unknown): RefusalKind | undefined {
   const message = messageOf(error);
   const kinds = Object.keys(refusals) as RefusalKind[];
   return kinds.find((kind) => refusals[kind].some((text) => message.includes(text)));
+}
+
+/** It keeps etcd's words, by which `refusalKindOf` knows the error. */
+export const editedReason =
+  'an edit of its users or roles has voided the token (revision of auth store is old)';
+
+/** Whether no member could serve. A token that an edit has voided has the same code. */
+export function isUnreachable(error: unknown): boolean {
+  return isElectorError(error, 'ETCD_UNREACHABLE') && refusalKindOf(error) !== 'edited';
 }
 
 /**
@@ -121,7 +134,7 @@ export function fromEtcd(thrown: unknown, what: string, endpoint: string): Elect
 
 /** Whether the connection may be the cause, so that another endpoint may succeed. */
 export function isConnectionTrouble(error: ElectorError): boolean {
-  if (error.code === 'ETCD_UNREACHABLE' || error.code === 'ETCD_TIMEOUT') return true;
+  if (isUnreachable(error) || error.code === 'ETCD_TIMEOUT') return true;
   // A watch can also be cancelled because the member cannot serve.
   return refusalKindOf(error) === 'member';
 }
@@ -171,6 +184,7 @@ const remedies: readonly (readonly [RegExp, RegExp, string])[] = [
 
 /** A readable reason why the call failed, with a remedy if one is known. */
 export function reasonOf(thrown: unknown, endpoint: string): string {
+  if (refusalKindOf(thrown) === 'edited') return editedReason;
   const message = messageOf(thrown);
   const remedy = remedies.find(([scheme, text]) => scheme.test(endpoint) && text.test(message));
   return remedy?.[2] ?? readableReason(message);

@@ -26,6 +26,7 @@ import {
   fromEtcd,
   isConnectionTrouble,
   isLeaderChanged,
+  isUnreachable,
   isUnsent,
   refusalKindOf,
 } from './etcd-errors.ts';
@@ -185,7 +186,7 @@ export class EtcdSession implements Disposable {
         error.code === 'LEASE_LOST' ||
         (index === 0 && (wasFailing || !isConnectionTrouble(error))),
     }).catch((error: unknown) => {
-      this.#isFailing = isElectorError(error, 'ETCD_UNREACHABLE') && isRepeatable;
+      this.#isFailing = isUnreachable(error) && isRepeatable;
       throw error;
     });
     this.#isFailing = false;

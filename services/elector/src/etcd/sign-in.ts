@@ -146,7 +146,7 @@ export class SignIn {
   isSpent({ text, user }: Token, error: unknown): boolean {
     const refusal = refusalKindOf(error);
     const isOther = () => text === '' || !isDeepStrictEqual(this.#options.user(), user);
-    return refusal === 'token' || (refusal === 'user' && isOther());
+    return refusal === 'token' || refusal === 'edited' || (refusal === 'user' && isOther());
   }
 
   /** Delays the next sign-in if `token` was refused before any call had succeeded with it. */

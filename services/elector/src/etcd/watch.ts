@@ -7,6 +7,7 @@ import type { IWatchResponse } from 'etcd3';
 import { ElectorError } from '../errors.ts';
 import { isAborted } from '../time/wait.ts';
 import { fromBytes } from './bytes.ts';
+import { editedReason, refusalKindOf } from './etcd-errors.ts';
 import type { EtcdSession } from './session.ts';
 import type { Token } from './sign-in.ts';
 
@@ -86,6 +87,7 @@ function toChange({ type, kv }: IWatchResponse['events'][number]): KeyChange {
 function reasonOf({ cancel_reason, compact_revision }: IWatchResponse): string {
   const isCompacted = BigInt(compact_revision) > 0n;
   if (isCompacted) return `its start was compacted away, up to revision ${compact_revision}`;
+  if (refusalKindOf(cancel_reason) === 'edited') return editedReason;
   return `cancelled: ${cancel_reason || 'etcd gave no reason'}`;
 }
 
