@@ -2,10 +2,10 @@
  * The connections of one session. At rest there is one, the *present* connection. *Spares* to the
  * next endpoints exist only while calls are late, or the token is kept alive (`sign-in.ts`).
  *
- * Rule P15.3: In trouble, an elector sends each call up to three times, and has up to six connections to an etcd of
- * three members. A standby renews twice as often while answers are outstanding. A call is late only if it takes longer
- * than the last one did, and pauses of the process hardly count. So at an etcd that stays slow, an elector returns to
- * two connections, and sends at most twice as much as at rest.
+ * Rule P15.3: In trouble, an elector sends each call up to three times, over up to six connections
+ * to an etcd of three members, and a standby renews twice as often. A call is late only if it takes
+ * longer than the last one, and pauses of the process hardly count. So if etcd stays slow, the
+ * elector returns to two connections, and sends at most twice as much as at rest.
  */
 import { assert } from '@herald/core';
 import { ElectorError } from '../errors.ts';

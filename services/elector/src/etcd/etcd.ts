@@ -1,13 +1,10 @@
 /**
- * The elector's etcd client: atomic reads of the elections and the mark (the key that identifies
- * etcd's history), conditional writes, and leases. Revisions are bigints, bytes are strings
- * (`bytes.ts`), and no type of etcd3 is exposed.
+ * The elector's etcd client: atomic reads, conditional writes, and leases. Revisions are bigints,
+ * bytes are strings (`bytes.ts`), and no type of etcd3 is exposed.
  *
- * Leases have a connection of their own. A renewal uses both connections, so neither fails unnoticed.
- *
- * Rule P1.5: Each write of a leader to etcd requires that its key still has that create revision. The one exception is
- * the history of leaderships (P16), which decides nothing. A former leader writes to it too, so it requires only that
- * the mark of etcd's history is unchanged.
+ * Rule P1.5: Each write of a leader requires that its key still has the same create revision. The
+ * one exception is the history of leaderships (P16), which decides nothing. A former leader writes
+ * to it too, so it requires only an unchanged mark (`lineage/judge.ts`).
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
 import { electorLimits } from '../config.ts';
@@ -89,6 +86,7 @@ export interface EtcdClientOptions extends Omit<EtcdSessionOptions, 'onCall'> {
 
 export class Etcd implements Disposable {
   readonly #data: EtcdSession;
+  /** Leases have their own connection. A renewal uses both, so neither fails unnoticed. */
   readonly #leases: EtcdSession;
   /** etcd takes the user from a sign-in, or else from the name in a client certificate. */
   readonly #mayBeUser: () => boolean;

@@ -1,15 +1,11 @@
 /**
- * Decides which etcd endpoint is used, and how long a call may take. A call that is safe to repeat
- * is hedged: if it is late or fails, it also goes to the next endpoints, and the session stays with
- * the one that answers. Any other call is sent once.
+ * Decides which etcd endpoint is used, and how long a call may take. A connection is dropped if it
+ * fails, falls silent or reaches another cluster, but not because one call on it was slow.
  *
- * A connection is dropped if it fails or falls silent, but not because one call on it was slow.
- *
- * The session also sees the header of every answer, so it notices when a different cluster answers.
- *
- * Rule P15.2: If a call that is safe to repeat is late, it also goes to the next two endpoints in turn. If it fails, it
- * goes to both at once. The first answer counts. A single endpoint gets a second connection instead. A `callTimeoutMs`
- * that the program sets limits every call.
+ * Rule P15.2: A call that is safe to repeat also goes to the next two endpoints: in turn if it is
+ * late, and at once if it fails. The first answer counts, and the session stays with that endpoint.
+ * A single endpoint gets a second connection instead. Any other call is sent once. A
+ * `callTimeoutMs` that the program sets limits every call.
  */
 import { assert, hostOf } from '@herald/core';
 import type { Random } from '@herald/core';

@@ -1,19 +1,10 @@
 /**
- * Decides when to sign in to etcd for a token. Each sign-in costs etcd a bcrypt comparison, which
- * is 50 to 100 ms of CPU, and needs a Raft leader. So all connections of an elector share one token,
- * and a refused sign-in is retried with back-off, unless the name or the password has changed.
+ * Decides when to sign in to etcd for a token. A sign-in costs etcd 50 to 100 ms of CPU, and needs
+ * a Raft leader. So all connections of an elector share one token, and a refused sign-in is retried
+ * with back-off, unless the name or the password has changed.
  *
- * Rule P15.5: A member that refuses the token holds up only the calls to that member. The others get the token until a
- * sign-in has replaced it. That sign-in serves all connections, and a second one starts only if it is late.
- *
- * Rule P15.6: Every 2 minutes an elector sends its token to each endpoint, so that a hedged call needs no sign-in. If a
- * member has forgotten the token, the elector signs in, but for this reason at most four times an hour.
- *
- * A new token is valid on all members. But each of them forgets it when it restarts, or has not seen it for
- * `--auth-token-ttl`, which is 5 minutes by default (`server/auth/simple_token.go` in etcd).
- *
- * etcd can switch authentication on and off at any time. While it is off it gives no tokens, and
- * some releases (3.4.23) refuse a call that still sends one.
+ * Rule P15.5: A member that refuses the token holds up only the calls to that member. The others
+ * get the token until a sign-in has replaced it. A second sign-in starts only if the first is late.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
@@ -46,7 +37,10 @@ export interface SignInOptions {
 
 /** The result of one sign-in. Tokens are compared by identity, because two sign-ins can give the same text. */
 export interface Token {
-  /** Empty while authentication is off. */
+  /**
+   * Empty while authentication is off. That can change at any time, and some releases (3.4.23) then
+   * refuse a call that still sends a token.
+   */
   readonly text: string;
   readonly user: EtcdUser;
   /** Whether a call has succeeded with it. */
@@ -60,7 +54,11 @@ type Authenticate = (user: EtcdUser) => Promise<string>;
  * outlasts an election in etcd, because the passwords of many electors are checked just after one.
  */
 const lateMs = 2_000;
-/** With etcd's default, a token outlasts one call that is lost. */
+/**
+ * Rule P15.6: This often, an elector sends its token to each endpoint, so that a hedged call needs
+ * no sign-in. A member forgets a token when it restarts, or has not seen it for `--auth-token-ttl`
+ * (`server/auth/simple_token.go` in etcd). The default of 5 minutes outlasts one lost call.
+ */
 const keepAliveMs = 120_000;
 /** Bounds the sign-ins at an etcd that forgets tokens sooner than they are kept alive. */
 const repairMs = 900_000;

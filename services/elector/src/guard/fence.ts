@@ -1,13 +1,10 @@
 /**
- * A fence protects a store from late writes: once it has seen a leadership, it rejects writes from
- * all earlier ones.
+ * A fence protects a store from late writes. A guard checks before the work begins, but a fence
+ * checks where it takes effect, so a leader that was paused in between cannot write
+ * (`docs/FENCING.md`).
  *
- * A guard checks before the work begins. A fence checks where the work takes effect, so a leader
- * that was paused in between cannot write. `docs/FENCING.md` explains why both are needed, and how
- * to do the same in SQL.
- *
- * Rule P8.4: A fence admits a leadership only if it has not admitted a later one, in the order of (lineage, epoch).
- * Tokens are compared by value, even if they arrive as text. A value that is not a token is rejected.
+ * Rule P8.4: A fence admits a leadership only if it has not admitted a later one, in the order of
+ * (lineage, epoch). Tokens are compared by value, even as text. Any other value is rejected.
  */
 import { parseToken, printableToken } from '@herald/core';
 import type { FencingToken, TokenLike } from '@herald/core';

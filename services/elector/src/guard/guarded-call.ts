@@ -1,15 +1,12 @@
 /**
- * Tracks one guarded call, in any protocol. A hand-over treats calls as follows (P12):
+ * Tracks one guarded call, in any protocol, for a hand-over (P12).
  *
- * - A call with a single response is work in progress until its handler has answered and the
- *   response has been sent.
- * - If the caller disconnects first, the handler may still take effect. So the call counts until
- *   the handler answers, or for a minute (`Term.abandon`).
- * - A response stream has no end to wait for. It is ended when no new work may begin
- *   (`stream-ending.ts`), or left alone if `endStreams` is false.
+ * A call with a single response is work in progress until that has been sent. If the caller
+ * disconnects first, the handler may still take effect, so the call counts until the handler
+ * answers, or for a minute (`Term.abandon`).
  *
- * Streams end with the leadership, but unary calls may finish. A watch at the old leader would be silent for ever,
- * whereas a handler knows what it has done.
+ * A response stream has no end to wait for, and would stay silent for ever at a former leader. So
+ * it is ended when no new work may begin (`stream-ending.ts`), unless `endStreams` is false.
  */
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';

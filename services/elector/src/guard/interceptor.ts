@@ -1,20 +1,11 @@
 /**
- * The guard as an interceptor of a grpc-js server. Decides when a call is checked, and what happens
- * to calls in progress when the leadership ends:
+ * The guard as an interceptor of a grpc-js server. If the leadership ends, a call with one response
+ * runs to completion, and a response stream is ended with ABORTED (`guarded-call.ts`).
  *
- * - Before the handler runs the call is refused with NOT_LEADER, and its caller may safely send it
- *   to another server. A call with one request is checked twice, when it arrives and once more when
- *   its request is complete, since a slow sender may take longer than a leadership.
- * - Once the handler runs, a call never ends with NOT_LEADER, because the handler may already have
- *   taken effect.
- * - A call that answers with one message runs to completion, and a planned change waits for it. Its
- *   handler has the leadership's signal, and what it writes is fenced.
- * - A call that answers with a stream would continue as if nothing had happened, so it is ended
- *   with ABORTED. In a planned change its handler may say goodbye first (`stream-ending.ts`).
+ * Rule P8.2: NOT_LEADER means that the call did not run, so its caller may send it elsewhere. Once
+ * the handler runs, the guard never ends a call that way, because it may have taken effect.
  *
- * Rule P8.5: If the interceptor's option `guards` throws, the call is guarded.
- *
- * Rule P8.2: NOT_LEADER means that the call did not run.
+ * Rule P8.5: If the option `guards` throws, the call is guarded.
  */
 import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
 import type { ServerInterceptor } from '@grpc/grpc-js';
@@ -46,7 +37,6 @@ export function guardInterceptor(
 ): ServerInterceptor {
   const guards = checked(() => takeFunction(options.guards ?? isGuarded, 'guards'));
   const endStreams = checked(() => takeYesNo(options.endStreams ?? true, 'endStreams'));
-  // If the function fails, the call is guarded.
   const isForLeader = harmless('guards', (path: string) => guards(path) || false);
   return ({ path, requestStream, responseStream }, call) => {
     if (isForLeader(path) === false) return new ServerInterceptingCall(call);
@@ -81,6 +71,7 @@ export function guardInterceptor(
       })
       .withOnReceiveHalfClose((next) => {
         if (aborted !== undefined) return;
+        // Check a single request again, because a slow sender may outlast a leadership.
         if (requestStream || begins()) next();
       })
       // grpc-js calls `onCancel` whenever a call ends, even if its status has been sent.

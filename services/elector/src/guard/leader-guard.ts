@@ -1,11 +1,10 @@
 /**
- * The guard in the leader's own server decides whether a call may begin. It admits a call if this
- * elector leads at that moment, by its own deadline, and the caller knows of no later leadership.
+ * The guard in the leader's own server decides whether a call may begin. It cannot tell whether the
+ * leadership still holds when the call takes effect. The leadership's signal and a fence cover
+ * that.
  *
- * The guard cannot tell whether the leadership will still hold when the call takes effect. Use the
- * leadership's signal for that and, where it matters, a fence (`fence.ts`).
- *
- * Rule P8.1: A guarded call begins only while its elector leads and its caller knows of no later leader.
+ * Rule P8.1: A guarded call begins only while its elector leads, by its own deadline, and its
+ * caller knows of no later leader.
  */
 import type { ServerInterceptor } from '@grpc/grpc-js';
 import { parseElectionName, takeName, takeObject, withJson } from '@herald/core';

@@ -1,14 +1,11 @@
 /**
- * Decides when the response streams of a leadership are cut, in any protocol.
+ * Decides when the response streams of a leadership are cut, in any protocol. Handlers may say
+ * goodbye through a promise, so nothing reports when they are done. A stream is therefore cut after
+ * a round in which it has not written. Neither the hand-over nor the cut waits for a reader.
  *
- * In a planned change the handlers may say goodbye first. Nothing reports when they have done so,
- * because a handler may react through a promise. So a stream is cut after a round in which it has not
- * written. Compressed streams queue for the thread pool, so they wait until none of them has written
- * and the pool has worked off its queue.
- * Neither the hand-over nor the cut waits for a reader.
- *
- * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their writes were handed to
- * the system. From the signal on its handler receives nothing. Any other end of a leadership cuts it at once.
+ * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their
+ * writes were handed to the system. From the signal on its handler receives nothing. Any other end
+ * of a leadership cuts it at once.
  */
 import { promisify } from 'node:util';
 import { deflate } from 'node:zlib';
@@ -90,6 +87,7 @@ class Streams {
       const writers = new Set(nowMs < untilMs ? this.#writers() : []);
       if (this.#hasUsedPool || [...writers].some(isCompressed)) void this.#probePool();
       this.#hasUsedPool = false;
+      // Compressed streams wait until none has written, and the thread pool has emptied its queue.
       const waitsForPool = nowMs < untilMs && this.#probes > 0;
       this.#timer = undefined;
       for (const stream of this.#open.keys()) {

@@ -1,18 +1,10 @@
 /**
  * The guardian of a last will: a process that waits until its parent is dead, revokes the parent's
- * leases, and exits. If a command runs under the lease (`herald run`), the guardian first ends that
- * command and removes its notice (the file of `--standby`). It also ends the command and removes
- * the notice if the parent is alive but stopped, and so no longer renews the lease.
+ * leases, and exits. It first ends the command of `herald run` and removes the file of `--standby`.
+ * It does those two things at the leader's deadline too, in case the parent is only stopped.
  *
  * One guardian runs beside each elector that has a will, so it has to be small. It loads little but
  * Node's own modules, and has no connection until there is something to do.
- *
- * Rule P1.8: The lease of a dead process is given back early only if none of its threads can run any more. The guardian
- * of a last will therefore acts only when its pipe to the process has closed and the system has given the guardian
- * another parent. A process that is stopped or cut off keeps its lease.
- *
- * A guardian watches a pipe and its parent (P1.8). A closed pipe alone does not prove a crash, because a live process
- * can close one. Refused: process ids: they are reused.
  */
 import { writeSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -106,8 +98,9 @@ async function unmark(group: LeasedGroup | undefined): Promise<void> {
 }
 
 /**
- * A closed pipe does not prove death, because the process may have closed the descriptor. But a
- * process gets a new parent only when no thread of the old one can run any more.
+ * Rule P1.8: A lease is given back early only if no thread of its process can run any more, so a
+ * stopped or cut-off process keeps it. A closed pipe does not prove that, because a live process
+ * can close one. Nor does a process id, because ids are reused. A new parent does.
  */
 async function isDead(pid: number): Promise<boolean> {
   const untilMs = performance.now() + deathMsMax;

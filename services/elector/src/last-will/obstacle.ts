@@ -1,3 +1,4 @@
+/** Detects programs that cannot have the guardian of a last will. */
 import { isMainThread } from 'node:worker_threads';
 
 /** The globals by which runtimes and packagers show what kind of program is running. */

@@ -1,16 +1,7 @@
 /**
- * Revokes the leases of a will. The guardian loads this file, so it imports only Node's own
- * modules and the look-up of names, and the two gRPC calls that it needs are written by hand.
- *
- * The elector's token is tried first, because a sign-in costs 50 to 100 ms. But the token may be
- * invalid: it expires, and etcd forgets it at a restart or when the password changes. In that case
- * the guardian signs in itself.
- *
- * The guardian calls etcd over Node's HTTP/2. The etcd library takes far more memory, and etcd's JSON gateway can be
- * off. Refused: loading HTTP/2 on demand: it delays the revocation.
- *
- * The guardian gets the password through its pipe, and signs in if etcd refuses the elector's token. Tokens expire, and
- * etcd forgets them at a restart or a change of password. Refused: always signing in: it delays the revocation.
+ * Revokes the leases of a will, for the guardian. The two gRPC calls are written by hand over
+ * Node's HTTP/2, because the etcd library takes far more memory, and etcd's JSON gateway can be
+ * off. HTTP/2 is loaded at the start, because loading it on demand would delay the revocation.
  */
 import { connect } from 'node:http2';
 import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';
@@ -42,6 +33,8 @@ export async function revokeLeases(will: Will): Promise<void> {
   for (const [host, addresses] of Object.entries(will.addresses ?? {})) {
     if (addresses !== undefined) rememberAddresses(host, addresses);
   }
+  // Try the elector's token first, because a sign-in costs 50 to 100 ms. But tokens expire, and
+  // etcd forgets them at a restart or when the password changes.
   let { token } = will;
   let signInCount = 0;
 
