@@ -1,3 +1,4 @@
+/** The error for an invalid value, and what the error classes of all packages share. */
 import { tryRead } from './thrown.ts';
 
 /**

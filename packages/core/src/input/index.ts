@@ -1,9 +1,9 @@
 /**
+ * Validation of user input.
+ *
  * Rule K2: Flags and library options accept the same forms. An unknown option of a function gets a warning that names
  * the nearest one.
  */
-
-/** Validation of user input. */
 export { takeAddress, takeDestination } from './destinations.ts';
 export type { CallerLocation, Warn } from './destinations.ts';
 export {

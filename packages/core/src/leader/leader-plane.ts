@@ -2,10 +2,6 @@
  * The leader records that this member holds, and what it knows of each link: which versions the
  * peer holds, and whether the link is a branch of the broadcast tree. `tree.ts` spreads new
  * records, and `repair.ts` repairs losses.
- *
- * An election without a leader is forgotten after 24 h. Records carry their age, and a member rejects one that old if
- * it does not know the election. So a late copy cannot bring the election back. If a member holds 1,024 elections, the
- * oldest one without a leader makes room for a new one.
  */
 import type { MemberContext } from '../context.ts';
 import type { PushFrame, PushMode } from '../frames.ts';

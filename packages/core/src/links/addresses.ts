@@ -1,15 +1,9 @@
 /**
- * The addresses to dial in addition to those of known members: seeds, and members that a peer
- * suggested when it had no room for a link. Also keeps the back-off of every address that failed.
- * Both lists are bounded.
+ * The addresses to dial in addition to those of known members: seeds, and members that a peer suggested when it had no
+ * room for a link. Also keeps the back-off of every address that failed. Both lists are bounded.
  *
  * Rule P6.8: Only the addresses of `--join` are dialled indefinitely. An address that was found in etcd is a seed only
  * while a candidate has that address.
- *
- * An address of `--join` is dialled for ever, a candidate's until its last key is gone, a dead member's until it is
- * forgotten or a live member has it, and one from a `Refuse` for ten minutes. The address of a member that left is
- * dialled only while no elector is known to be live. So is a seed that is not its member's own address, which may be a
- * load balancer. After `SELF` the back-off starts at 1 s, because a balancer may pick another member next time.
  */
 import { Backoff } from '../backoff.ts';
 import type { Contact, Role } from '../contact.ts';

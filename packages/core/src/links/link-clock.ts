@@ -5,10 +5,6 @@
  * the reply, the frame spent the excess waiting: in queues, in a partitioned network, or in a
  * socket while this member was paused. So neither a delay nor a slower route makes a record look
  * younger than it is.
- *
- * The accepting end of a new link has not measured a round trip yet, so it uses the time between its `Welcome` and the
- * peer's first round or push. A link whose round trip exceeds 400 ms is measured again whenever it brings a record,
- * once a second at most.
  */
 
 /** Only the latest round trips count, because clocks drift apart by some milliseconds a minute. */

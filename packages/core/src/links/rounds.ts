@@ -1,13 +1,10 @@
 /**
- * Decides when two members compare what they hold. In every round, a member sends the hashes of its
- * data over at least one link. If the peer's hashes differ, the two exchange versions. So anything
- * that a broken tree or a lost message missed is repaired within about one round.
+ * Decides when two members compare what they hold. The same frame is the heartbeat, and measures the round trip, so an
+ * idle member needs only one timer for all three. A round goes to every link that would otherwise be idle for longer
+ * than `beatMs` or whose measurement is due, and to at least one.
  *
- * The same frame is the heartbeat, and measures the round trip. A round goes to every link that
- * would otherwise be idle for longer than `beatMs`, or whose measurement is due. So an idle member
- * needs only one timer for all three.
- *
- * Rule P3.3: Each round compares a hash of all changes and repairs differences. Overdue renewals are requested.
+ * Rule P3.3: Each round compares a hash of all changes and repairs differences, and requests overdue renewals. So
+ * whatever a broken tree or a lost message missed is repaired within about one round.
  */
 import type { MemberContext } from '../context.ts';
 import type { Frame, RoundFrame, RoundReplyFrame } from '../frames.ts';

@@ -2,16 +2,14 @@
  * The members that are unreachable or have left. A fleet may remember a hundred of them for each
  * live member, so they are kept in one list per kind, sorted by time. Finding the oldest or a
  * random one then takes constant time.
- *
- * A newcomer accepts all dead members without a check. Members of released versions include them in their hashes, and a
- * dead member cannot answer a check. Refused: leaving the dead out of the hashes.
  */
 import type { Contact } from '../contact.ts';
 import type { NodeId } from '../ids.ts';
 
 /**
  * Why and since when a member is unreachable or has left. Members that left or died long ago are
- * left out when two member tables are compared.
+ * left out when two member tables are compared. The other dead members have to stay in, because
+ * released versions include them in their hashes.
  */
 export interface Absence {
   readonly reason: 'unreachable' | 'left';

@@ -1,16 +1,7 @@
 /**
- * Counts the members that have applied a change, on request. The request travels along the
- * broadcast tree, and each member adds itself to the answers of its subtree. So members need not
- * report what they hold continuously, and a result is only as old as its trip back.
- *
- * Members that hold a change are counted along the tree on request. If each member published what it holds, N members
- * would each send to N members. Refused: counting over all links.
- *
- * An answer has the number of members, how many hold the change, and the names of up to 32 that do not. With details it
- * also has the version, hops, age on arrival and parent of each member. A member that is asked twice answers 0. The
- * first member waits for 5 s, and each further hop 250 ms less. A member forwards at most ten requests a second.
- *
- * A `CensusRequest` travels along the tree, and each member adds itself to the answers of its subtree.
+ * Counts the members that have applied a change, on request. The request travels along the broadcast tree, and each
+ * member adds itself to the answers of its subtree. If members published what they hold instead, N members would each
+ * send to N members.
  */
 import type { MemberContext } from '../context.ts';
 import type { CensusReplyFrame, CensusRequestFrame } from '../frames.ts';

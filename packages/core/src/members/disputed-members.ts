@@ -3,10 +3,6 @@
  * suspected. If new records in its name (claims) keep arriving, the member may be dead while
  * another one forges them. Such a member is called disputed, and every other member checks it
  * directly.
- *
- * A member may forge the records of another one. If three newer records arrive in a member's name, each within 10 s of
- * the one before, every member probes it within 5 s. If its port refuses, or ten attempts in a row fail, it counts as
- * dead whatever is claimed in its name.
  */
 import type { NodeId } from '../ids.ts';
 

@@ -1,43 +1,16 @@
 /**
- * Decides which members to suspect, as SWIM does (Das, Gupta, Motivala, 2002), but over permanent
- * links. `membership.ts` decides what follows from a suspicion.
- *
- * P14: every check starts with a bare TCP connection to the member's port, which costs no
- * handshake.
+ * Decides which members to suspect, as SWIM does (Das, Gupta, Motivala, 2002), but over permanent links.
+ * `membership.ts` decides what follows from a suspicion. A silent link (`phi-accrual.ts`) or a lost one is no reason by
+ * itself. It starts a check, which is a bare TCP connection to the member's port and costs no handshake:
  * - If the port refuses, the process is gone, and is suspected at once.
- * - If the port accepts, the process is slow. Its link stays, and it is suspected only after a long
- *   silence.
- * - If nothing answers, the machine or the route to it is gone. The member is suspected unless a
- *   neighbour reaches it.
+ * - If the port accepts, the process is slow. Its link stays, and it is suspected only after a long silence.
+ * - If nothing answers, the machine or the route to it is gone. The member is suspected unless a neighbour reaches it.
  *
- * P14.6: `phi-accrual.ts` decides when a link counts as silent, which starts such a check. Phi never
- * causes a suspicion by itself.
+ * Rule P14.1: A member whose port accepts keeps its links through a stall of 9 s, including the time to catch up, so it
+ * needs no new handshakes afterwards. If it stays silent, all others consider it dead within 15 s.
  *
- * Each member is watched by its neighbours, about eight of them. If it dies together with all its
- * neighbours, others find out: each member checks a random member periodically, and some do so
- * whenever any member is suspected.
- *
- * Rule P14.2: A member asks its neighbours to probe another member only if that member's port does not answer. The
- * neighbours use an existing link to it if they have one, and dial only otherwise. A member that is overloaded itself
- * does not dial for others, does not treat time-outs as evidence of a failure, and opens no more links once it has
- * three. It then also dials members that it holds for dead only a tenth as often.
- *
- * A silent member whose port accepts keeps its link for 13 s. Updates about the leader need working links more than
- * they need a quick verdict, and each new link costs a slow member a handshake. Refused: closing the link when phi is
- * high: the fleet then dials when it can least afford to.
- *
- * Eight neighbours probe a member whose port does not answer, before it is suspected. Two zones that cannot reach each
- * other must not declare each other dead while a third reaches both. Refused: four neighbours: more false suspicions;
- * two degrees of suspicion.
- *
- * A port is checked half a second after a link breaks, within 5 s after it ends gracefully, and at once if a dial gets
- * no greeting. A member without a link whose port accepts is dialled once more, and has 39 s to greet. If a neighbour
- * reaches a member, it is not probed again for a minute. A suspicion is sent only after all these waits, because
- * members of earlier releases consider the suspect dead 1.2 s after they receive it.
- *
- * Rule P14.1: A member whose port still accepts connections keeps its links through a stall of 9 s, so it needs no new
- * handshakes afterwards. The time that it needs to catch up counts as part of the stall. If it stays silent, all others
- * consider it dead within 15 s.
+ * Rule P14.2: Neighbours are asked to probe only if a port does not answer, and use a link if they have one. An
+ * overloaded member does not dial for others, takes no time-out as evidence, and dials less (`dialling.ts`).
  */
 import type { Contact } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
@@ -60,7 +33,10 @@ import type { MemberRecord } from './state.ts';
  */
 const greetingSteps = 3;
 
-/** The most neighbours that take part in an indirect probe. Silent neighbours are not asked. */
+/**
+ * The most neighbours that take part in an indirect probe. Two zones that cannot reach each other must not declare each
+ * other dead while a third reaches both, and four helpers would often miss that zone. Silent neighbours are not asked.
+ */
 const helpersMax = 8;
 
 /** How long to wait for their answers, in addition to the probe timeout. */
@@ -90,8 +66,8 @@ const settledMs = 20_000;
 const checkAfterMs = { lost: [500, 600], ended: [0, 5000] } as const;
 
 /**
- * Each member checks a random member about this often. In addition, after each suspicion about
- * `checksPerSuspicion` members of the fleet check a random member within a second.
+ * Each member checks a random member about this often, because one may have died together with all its neighbours. In
+ * addition, after each suspicion about `checksPerSuspicion` members of the fleet check a random one within a second.
  */
 const checkEveryMs = 60_000;
 const checksPerSuspicion = 12;
@@ -419,6 +395,7 @@ export class FailureDetector {
     this.#watched.overlay.rotate(); // our neighbours may be cut off as we are
   }
 
+  /** All waiting comes before this, because members of earlier releases consider a suspect dead after 1.2 s. */
   #suspect(record: MemberRecord, isProof: boolean, nowMs: number): void {
     const { membership, overlay } = this.#watched;
     const { nodeId } = record.state.contact;

@@ -4,8 +4,6 @@
  * an allowance. When the allowance is nearly used up, one of the introduced members is checked, and
  * if that member exists, the allowance is doubled. Members that are introduced as dead cannot be
  * checked, so they count against the allowance only when they come back.
- *
- * A neighbour may introduce 256 unknown members. Then one of them is probed, and if it answers, the limit is doubled.
  */
 import type { LinkId, NodeId } from '../ids.ts';
 import { pickOne } from '../random.ts';

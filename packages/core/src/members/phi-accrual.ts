@@ -1,20 +1,8 @@
 /**
- * Scores the silence of one link (Hayashibara, Défago, Yared, Katayama, "The φ Accrual Failure
- * Detector", 2004). The gaps between heartbeats are taken to be normally distributed, and phi is
- * −log10 of the probability that a living peer stays silent for this long.
- *
- * The paper samples every gap. Here any frame replaces a heartbeat, so a gap that is shorter than
- * `beatMs` shows only how much the peer had to send. Such a gap counts as a punctual heartbeat, and
- * a link yields one sample per `beatMs` however busy it is. So traffic that starts or stops does
- * not change the score.
- *
- * Phi decides only when a port is checked, between 4 and 8 s. A port check is cheap, so a wrong score does little harm.
- * The upper bound keeps the detection of a lost machine within 15 s. Refused: a fixed 4 s: many needless port checks on
- * links with jitter.
- *
- * Phi counts a gap of less than 3 s as a punctual heartbeat. Only the heartbeat is guaranteed. Other frames stop
- * whenever a link leaves the tree. Refused: sampling every gap; heartbeats on busy links, which released members do not
- * send.
+ * Scores the silence of one link (Hayashibara, Défago, Yared, Katayama, "The φ Accrual Failure Detector", 2004). The
+ * gaps between heartbeats are taken to be normally distributed, and phi is −log10 of the probability that a living peer
+ * stays silent for this long. Phi decides only when a port is checked (P14.6), so a wrong score does little harm. A
+ * fixed limit would cause many needless checks on links with jitter.
  */
 
 /**
@@ -23,7 +11,9 @@
  */
 export const beatLateMs = 1000;
 
-/** The most irregular link may be silent this many times as long as a steady one. */
+/**
+ * The most irregular link may be silent this many times as long as a steady one. More would break the 15 s of P14.1.
+ */
 const patienceFactorMax = 2;
 
 /** A link counts as silent from a phi of 8, which is this many standard deviations above the mean. */
@@ -54,7 +44,11 @@ export class PhiAccrual {
     return this.#meanMs + this.#marginMs;
   }
 
-  /** Records the time between two frames. A gap that is longer than `beatMs` is always sampled. */
+  /**
+   * Records the time between two frames. The paper samples every gap, but here any frame replaces a heartbeat, so a gap
+   * below `beatMs` shows only how much the peer had to send. It counts as a punctual heartbeat, and a link yields one
+   * sample per `beatMs` however busy it is. So traffic that starts or stops does not change the score.
+   */
   recordGap(gapMs: number): void {
     this.#unsampledMs += gapMs;
     if (this.#unsampledMs < this.#beatMs) return;

@@ -1,11 +1,9 @@
 /**
- * The state and the record of a member. Only the member itself writes its state, and a newer state
- * replaces an older one as a whole. A record adds two fields to the state: whether the member is
- * suspected, and the incarnation, which the member raises to refute a suspicion. Records are
- * ordered by (generation, version, incarnation, suspected), and the later one wins.
+ * The state and the record of a member. A newer state replaces an older one as a whole. A record adds two fields to the
+ * state: whether the member is suspected, and the incarnation, which the member raises to refute a suspicion.
  *
- * Rule P2.5: A member's own state also only goes forward, and only that member can change it. If others publish a state
- * in its name, it contradicts them with a newer one. A member that left comes back only as a new generation.
+ * Rule P2.5: A member's state only goes forward, and only that member can change it. If others publish a state in its
+ * name, it contradicts them with a newer one. A member that left comes back only as a new generation.
  */
 import type { Contact } from '../contact.ts';
 import { InvalidValueError } from '../errors.ts';

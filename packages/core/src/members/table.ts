@@ -1,11 +1,9 @@
 /**
- * The table of all known members. The overall hash and the hash of each bucket are updated
- * incrementally, so that no frequent operation costs more in a larger fleet. Records are shared,
- * never copied. Live members are stored separately from those that are dead or have left. So if
- * many members have gone, the only operation that gets slower is listing all members.
+ * The table of all known members. The overall hash and the hash of each bucket are updated incrementally, so that no
+ * frequent operation costs more in a larger fleet. Records are shared, never copied.
  *
- * Rule P6.7: Members that have left or died make no operation of a member more expensive, except listing all members. A
- * new member receives the list of dead members only once.
+ * Rule P6.7: Members that have left or died are stored apart from the live ones, and make no operation more expensive,
+ * except listing all members. A new member receives the list of dead members only once.
  */
 import { hashOf } from '../hash.ts';
 import type { Address, NodeId } from '../ids.ts';

@@ -2,9 +2,6 @@
  * Queues updates about members for each link. A link's updates share a frame, so that a burst
  * becomes a few frames. An update is dropped if the peer turns out to have it. The queue holds node
  * ids, so each member's newest record is sent.
- *
- * Suspicions and refutations are batched for 10 to 20 ms, and are sent about 250 ms after the previous frame at the
- * earliest. That gap is 100 ms for refutations, and grows to 2 s if the member is overloaded.
  */
 import type { MemberContext } from '../context.ts';
 import type { Liveness, MembersFrame } from '../frames.ts';
