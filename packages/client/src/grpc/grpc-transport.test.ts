@@ -243,7 +243,7 @@ test('1,024 watches leave room for other requests at a node that allows only as 
   await using node = await startNode({}, undefined, { 'grpc.max_concurrent_streams': streams });
   await using transport = createGrpcTransport({ insecure: true });
   const call = { signal: AbortSignal.timeout(patienceMs) };
-  const request = { election, includeRenewals: true };
+  const request = { election, minVersion: undefined, includeRenewals: true };
   const watch = () => transport.watch(node.address, request, call)[Symbol.asyncIterator]().next();
   await Promise.all(Array.from({ length: streams }, watch));
   assert.equal((await transport.members(node.address, call)).members.length, 1);

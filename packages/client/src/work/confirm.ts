@@ -3,10 +3,10 @@
  * answers that it leads. If the elector does not lead and sends a newer record, the call follows
  * that record. In other cases the call asks again later.
  */
-import { unansweredListing } from '../base/attempts.ts';
 import { isSameChange, parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';
+import { unansweredListing } from '../base/attempts.ts';
 import { abort } from '../base/on-abort.ts';
 import { retry } from '../call/retry-policy.ts';
 import type { Retry } from '../call/retry-policy.ts';

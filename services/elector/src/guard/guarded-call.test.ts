@@ -11,7 +11,7 @@ test('a call whose caller is gone keeps no timer after its answer', () => {
   const ticket = new Ticket(new Lease({ leaseId: 1n, ttlMs: 600_000 }, 0, clock), () => undefined);
   ticket.enter(1, { createRevision: 7n, modRevision: 7n });
   ticket.lead();
-  const term = new Term(ticket, { clock, logger: console, stopTimeoutMs: 1_000 });
+  const term = new Term(ticket, { clock, logger: console as never, stopTimeoutMs: 1_000 });
   const call = new GuardedCall({
     election: 'payments',
     check: () => undefined,

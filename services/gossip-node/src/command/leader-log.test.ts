@@ -51,7 +51,7 @@ test('each change of leader is logged once, and renewals and new addresses are n
 
 test('no more elections are remembered than a member can hold', async () => {
   let lines = 0;
-  const destination = { write: () => void lines++ };
+  const destination = { write: () => lines++ };
   const log = createLeaderLog(createLogger({ name: 'test', level: 'info', destination }));
   const vacate = (number: number): void => {
     const election = parseElectionName(`shard-${String(number)}`);

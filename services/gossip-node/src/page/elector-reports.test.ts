@@ -10,6 +10,7 @@ test('the facts of an election are forgotten with the election', async () => {
   const nodeId = parseNodeId('a');
   const best: LeaderAnswer = {
     status: 'unknown',
+    carried: undefined,
     validForMs: 0,
     behind: false,
     ask: [],
