@@ -1,12 +1,7 @@
 /**
- * The lab and the fault matrix each build their own cluster. The lab runs the published program, whereas the matrix
- * needs processes that report every moment in which they lead. Refused: one harness with two kinds of processes.
- *
- * The lab runs electors as processes and many nodes in each of a few processes. Electors must be killed. Nodes that
- * share a process take less memory.
+ * A real Herald cluster on one machine, and the parts of it that tests and benchmarks use. It runs the published
+ * program. The fault matrix builds its own cluster, because its processes must report every moment in which they lead.
  */
-
-/** A real Herald cluster on one machine, and the parts of it that tests and benchmarks use. */
 export { labDefaults, startLab } from './lab.ts';
 export type { Lab, LabOptions } from './lab.ts';
 export { labNames } from './names.ts';

@@ -1,4 +1,7 @@
-/** A real Herald cluster on one machine: etcd, electors as processes, gossip nodes by the hundred. */
+/**
+ * A real Herald cluster on one machine: etcd, electors and hundreds of gossip nodes. Each elector is a process, so that
+ * it can be killed. Nodes share a few processes, to save memory.
+ */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, createOperator } from '@herald/client';

@@ -1,4 +1,4 @@
-/** Quantiles are by nearest rank: every number shown is one that was measured. */
+/** Summarises measured times. Quantiles are by nearest rank, so every number shown is one that was measured. */
 
 /** The smallest of `samples` that at least `share` of them do not exceed; undefined when empty. */
 export function quantile(samples: readonly number[], share: number): number | undefined {

@@ -1,11 +1,6 @@
 /**
  * Members that forward a forged record instead of the genuine one. Each forgery has an epoch that
  * would win everywhere and for ever if it were accepted.
- *
- * What lies achieve: a dead process stays listed for up to 15 s, a vanished machine for up to 60 s, and either for 5 s
- * after each new address that is claimed for it. Up to 256 invented members for each of the liar's links are listed for
- * up to half a minute, and real newcomers wait for that too. Invented dead members stay until they are forgotten, or
- * until live members replace them at the limit of 20,000.
  */
 import { parseClusterName, pickOne } from '@herald/core';
 import type { Frame, LeaderRecord, PushFrame, Random, SealedRecord } from '@herald/core';

@@ -1,9 +1,4 @@
-/**
- * The simulator runs the real core over streams like TCP's. gRPC does not lose single messages: it stalls, and then
- * delivers everything at once.
- */
-
-/** Runs thousands of engines under virtual time. */
+/** Runs thousands of real engines under virtual time. */
 export { BrokenPromise } from './checks/broken-promise.ts';
 export type { PromiseCode } from './checks/broken-promise.ts';
 export { clientsScenario } from './clients/clients-scenario.ts';

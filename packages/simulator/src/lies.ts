@@ -1,6 +1,9 @@
 /**
- * The lies that a member can tell about others, each as strong as the protocol allows. The
- * scenarios show their effect.
+ * The lies that a member can tell about others, each as strong as the protocol allows.
+ *
+ * They keep a dead process listed for up to 15 s, a vanished machine for up to 60 s, and either for 5 s after each new
+ * address that is claimed for it. Up to 256 invented members for each of the liar's links are listed for up to half a
+ * minute, and delay real newcomers. Invented dead members stay until they are forgotten, or displaced by live ones.
  */
 import { memberState, parseAddress, parseNodeId } from '@herald/core';
 import type { MemberRecord, MembersFrame } from '@herald/core';

@@ -1,5 +1,5 @@
 /**
- * The simulated network. A stream behaves like TCP: it is ordered, and reliable as long as both
+ * The simulated network. Like TCP, a stream is ordered, and loses no single message as long as both
  * ends reach each other. While the ends are cut off from each other, the sender buffers what is
  * written, until the path heals or the sender gives up. If a process is gone, its machine still
  * answers with a refusal or a reset. A machine without power answers nothing.

@@ -1,6 +1,6 @@
 /**
- * A short copy of `timeLimit` from packages/program, which explains why it is needed. The testbed
- * imports nothing from Herald.
+ * A signal that aborts after a delay. It is a short copy of `timeLimit` from packages/program, which explains why it is
+ * needed, because the testbed imports nothing from Herald.
  */
 export function timeLimit(
   delayMs: number,

@@ -1,13 +1,6 @@
 /**
- * The scenario `clients`: a seed chooses the setting of one real client, and what happens to its members.
- *
- * On every call: versions only grow, no work runs twice, and the call ends by its deadline or its signal (P2, P5).
- *
- * Every 100 ms: no former leader is named for too long (P4.4), and no call waits beyond the limits of P5.10.
- *
- * Cost: a minute without a leader costs what P13.1 allows, and the cost ends with the trouble. In any 10 s, members get
- * at most 200 requests for each election and 60 handshakes. A client comes close to that only if most members are
- * behind or lie.
+ * The scenario `clients`: a seed chooses the setting of one real client, and what happens to its members. `caller.ts`
+ * checks each call, `recovery-check.ts` how soon the client recovers, and `cost-check.ts` what it asks of the members.
  *
  * The members are models, but their records are real. The channels follow grpc-js, with its back-off and its pings.
  * TCP's retransmissions and pauses of the client's own process are left out.

@@ -1,9 +1,4 @@
-/**
- * Two ways to download etcd's programs. Neither needs root, or writes outside the folder that it is given.
- *
- * A missing etcd is downloaded into the user's cache. Trials and tests must not need root or change the system. The
- * release's `SHA256SUMS` detects damage, but not a forged release. Refused: `apt-get install`.
- */
+/** Two ways to download etcd's programs. Neither needs root, or writes outside the folder that it is given. */
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -68,7 +63,7 @@ export const downloadPackages: Download = async (scratch, { env, log, signal }) 
   return join(scratch, 'root/usr/bin');
 };
 
-/** Unpacks etcd's own release, if the archive has the checksum that the release lists for it. */
+/** Unpacks etcd's own release. Its list of checksums detects a damaged archive, but not a forged release. */
 export const downloadRelease: Download = async (scratch, options) => {
   const { env, log, signal, releaseUrl = officialReleaseUrl } = options;
   const { folder, file } = releaseArchive(process.platform, process.arch);

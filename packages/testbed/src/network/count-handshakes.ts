@@ -1,4 +1,4 @@
-/** Node has no event for a TLS connection that a process opens, so `tls.connect` is wrapped. grpc-js calls it, too. */
+/** Counts TLS handshakes by wrapping `tls.connect`, which grpc-js calls too, because Node has no event for them. */
 import { syncBuiltinESMExports } from 'node:module';
 import type { Socket } from 'node:net';
 import tls from 'node:tls';

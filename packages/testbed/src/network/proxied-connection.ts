@@ -1,28 +1,19 @@
-/**
- * One connection through a proxy. The network condition decides what happens to its bytes and to
- * its end.
- *
- * - `clear`: everything is forwarded.
- * - `black-hole`: everything is dropped in both directions, including the end of the connection, so
- *   neither side can tell that the other is gone. A connection that lost data is reset when the
- *   condition ends.
- * - `hold`: nothing is forwarded, but nothing is lost. It all arrives late, as after a route flap.
- * - `cut`: existing and new connections are reset.
- * - `delay`: everything arrives `delayMs` late, in order. `jitterMs` varies the delay. With
- *   `lossShare`, that share of the data is lost and resent as in TCP, and later data waits for it.
- */
+/** One connection through a proxy. The network condition decides what happens to its bytes and to its end. */
 import type { Socket } from 'node:net';
 
 export type NetworkCondition =
   | { readonly kind: 'clear' }
+  /** Drops everything, even the end of the connection. A connection that lost data is reset afterwards. */
   | { readonly kind: 'black-hole' }
+  /** Forwards nothing, but loses nothing. It all arrives late, as after a route flap. */
   | { readonly kind: 'hold' }
+  /** Resets existing and new connections. */
   | { readonly kind: 'cut' }
   | {
       readonly kind: 'delay';
       readonly delayMs: number;
       readonly jitterMs?: number;
-      /** The share of the data that is lost in each direction, from 0 to 1. */
+      /** The share of the data that is lost in each direction, from 0 to 1. It is resent in order, as in TCP. */
       readonly lossShare?: number;
     };
 

@@ -1,19 +1,6 @@
 /**
- * The data that a node sends to the page, mostly in the events of `GET /v1/overview`.
- *
- * The node sends each event of `/v1/overview` at most four times a second. While the web UI is open, it asks the
- * leaders and up to 8 other electors every 10 s, or every 3 s while a leader is missing. It reads a history during the
- * first seconds after a change, then every 30 s, or every 3 s while nobody leads.
- *
- * A takeover has two durations. `withoutLeaderMs` counts from the end of the former leader's lease, and is summed in
- * `herald_leader_missing_seconds_total`. `unheardMs` counts from that leader's last own record, and is summed in
- * `herald_leader_unheard_seconds_total`. After a lost machine the second is close to the true outage, and exceeds it by
- * up to one renewal interval, as it does after a hand-over.
- *
- * The web UI consists of static files, and follows the present in one stream whose events hold the whole state. After a
- * lost connection, the next event is enough to be up to date again. Refused: deltas.
- *
- * The tree is a canvas and a table. A thousand elements would be slow, and keyboards and screen readers need text.
+ * The data that a node sends to the page, mostly in the events of `GET /v1/overview`. An event holds the whole state of
+ * its part, never a delta, so the next one brings a page up to date after a lost connection.
  */
 
 export interface NodeFacts {
@@ -100,9 +87,12 @@ export interface PastEvent {
   readonly members?: readonly string[];
   /** How many members share this event. `members` names the first of them. */
   readonly count?: number;
-  /** Counts from the end of the former leader's lease. */
+  /** Counts from the end of the former leader's lease, like `herald_leader_missing_seconds_total`. */
   readonly withoutLeaderMs?: number;
-  /** Counts from the former leader's last own record. */
+  /**
+   * Counts from the former leader's last own record, like `herald_leader_unheard_seconds_total`. After a lost machine
+   * it exceeds the true outage by up to one renewal interval.
+   */
   readonly unheardMs?: number;
   /**
    * Set if the former leader retracted its record, or was succeeded, before it fell silent, as in a hand-over.

@@ -1,9 +1,8 @@
 /**
- * The present state of one election. A leader is no longer shown as current when its validity has run out since the
- * last update, even without a connection to the node.
+ * The present state of one election, as the page shows it.
  *
- * Rule P9.7: The web UI counts a lease down by its own clock, and names nobody when it has ended. Without a connection
- * it marks everything as old.
+ * Rule P9.7: The web UI counts a lease down by its own clock, so it names nobody when the lease has ended, even without
+ * a connection to the node. Without a connection it also marks everything as old.
  */
 import { formatSpan } from '@herald/core/wording';
 import type { ElectionFacts } from './contract.ts';

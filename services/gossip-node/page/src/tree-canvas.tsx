@@ -1,4 +1,4 @@
-/** The tree as a picture. Members show details when they are pointed at. */
+/** The tree on a canvas, because a thousand elements would be slow. Members show details when they are pointed at. */
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { formatSpan } from '@herald/core/wording';

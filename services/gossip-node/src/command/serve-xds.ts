@@ -1,7 +1,6 @@
 /**
- * The option `--xds-listen` and its server.
- *
- * `--xds-listen` is in plain text, on loopback only. Java and Node cannot show a certificate to an xDS server.
+ * The option `--xds-listen` and its server. It uses plain text, and so loopback only, because Java and Node cannot show
+ * a certificate to an xDS server.
  */
 import type { Member } from '@herald/member';
 import { isLoopback, listenAddress } from '@herald/program';

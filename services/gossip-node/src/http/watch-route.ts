@@ -1,8 +1,7 @@
 /**
- * Changes of leader as server-sent events: the present state, then each change and each expiry. A slow reader skips
- * outdated events, and no reader gets a version older than the one that it has seen.
+ * Changes of leader as server-sent events: the present state, then each change and each expiry.
  *
- * Rule P9.3: A watch never sends a version older than its `Last-Event-ID`.
+ * Rule P9.3: A slow reader skips outdated events, but never gets a version older than its last or its `Last-Event-ID`.
  */
 import { formatVersion, isNewer } from '@herald/core';
 import type { ElectionName, Version } from '@herald/core';

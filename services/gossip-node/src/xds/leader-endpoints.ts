@@ -1,4 +1,4 @@
-/** Addresses of leaders as xDS needs them: an IP address and a port. */
+/** Addresses of leaders for xDS. The node resolves host names, because most clients take only IP addresses. */
 import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { InvalidValueError, parseAddress, parseElectionName, splitAddress } from '@herald/core';
