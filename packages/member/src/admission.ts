@@ -1,16 +1,11 @@
 /**
- * Limits what one address may use: its connections, which count as soon as they are accepted, and
- * the links that it opens without sending a greeting. Otherwise one host could use up all
- * descriptors, or all links. A fleet behind one router has one address; the limits are far above
- * what such a fleet needs when all its members start at once.
+ * Limits what one address may use, so that one host cannot use up all descriptors or all links. A fleet behind one
+ * router has one address, so the limits are far above what such a fleet needs when all its members start at once.
  *
  * Rule P6.3: Both the rate at which one address opens links and the rate at which one link sends are bounded. A member
  * can always override a false claim in its name with a higher version.
  *
  * Rule P6.4: Connections are bounded per address and in total, from the moment that they are accepted.
- *
- * Limits apply to each address as well as in total. Otherwise one peer could use up the whole limit. Refused: limiting
- * how often an address asks: a firewall can do that.
  */
 import type { Socket } from 'node:net';
 import { limits, plainPeer, splitAddress, TokenBucket } from '@herald/core';

@@ -1,3 +1,4 @@
+/** The ids of members that were given none. */
 import { hostname } from 'node:os';
 import { isMainThread, threadId } from 'node:worker_threads';
 import { limits, parseNodeId } from '@herald/core';

@@ -1,11 +1,9 @@
 /**
- * The lists of members that a member answers with: all, a page, or a sample.
+ * The lists of members that a member answers with: all, a page, or a sample. Older members answer a request for a
+ * sample with the first page, and refuse one of more than 1,024 bytes.
  *
- * Older members ignore `sample_size` and `addresses`, and send the first page. They refuse a request of more than 1,024
- * bytes.
- *
- * Rule P13.7: The size of a sample of members does not grow with the fleet. Nor does its cost for the member, which
- * indexes its members again only after they have changed.
+ * Rule P13.7: The size of a sample does not grow with the fleet. Nor does its cost for the member, which indexes its
+ * members again only after they have changed.
  */
 import { pickSomeInPlace } from '@herald/core';
 import type { Address, ClusterName, MemberView, NodeId, Random } from '@herald/core';

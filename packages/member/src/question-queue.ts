@@ -1,25 +1,10 @@
 /**
- * Keeps a crowd of clients from delaying the event loop, which is shared with the lease and the
- * user's service.
+ * Queues clients' requests for later turns of the event loop, because Node serves all ready sockets in one turn,
+ * however long that takes. Refusing alone would not shorten the turns, because a refusal costs almost as much as an
+ * answer. But it tells the client to back off, so requests that have waited for long are refused.
  *
- * Node serves all ready sockets in one turn, however long that takes. So only a few requests are
- * answered in each turn, and the others wait for later turns, which adds little delay while turns
- * are short. If requests wait for long, the member cannot keep up and refuses them. A refusal costs
- * almost as much as an answer, but it tells the client to back off.
- *
- * Requests for the member list never wait. A client asks for the list only after it has had an
- * answer, and needs the list to switch to a node.
- *
- * Rule P13.5: A crowd of clients cannot occupy the event loop so much that the lease or the user's service suffers. In
- * one turn of the loop, a member answers 16 new `GetLeader` and `WatchLeader` calls of clients, or a quarter of the
- * waiting calls if that is more. If more than 16 connections are waiting, it refuses seven of every eight calls that
- * have waited over 200 ms, and asks those clients to stay away for 2 s. Established watches (P4.4), links, lists of
- * members and the elector's own service, which `verify` calls, are never queued. Nor are the calls of operators. In
- * plain text an operator cannot be recognised, so its requests about leaders count as a client's.
- *
- * Clients' requests wait for later turns of the event loop, and are refused if they have waited too long. A refusal
- * costs almost as much as an answer, so refusing alone would not shorten the turns. Refused: refusing when timers are
- * late: a process under a CPU quota is late at rest.
+ * Rule P13.5: A crowd of clients cannot occupy the event loop so much that the lease or the user's service suffers.
+ * Only their new `GetLeader` and `WatchLeader` calls wait. In plain text, an operator counts as a client.
  */
 import { Metadata, ServerInterceptingCall, status } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
@@ -61,6 +46,9 @@ export const questionLimits = {
   pushbackMs: 2_000,
 } as const;
 
+/**
+ * The list of members never waits, because a client asks for it only after an answer, and needs it to move to a node.
+ */
 const paths = new Set([nodeService.getLeader.path, nodeService.watchLeader.path]);
 
 const metadata = new Metadata();

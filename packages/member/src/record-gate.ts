@@ -1,20 +1,13 @@
 /**
- * Refuses records without a trusted signature: they are neither applied nor passed on. Members pass
- * on only verified records, so an unsigned or badly signed record or batch also ends its link. A
- * record with an unknown key does not end the link, because members replace their trusted keys one
- * after the other during a rotation.
- *
- * Rule P7.3: An unsigned or badly signed record ends the link. One with an unknown key is dropped, and the link stays.
- *
- * Rule P7.8: A member skips the signature checks of the single records in a batch only if they all name the same
- * trusted key, and that key has signed the batch. The batch's signature covers their exact bytes and signatures. An
- * elector includes the records of others only if it has verified them. A forged batch ends the link, and none of its
- * records counts.
- *
- * A bad signature ends the connection, but an unknown key does not. Honest members check before they send, but during a
- * rotation they may trust different keys.
+ * Checks the signatures of records before the engine sees them.
  *
  * Rule P7.2: A member accepts and passes on only records that a trusted key has signed.
+ *
+ * Rule P7.3: An unsigned or badly signed record ends the link, because no honest member sends one. A record with an
+ * unknown key is only dropped, because members replace their trusted keys one after the other during a rotation.
+ *
+ * Rule P7.8: The records of a batch skip their own checks only if they all name one trusted key, which has signed their
+ * exact bytes and signatures (`Batches`). A forged batch ends the link, and none of its records counts.
  */
 import type { ElectionName, HeldRecord, LinkId, SealedRecord } from '@herald/core';
 import type { Batches, PushesFrame, RecordCheck, RecordObjection } from '@herald/wire';

@@ -1,9 +1,8 @@
 /**
- * Options for keys and certificates. Plain text needs `--insecure`, so that a forgotten flag cannot
- * turn security off.
+ * Options for keys and certificates.
  *
- * Rule P10.5: Plain text needs `--insecure`, which cannot be combined with certificates or keys. The string `'false'`
- * does not turn plain text on. Only `--xds-listen`, on loopback, is exempt.
+ * Rule P10.5: Plain text needs `--insecure`, so that a forgotten flag cannot turn security off. It cannot be combined
+ * with certificates or keys, and the string `'false'` does not set it. Only `--xds-listen`, on loopback, is exempt.
  */
 import { existsSync } from 'node:fs';
 import { keyFileNames, KeyFiles, keyPathsIn, partyPathsIn } from '@herald/wire';

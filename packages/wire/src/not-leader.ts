@@ -1,14 +1,10 @@
 /**
- * Encodes and decodes NOT_LEADER, as a gRPC status or as HTTP headers. A gRPC refusal is sent in
- * two forms: as google.rpc.Status for programs that do not know Herald, and as plain metadata with
- * the record's original bytes for those that do. Readers prefer the plain metadata, and fall back
- * to the rich status.
+ * Encodes and decodes NOT_LEADER, as a gRPC status or as HTTP headers. A gRPC refusal is sent in two forms: as
+ * google.rpc.Status for programs that do not know Herald, and as plain metadata with the record's original bytes for
+ * those that do. Readers prefer the plain metadata, and fall back to the rich status.
  *
- * If any part of a refusal is invalid, none of it is trusted, and the caller sees an ordinary
- * error.
- *
- * Rule P8.3: If any part of a refusal is invalid, the whole refusal is ignored. Its parser never throws, whatever bytes
- * it gets.
+ * Rule P8.3: If any part of a refusal is invalid, all of it is ignored, and the caller sees an ordinary error. The
+ * parser never throws, whatever bytes it gets.
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import type { StatusObject } from '@grpc/grpc-js';

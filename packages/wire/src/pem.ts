@@ -1,10 +1,9 @@
 /**
- * Reads PEM certificates and keys in the forms in which people and tools save them: joined without
- * a newline, indented, quoted, on one line, or in UTF-16. OpenSSL expects the standard layout and
- * silently skips anything else. So each block is reformatted, and OpenSSL gets only what was parsed
- * and checked here.
+ * Reads PEM certificates and keys in the forms in which people and tools save them: joined without a newline, indented,
+ * quoted, on one line, or in UTF-16.
  *
- * Rule P10.7: TLS uses exactly the certificates and keys that were checked, in whatever form they were saved.
+ * Rule P10.7: TLS uses exactly the certificates and keys that were checked. OpenSSL silently skips anything but the
+ * standard layout, so it gets only the blocks that were parsed and reformatted here.
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { WireError } from './errors.ts';

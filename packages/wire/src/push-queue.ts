@@ -1,10 +1,8 @@
 /**
- * Queues the records that are to be pushed to one peer, and groups them into messages. Only the
- * newest push of each election is kept, so a slow peer never causes a backlog.
+ * Queues the records that are to be pushed to one peer, and groups them into messages.
  *
- * Rule P3.4: A slow peer causes no backlog, because at most one record per election is queued for it. Only one message
- * is being written to a link at a time, and the records that wait share the next one. So a change does not queue behind
- * the renewals of other services.
+ * Rule P3.4: A slow peer causes no backlog, because only the newest record of each election is kept. A link writes one
+ * message at a time, and the records that wait share the next one, so a change does not queue behind other renewals.
  */
 import type { ElectionName, PushFrame } from '@herald/core';
 import { fitsOneMessage, pushBytesMax } from './link-messages.ts';

@@ -5,10 +5,6 @@
  *
  * The generated code ignores a field that the proto file lacks. So a table's type also describes the message that it
  * expects there, and `codecOf` compiles only if the proto file has exactly that message.
- *
- * A hop uses the generated codec, and V8's default settings. A record arrives about once a second, so most of its cost
- * is cold caches. Nothing tried saved more than a sixth of the main thread's time. Refused: a hand-written codec: 5 %
- * less, for a second parser of untrusted bytes; earlier optimisation by V8: 15 % less, but twice the CPU in all.
  */
 import { errorIn, WireError, within } from './errors.ts';
 

@@ -6,9 +6,6 @@
  * A load-balancing policy chooses the address that grpc-js passes to `net.connect`, so the address
  * can carry a `signal`. Nothing is patched. A version of grpc-js that ignores the signal would
  * leave its sockets open, but work normally.
- *
- * Channels use a load-balancing policy that gives each dial an abort signal. grpc-js never ends a dial or a handshake,
- * even after `close()`. Refused: patching grpc-js or `node:net`.
  */
 import type { LookupFunction } from 'node:net';
 import { Channel, connectivityState, experimental } from '@grpc/grpc-js';

@@ -1,7 +1,6 @@
 /**
- * Admits connections and calls by their certificates. A connection without a valid certificate ends before HTTP/2
- * begins. A caller whose role may not call a method is told which role may. Refusals are counted by reason, and
- * logged at a limited rate.
+ * Admits connections and calls by their certificates. A caller whose role may not call a method is told which role may.
+ * Refusals are counted by reason, and logged at a limited rate.
  *
  * Rule P10.2: A connection without a valid certificate is closed before HTTP/2. No TLS session is resumed.
  */

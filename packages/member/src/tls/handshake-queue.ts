@@ -1,19 +1,10 @@
 /**
- * Bounds the TLS handshakes in progress. Each costs both ends several milliseconds of CPU. If a
- * fleet starts together and all handshakes begin at once, each takes as long as all of them:
- * callers time out and dial again, and none succeeds. The newest connection is served first,
- * because its caller is most likely still waiting (adaptive LIFO: Maurer, "Fail at Scale", ACM
- * Queue 2015).
+ * Bounds the TLS handshakes in progress. If a fleet starts together and all handshakes begin at once, each takes as
+ * long as all of them: callers time out and dial again, and none succeeds. The newest connection is served first,
+ * because its caller is most likely still waiting (adaptive LIFO: Maurer, "Fail at Scale", ACM Queue 2015).
  *
- * Only a few handshakes begin in each turn of the event loop, so connections wait only if turns are
- * long. Handshakes are never suspended altogether, because members and operators cannot be
- * distinguished from clients before their handshake.
- *
- * Rule P13.6: A process begins at most two TLS handshakes in one turn of its event loop, so handshakes slow down while
- * the loop is busy. They never stop entirely, because links and operators need them too.
- *
- * TLS handshakes take turns: eight at a time, two new ones in a turn of the event loop, the newest first. Otherwise
- * some handshakes never finish if many nodes start at once. Refused: longer time-outs, a limit for each address.
+ * Rule P13.6: A process begins at most two handshakes in one turn of its event loop, so they slow down while the loop
+ * is busy. They never stop, because members and operators cannot be told from clients before their handshake.
  */
 import type { Socket } from 'node:net';
 

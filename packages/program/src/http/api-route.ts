@@ -1,10 +1,7 @@
 /**
- * A route with its description. Requests are checked by the same schemas that `/openapi.json` shows, so the two
- * cannot differ.
+ * A route with its description. Zod checks its requests, because Fastify would silently drop unknown fields.
  *
- * Rule P9.5: `GET /openapi.json` describes every route.
- *
- * Zod checks requests, not Fastify. Fastify drops fields that a schema does not name, without an error.
+ * Rule P9.5: `GET /openapi.json` describes every route, by the same schemas that check the requests.
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';

@@ -1,7 +1,5 @@
 /**
- * Server-sent events. The number of streams is bounded, a slow reader holds one event at most, a
- * stalled reader is disconnected, and all streams end gracefully before their connections are
- * closed.
+ * Server-sent events. A stalled reader is disconnected, and all streams end gracefully before their connections close.
  *
  * Rule P9.4: At most one event is queued for a slow reader, and the number of streams is bounded.
  */

@@ -1,18 +1,10 @@
 /**
- * The signed batches that a member can forward. An elector renews all its leaderships at once, and
- * verifying a signature costs several times as much as all other work on a record. So the records
- * that an elector issues together get one additional signature over all of them. If all records of
- * a batch are queued for a link, they are sent as one message with that signature, and the peer
- * verifies only that one.
+ * The signed batches that a member can forward. Verifying a signature costs several times as much as all other work on
+ * a record, so the records that an elector issues together get one more signature over all of them. If a whole batch is
+ * queued for a link, it is sent as one message, and the peer verifies only that signature.
  *
- * Batches are only an optimisation. Each record keeps its own signature, which is verified whenever
- * it travels without its batch.
- *
- * An elector also signs the records that it issues together as a batch, which travels as one message. Checking each
- * signature would be most of a member's work. Clients and members of earlier versions still need each record's own
- * signature. Refused: a signed list of hashes: it costs a hash and 32 bytes for each record.
- *
- * Members before 0.3.0 drop the batch's signature, so the members that they forward to check each record.
+ * Each record keeps its own signature, for clients and for whenever it travels without its batch. Members before 0.3.0,
+ * for example, drop the batch's signature when they forward.
  */
 import type { ElectionName, SealedRecord } from '@herald/core';
 import { fitsOneMessage, pushBytesMax } from '../link-messages.ts';

@@ -3,7 +3,7 @@
  * name, followed by the exact bytes of a record or batch. So a record is not valid in another
  * cluster that trusts the same key, and nothing else that the key signs can pass for a record.
  *
- * The age of a record is not signed. It changes at each hop. `verify`, guard and fence do not depend on it.
+ * A record's age is not signed, because it changes at each hop. `verify`, guard and fence do not depend on it.
  */
 import type { ClusterName, SealedRecord } from '@herald/core';
 import { ownedCopy } from '../owned-copy.ts';

@@ -1,15 +1,10 @@
 /**
- * Accepts only records whose exact bytes a trusted key has signed for this cluster. Several keys
- * can be trusted at once, so that they can be rotated without interruption.
- *
- * A member receives each record over several links, and a process may host many members. Equal
- * bytes decode to the same object throughout the process (`recently-decoded.ts`), and each key
- * remembers the objects that it has verified. So a second copy costs only a set lookup.
+ * Decides whether a trusted key has signed a record.
  *
  * Rule P7.1: A signature covers the record's exact bytes and the cluster's name.
  *
- * Rule P7.5: Keys can be replaced at runtime: old and new are trusted together for a while. When a key is removed,
- * everything that it signed is forgotten.
+ * Rule P7.5: Keys can be rotated at runtime, because several are trusted at once. When a key is removed, everything
+ * that it signed is forgotten.
  */
 import { verify } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
@@ -60,7 +55,10 @@ export interface TrustSetOptions {
 
 interface KnownKey {
   readonly publicKey: KeyObject;
-  /** The records that were verified with this key. They are held weakly. */
+  /**
+   * The records that were verified with this key. Equal bytes decode to the same object throughout the process
+   * (`recently-decoded.ts`), so a second copy, from another link or for another member, costs only a look-up.
+   */
   readonly signed: WeakSet<SealedRecord>;
 }
 

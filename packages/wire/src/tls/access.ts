@@ -1,13 +1,8 @@
 /**
- * The access table: which methods a caller may use, by the role in its certificate. Only members
- * open links, any role may read, and only operators change anything. An unlisted method is for
- * operators only, unless it belongs to a standard service, so a new method is closed until it is
- * added here.
+ * Decides which methods a caller may use, by the role in its certificate.
  *
- * Rule P10.3: One table says which role may call which method. Methods that are not in it are for operators.
- *
- * A client accepts an `elector` or `node` of its own cluster as server, and for `Confirm`, `Status`, `StepDown` and
- * `SetPaused` only an `elector`.
+ * Rule P10.3: Only members open links, any role may read, and only operators change anything. A method that is not in
+ * the table is for operators, unless it belongs to a standard service, so a new one is closed until it is added here.
  */
 import type { ClusterName } from '@herald/core';
 import { discoveryPath } from '../discovery.ts';

@@ -1,10 +1,8 @@
 /**
- * Reports when the certificates that a process relies on expire. The process's own certificates and
- * their chains always count, even after they have expired. Any other CA in its files counts only
- * until it expires: peers may use it until then, but an old CA that was left behind after a
- * rotation is not a problem.
+ * Lists the expiry dates of the certificates that a process relies on.
  *
- * Rule P10.8: A member reports when its certificates expire, including those for etcd.
+ * Rule P10.8: A member reports when its certificates and their chains expire, including those for etcd. Any other CA in
+ * its files counts only until it has expired, because an old CA that a rotation has left behind is no problem.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { CertificateExpiry } from '../node-messages.ts';

@@ -1,13 +1,9 @@
 /**
- * Reads the identity from a certificate: the single URI `herald://CLUSTER/ROLE[/NAME]` among its
- * subject alternative names. Host names and IP addresses are ignored, because the addresses of
- * members change. The certificate's signature has already been verified.
+ * Reads the identity from a certificate whose signature has been verified. Host names and IP addresses are ignored,
+ * because the addresses of members change.
  *
- * An elector or node certificate names the one member that may use it. Without a name, any member
- * with that role may. One certificate then serves a whole fleet, but a thief can impersonate any of
- * its members.
- *
- * Rule P10.1: A certificate names exactly one `herald://CLUSTER/ROLE[/NAME]`, or it is refused.
+ * Rule P10.1: A certificate has exactly one URI `herald://CLUSTER/ROLE[/NAME]` among its alternative names, or it is
+ * refused. Without a name, it serves any member with that role, so a thief can impersonate all of them.
  */
 import { InvalidValueError, parseClusterName, parseNodeId } from '@herald/core';
 import type { ClusterName, NodeId, CertifiedIdentity } from '@herald/core';

@@ -1,10 +1,8 @@
 /**
- * Holds this process's certificate and the CAs that it trusts. Replaced material is used for every
- * new connection, inbound or outbound. Existing connections stay open until they end by themselves,
- * even if their CA was removed.
+ * Holds this process's certificate and the CAs that it trusts.
  *
- * Rule P10.6: New connections use new certificates, and open ones stay open. If the new files cannot be used, the old
- * ones remain in use.
+ * Rule P10.6: New connections, inbound or outbound, use new certificates. Open ones stay open, even if their CA was
+ * removed. If the new files cannot be used, the old ones remain in use.
  */
 import { constants } from 'node:crypto';
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
