@@ -13,7 +13,13 @@ import { leaderChannel } from './grpc-native/leader-channel.ts';
 import { createClient, createGrpcTransport, createOperator } from './index.ts';
 import { claim } from './test-support/fixture.ts';
 import { answerOf, startNode } from './test-support/test-node.ts';
-import { draw, newStub, startTicketServer, startWorld } from './test-support/tickets.ts';
+import {
+  deadlineIn,
+  draw,
+  newStub,
+  startTicketServer,
+  startWorld,
+} from './test-support/tickets.ts';
 
 /** Holds all look-ups until the test answers them. `fetch` and plain sockets never get an answer. */
 function holdLookUps(t: TestContext) {
@@ -169,7 +175,7 @@ test('time-outs name the name server', async (t) => {
   const stub = newStub(target, options);
   t.after(() => stub.close());
   await Promise.all([
-    assert.rejects(draw(stub, { deadline: Date.now() + 2_000 }), cause('stub.test')),
+    assert.rejects(draw(stub, { deadline: deadlineIn(2_000) }), cause('stub.test')),
     assert.rejects(client.getLeader({ timeoutMs: 2_000 }), cause('seed.test')),
     assert.rejects(operator.status({ timeoutMs: 2_000 }), cause('elector.test')),
     assert.rejects(caller.fetch('/', { timeoutMs: 3_000 }), cause('service.test')),

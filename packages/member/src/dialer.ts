@@ -2,10 +2,10 @@
  * Opens outbound streams. Each link has a channel of its own, and its stream is opened only once
  * the channel is connected, so that the delay of the first frame does not include connecting.
  */
-import { connect } from 'node:net';
+import { connect, isIP } from 'node:net';
 import { connectivityState } from '@grpc/grpc-js';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { hostOf, splitAddress } from '@herald/core';
+import { splitAddress } from '@herald/core';
 import type { Address, CloseCause, Effect, LinkId, CertifiedIdentity } from '@herald/core';
 import {
   GossipClient,
@@ -21,7 +21,6 @@ import { dialedStream } from './grpc-streams.ts';
 import type { FrameStream } from './link-stream.ts';
 import type { FrameCounter } from './frame-counter.ts';
 import { dropOldest } from './oldest.ts';
-import { isName } from './seed-names.ts';
 import type { Gatekeeper } from './tls/index.ts';
 
 export interface DialerListener {
@@ -56,7 +55,8 @@ export class Dialer {
    * fail after a mass failure.
    */
   dial({ link, address, how }: Extract<Effect, { kind: 'dial' }>): void {
-    if (isName(address)) this.#endIfNameIsSlow(link, hostOf(address));
+    const { host } = splitAddress(address);
+    if (isIP(host) === 0) this.#endIfNameIsSlow(link, host);
     if (how === 'link') this.#openChannel(link, address);
     else {
       this.#connect(link, address, () => {

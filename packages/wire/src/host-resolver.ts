@@ -9,7 +9,7 @@ import { experimental, Metadata, status } from '@grpc/grpc-js';
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { lookUpHost } from './look-up-host.ts';
 
-const scheme = 'herald-dns';
+const scheme = 'shared-dns';
 /** The default of grpc-js. */
 const betweenLookUpsMs = 30_000;
 

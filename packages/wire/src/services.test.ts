@@ -460,6 +460,6 @@ it('K8: a host name that gRPC would take for a scheme is looked up like any othe
     const client = new NodeClient(`${host}:7400`, credentials.createInsecure());
     const target = client.getChannel().getTarget();
     client.close();
-    assert.equal(target, `herald-dns:${host}:7400`);
+    assert.equal(target, `shared-dns:${host}:7400`);
   }
 });
