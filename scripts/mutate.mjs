@@ -1,12 +1,10 @@
 /**
- * The mutation test: `npm run mutate -- [--sample] [FILTER …]`. Breaks one safety rule at a time, by the edits in `mutations.mjs`, and
+ * The mutation test: `npm run mutate -- [FILTER …]`. Breaks one safety rule at a time, by the edits in `mutations.mjs`, and
  * reports those that no fast test notices. A filter is a promise (`P1.4`, `P11`), or a part of an edit's name or file.
- * With `--sample`, as in CI, all edits have to apply and compile, but only a few are tried. The commit's hash chooses them.
  *
  * It works on a copy of the built tree. Exit code 1: an edit survived that the list does not explain, or could not be tried.
  */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { basename, join, resolve } from 'node:path';
@@ -19,15 +17,11 @@ import { built } from './test-files.mjs';
 /** A test file that takes longer hangs. Tests that wait for a condition give up after a minute. */
 const TIMEOUT_MS = 5 * 60_000;
 
-/** Most edits take seconds, but one whose test waits for a condition takes a minute. So a sample begins none after `beginMs`. */
-const SAMPLE = { edits: 8, beginMs: 45_000 };
-
-const usage = 'npm run mutate -- [--sample] [FILTER …]';
-const options = { sample: { type: 'boolean' } };
-const { values, positionals: filters } = readFlags(usage, { options, allowPositionals: true });
+const usage = 'npm run mutate -- [FILTER …]';
+const { positionals: filters } = readFlags(usage, { options: {}, allowPositionals: true });
 const isChosen = ({ rule, name, file }) =>
   filters.some((filter) =>
-    /^[PK][\d.]+$/.test(filter)
+    /^P[\d.]+$/.test(filter)
       ? `${rule}.`.startsWith(`${filter}.`)
       : `${name} ${file}`.includes(filter),
   );
@@ -51,7 +45,7 @@ copyTree();
 /** Test files that were seen to pass without an edit. */
 const sound = new Set();
 const results = [];
-for (const mutant of values.sample ? sampleOf(mutants) : mutants) {
+for (const mutant of mutants) {
   const result = { ...mutant, ...(await judge(mutant)) };
   results.push(result);
   console.log(lineOf(result));
@@ -66,19 +60,6 @@ console.log(
     `(${unexplained.length} without a reason), ${invalid.length} invalid`,
 );
 process.exitCode = unexplained.length + invalid.length > 0 ? 1 : 0;
-
-/** The same commit gives the same order, so a failure in CI can be repeated. */
-function* sampleOf(all) {
-  const commit = execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' });
-  const rankOf = ({ file, name }) =>
-    createHash('sha256').update(`${commit} ${file} ${name}`).digest();
-  const ranked = all.toSorted((a, b) => Buffer.compare(rankOf(a), rankOf(b)));
-  const untilMs = performance.now() + SAMPLE.beginMs;
-  console.log(`All ${all.length} edits apply. A sample of them:`);
-  for (const mutant of ranked.slice(0, SAMPLE.edits)) {
-    if (performance.now() < untilMs) yield mutant;
-  }
-}
 
 function lineOf({ verdict, rule, name, detail }) {
   return `${verdict.padEnd(8)} ${rule.padEnd(5)} ${name}\n${' '.repeat(15)}${detail}`;

@@ -3,12 +3,11 @@
  *
  *   { file: 'lease.ts', tests: ['./lease'], edits: [[rule, name, text, replacement]] }
  *
- * An edit breaks one numbered rule, and its text occurs exactly once in the file. A fifth entry says why an edit that
- * survives breaks no promise. `tests` are fast test files without their ending, in the order in which they are run. A path
- * that does not begin with a dot starts at the root of the repository.
+ * An edit breaks one rule of a safety promise, and its text occurs exactly once in the file. A fifth entry says why an
+ * edit that survives breaks no promise. `tests` are fast test files without their ending, in the order in which they are
+ * run. A path that does not begin with a dot starts at the root of the repository.
  *
- * A list says which rules are covered, and each of its edits takes seconds. Refused: a mechanical tool in CI, because its
- * thousands of mutants take hours.
+ * The edits are written out, because a tool that makes them mechanically makes thousands, which take hours.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        script: [run, release, other-etcd]
+        script: [run, release, other-etcd, mutations]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:

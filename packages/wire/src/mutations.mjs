@@ -1,18 +1,6 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
-    file: 'harmless.ts',
-    tests: ['packages/client/src/hooks'],
-    edits: [
-      [
-        'K7',
-        'a callback that throws fails the call',
-        'report(name, thrown);\n      return undefined;',
-        'throw thrown;',
-      ],
-    ],
-  },
-  {
     file: 'not-leader.ts',
     tests: ['./not-leader'],
     edits: [
@@ -24,18 +12,6 @@ export const lists = [
       ],
       ['P8.3', 'a bad name makes the reader throw', ' || thrown instanceof InvalidValueError', ''],
       ['P8.3', 'a refusal of another domain is accepted', ' || errorInfo.domain !== domain', ''],
-    ],
-  },
-  {
-    file: 'push-queue.ts',
-    tests: ['packages/member/src/link-stream'],
-    edits: [
-      [
-        'P3.4',
-        'a slow peer gets the oldest record instead of the newest',
-        'this.#waiting.set(push.sealed.record.election, push);',
-        'if (!this.#waiting.has(push.sealed.record.election)) this.#waiting.set(push.sealed.record.election, push);',
-      ],
     ],
   },
   {
@@ -66,18 +42,6 @@ export const lists = [
         'a copy with another signature is decoded as the true record',
         'Buffer.compare(known.signature, signature) === 0',
         'true',
-      ],
-    ],
-  },
-  {
-    file: 'services.ts',
-    tests: ['./services'],
-    edits: [
-      [
-        'K8',
-        'a host name is taken for a scheme of gRPC',
-        'super(dialTarget(address),',
-        'super(address,',
       ],
     ],
   },

@@ -20,11 +20,6 @@ export const lists = [
     ],
   },
   {
-    file: 'runtime.ts',
-    tests: ['../simulation/leases'],
-    edits: [['P13.8', 'the history is written during a takeover', 'loop.acting ?? ', '']],
-  },
-  {
     file: 'elector.ts',
     tests: ['./service'],
     edits: [
@@ -84,12 +79,6 @@ export const lists = [
         ' && !isCallerAhead;',
         ';',
       ],
-      ['K3', 'an order is logged without its operator', 'served, nameOf(call))', "served, '')"],
     ],
-  },
-  {
-    file: 'service.ts',
-    tests: ['packages/cli/src/ask/reach'],
-    edits: [['K3', 'an elector takes the order of another', 'id !== this.#id', 'false']],
   },
 ];

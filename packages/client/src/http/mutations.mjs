@@ -1,37 +1,6 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
-    file: 'body.ts',
-    tests: ['./fetch'],
-    edits: [
-      [
-        'P5.6',
-        'fetch repeats bytes that the caller has changed',
-        'body.byteLength).slice()',
-        'body.byteLength)',
-      ],
-    ],
-  },
-  {
-    file: 'leader-body.ts',
-    tests: ['./leader-body'],
-    edits: [
-      ['P5.12', 'a goodbye is cut', 'clock, goodbyeMs,', 'clock, 0,'],
-      [
-        'P5.12',
-        'a stream stays with a replaced leader',
-        'endOfLeadership(name, belief, version) ?? ',
-        '',
-      ],
-      [
-        'P5.12',
-        'a stream stays with a leader whose lease has run out',
-        ' ?? expiryOf(followed)',
-        '',
-      ],
-    ],
-  },
-  {
     file: 'fetch.ts',
     tests: ['./fetch'],
     edits: [

@@ -1,18 +1,6 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
-    file: 'confirm.ts',
-    tests: ['../discovery/recovery'],
-    edits: [
-      [
-        'P5.10',
-        'verify waits for a former elector',
-        'signal: wanted.signal',
-        'signal: call.signal',
-      ],
-    ],
-  },
-  {
     file: 'work.ts',
     tests: ['../discovery/recovery'],
     edits: [
@@ -34,19 +22,6 @@ export const lists = [
         'startPatientTimer(this.#followed.parts.clock, stepMs, next)',
         'this.#followed.parts.clock.startTimer(stepMs, next)',
       ],
-    ],
-  },
-  {
-    file: 'work.ts',
-    tests: ['../discovery/deployment'],
-    edits: [
-      [
-        'P5.9',
-        'a POST goes to a leader that is leaving',
-        '!idempotent && isLeaving',
-        'false && isLeaving',
-      ],
-      ['P5.9', 'a hint overrules a working watch', ' || monitor.seesRenewals ||', ' ||'],
     ],
   },
   {

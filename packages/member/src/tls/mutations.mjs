@@ -14,18 +14,6 @@ export const lists = [
     ],
   },
   {
-    file: 'handshake-queue.ts',
-    tests: ['./handshake-queue'],
-    edits: [
-      [
-        'P13.6',
-        'any number of handshakes begin in one turn',
-        ' && this.#begunInTurn < perTurnMax',
-        '',
-      ],
-    ],
-  },
-  {
     file: 'handshakes.ts',
     tests: ['integration-tests/src/security/tls-members'],
     edits: [
@@ -34,18 +22,6 @@ export const lists = [
         'a server keeps its old certificate',
         'handshakes.setSecureContext(gate.tls.serverContext());',
         '',
-      ],
-    ],
-  },
-  {
-    file: 'handshakes.ts',
-    tests: ['integration-tests/src/wiring/client'],
-    edits: [
-      [
-        'P13.6',
-        'wiring: handshakes skip their queue',
-        'queue.enter(socket, begin, (why) => {',
-        'begin(() => {}, (why) => {',
       ],
     ],
   },

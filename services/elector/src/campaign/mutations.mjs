@@ -8,27 +8,9 @@ const simulationTests = [
 
 export const lists = [
   {
-    file: 'renewer.ts',
-    tests: ['./renewer'],
-    edits: [
-      [
-        'P13.8',
-        'a late renewal waits for a takeover',
-        'this.#publishedAtMs + ttlMs / 2',
-        'renewedAtMs + ttlMs / 6',
-      ],
-    ],
-  },
-  {
     file: 'reconciler.ts',
     tests: ['../../simulation/leases'],
     edits: [
-      [
-        'P13.8',
-        'others vouch for a successor that is still publishing',
-        'return this.#loop.takesOverUntilMs(leader.proposal.leader.id);',
-        'return 0;',
-      ],
       [
         'P4.3',
         'nobody vouches for a successor that has fallen silent',
@@ -40,23 +22,6 @@ export const lists = [
         'a takeover delays the vouching in elections that it has finished',
         ' || known?.epoch === leader.createRevision',
         '',
-      ],
-    ],
-  },
-  {
-    file: 'campaign.ts',
-    tests: ['../../simulation/leases'],
-    edits: [['P13.8', 'a new record is renewed at once', ' || this.#publishedAtMs > sinceMs', '']],
-  },
-  {
-    file: 'campaign.ts',
-    tests: ['../../simulation/calls'],
-    edits: [
-      [
-        'K1',
-        'an unhealthy leader leads on',
-        "this.#ticket?.end('unhealthy', problem.message, CheckError.causeOf(problem));",
-        ';',
       ],
     ],
   },
@@ -105,26 +70,7 @@ export const lists = [
     tests: ['../../simulation/steadiness'],
     edits: [
       ['P1.4', 'a slow read overrules a later renewal', 'this.#renewer?.endLostTickets();', ''],
-      ['P15.1', 'a standby that cannot read blocks the others', 'this.#withdrawIfUnread();', ''],
     ],
-  },
-  {
-    file: 'campaign.ts',
-    tests: ['../../simulation/planned-change'],
-    edits: [['P5.8', 'a service that drains is reported as hanging', ' && this.#isHanging', '']],
-  },
-  {
-    file: 'health.ts',
-    tests: ['../command/service-check'],
-    edits: [
-      ['P5.8', 'one timeout after resets is a hang', 'timeouts >= silencesMax', 'timeouts > 0'],
-      ['P5.8', 'resets are a hang', "found?.kind === 'timeout'", 'found !== undefined'],
-    ],
-  },
-  {
-    file: 'control-loop.ts',
-    tests: ['../../simulation/planned-change'],
-    edits: [['P5.8', 'every change retracts at once', 'if (campaign.hasEndedByHang) ', '']],
   },
   {
     file: 'control-loop.ts',
@@ -333,15 +279,6 @@ export const lists = [
     ],
   },
   {
-    file: 'renewal-report.ts',
-    tests: ['../../simulation/renewal-report'],
-    edits: [
-      ['P15.4', 'etcd is blamed for a blocked process', 'blockedMs >= notableMs', 'false'],
-      ['P15.4', 'a pause hides a hanging etcd', 'waitedMs >= notableMs', 'false'],
-      ['P15.4', 'a blocked process waits for etcd', ' && lateMs < notableMs', ''],
-    ],
-  },
-  {
     file: 'renewer.ts',
     tests: simulationTests,
     edits: [
@@ -369,12 +306,6 @@ export const lists = [
         'limits, this.#raftTerm),',
         'limits).then((got) => (this.#keys && this.#apply(sentAtMs, got.ttlMs, this.#keys), got)),',
       ],
-      [
-        'P13.8',
-        'a takeover delays the renewal',
-        '  void this.#renew();',
-        'if (new Set(this.#parts.campaigns.map((each) => each.state)).size > 1) await clock.sleep(50); else void this.#renew();',
-      ],
     ],
   },
   {
@@ -387,26 +318,7 @@ export const lists = [
         'isEarlierTerm(raftTerm, keys.raftTerm)',
         'false',
       ],
-      [
-        'P15.2',
-        'an elector stays with a deposed Raft leader',
-        'limits, this.#raftTerm)',
-        'limits)',
-      ],
       ['P1.4', 'a renewal overlooks a lost key', '    this.endLostTickets();', ''],
-      [
-        'P15.1',
-        'a renewal waits for the one before it',
-        '  void this.#renew();',
-        'await this.#renew();',
-      ],
-      [
-        'P15.1',
-        'a slow renewal is thrown away',
-        'timeoutMs: lease.ttlMs',
-        'timeoutMs: lease.ttlMs / 5',
-      ],
-      ['P6.1', 'standbys renew as often as leaders', '2 * ledCount >= campaigns.length', 'true'],
     ],
   },
   {

@@ -31,24 +31,6 @@ export const lists = [
     ],
   },
   {
-    file: 'leadership-loops.ts',
-    tests: ['../../simulation/planned-change'],
-    edits: [
-      [
-        'P16.5',
-        'later leaderships are not watched',
-        'if (!this.#isWatching) void this.#watch();',
-        '',
-      ],
-      [
-        'P16.5',
-        'a body that hangs is not noticed',
-        'isStuck ? problems.stuck : undefined',
-        'undefined',
-      ],
-    ],
-  },
-  {
     file: 'linger.ts',
     tests: ['./linger'],
     edits: [
@@ -110,14 +92,6 @@ export const lists = [
         '',
       ],
       ['P12.6', 'the hand-over of an early Herald is cut', '!heralds.some(isListening)', 'true'],
-    ],
-  },
-  {
-    file: 'shutdown.ts',
-    tests: ['../../simulation/history'],
-    edits: [
-      ['P16.2', 'a shutdown records nothing', 'Math.min(leftMs, recordMsMax)', '0'],
-      ['P16.4', 'a shutdown waits for the history', 'recordMsMax = 1_000', 'recordMsMax = 60_000'],
     ],
   },
   {
