@@ -21,38 +21,38 @@ const unfitting: readonly CertifiedIdentity[] = [
 function greeted(
   bench: Bench,
   from: Contact,
-  vouched?: CertifiedIdentity,
+  certified?: CertifiedIdentity,
 ): ReturnType<Bench['frame']> {
   const link = bench.engine.newLinkId();
-  bench.input({ kind: 'link-accepted', link, vouched });
+  bench.input({ kind: 'link-accepted', link, certified });
   return bench.frame(link, hello(from));
 }
 
 /** Returns the effects of a welcome from a peer whose certificate holds this identity. */
-function welcomed(bench: Bench, vouched: CertifiedIdentity): ReturnType<Bench['frame']> {
+function welcomed(bench: Bench, certified: CertifiedIdentity): ReturnType<Bench['frame']> {
   const { link } = bench.nextDial(100);
-  bench.input({ kind: 'link-dialed', link, vouched });
+  bench.input({ kind: 'link-dialed', link, certified });
   return bench.frame(link, welcome(peer));
 }
 
 describe('P10: the peer of a link must match its certificate', () => {
-  for (const vouched of fitting) {
-    it(`the link comes up when ${JSON.stringify(vouched)} greets or welcomes as node/peer`, () => {
-      assert.equal(ofKind(greeted(new Bench(), peer, vouched), 'link-up').length, 1);
-      assert.equal(ofKind(welcomed(new Bench({ seeds: [peer] }), vouched), 'link-up').length, 1);
+  for (const certified of fitting) {
+    it(`the link comes up when ${JSON.stringify(certified)} greets or welcomes as node/peer`, () => {
+      assert.equal(ofKind(greeted(new Bench(), peer, certified), 'link-up').length, 1);
+      assert.equal(ofKind(welcomed(new Bench({ seeds: [peer] }), certified), 'link-up').length, 1);
     });
   }
 
-  for (const vouched of unfitting) {
-    it(`the refusal names both identities when ${JSON.stringify(vouched)} greets as node/peer`, () => {
-      const [refusal] = sent(greeted(new Bench(), peer, vouched), 'refuse');
+  for (const certified of unfitting) {
+    it(`the refusal names both identities when ${JSON.stringify(certified)} greets as node/peer`, () => {
+      const [refusal] = sent(greeted(new Bench(), peer, certified), 'refuse');
       assert.equal(refusal?.reason, 'invalid');
-      assert.match(refusal.detail, new RegExp(`that of ${vouched.role}/.* that of node/peer`));
+      assert.match(refusal.detail, new RegExp(`that of ${certified.role}/.* that of node/peer`));
     });
 
-    it(`the link is closed and its address backed off when ${JSON.stringify(vouched)} welcomes as node/peer`, () => {
+    it(`the link is closed and its address backed off when ${JSON.stringify(certified)} welcomes as node/peer`, () => {
       const bench = new Bench({ seeds: [peer] });
-      const [close] = ofKind(welcomed(bench, vouched), 'close');
+      const [close] = ofKind(welcomed(bench, certified), 'close');
       assert.match(close?.reason ?? '', /the greeting that of node\/peer/);
       assert.deepEqual(ofKind(bench.advance(50), 'dial'), []);
       assert.equal(bench.engine.members().length, 1, 'nobody but itself is known');

@@ -24,12 +24,12 @@ export interface CertifiedIdentity {
  * Rule P10.4: A member must have the id that its certificate names. Returns why it does not match, if it does not.
  */
 export function impostureOf(
-  vouched: CertifiedIdentity | undefined,
+  certified: CertifiedIdentity | undefined,
   member: Contact,
 ): string | undefined {
-  if (vouched === undefined) return undefined;
-  const { role, nodeId = member.nodeId } = vouched;
+  if (certified === undefined) return undefined;
+  const { role, nodeId = member.nodeId } = certified;
   if (role === member.role && nodeId === member.nodeId) return undefined;
-  const certified = `${role}/${vouched.nodeId ?? '*'}`;
-  return `the certificate is that of ${certified}, the greeting that of ${member.role}/${member.nodeId}`;
+  const named = `${role}/${certified.nodeId ?? '*'}`;
+  return `the certificate is that of ${named}, the greeting that of ${member.role}/${member.nodeId}`;
 }

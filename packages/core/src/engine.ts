@@ -217,10 +217,10 @@ export class Engine {
         this.#wake(nowMs);
         return;
       case 'link-accepted':
-        this.#overlay.accepted(input.link, input.vouched, nowMs);
+        this.#overlay.accepted(input.link, input.certified, nowMs);
         return;
       case 'link-dialed':
-        this.#handshake.begin(input.link, input.vouched, nowMs);
+        this.#handshake.begin(input.link, input.certified, nowMs);
         return;
       case 'link-closed':
         this.#overlay.closed(input.link, input, nowMs);

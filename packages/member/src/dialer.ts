@@ -24,8 +24,8 @@ import { dropOldest } from './oldest.ts';
 import type { Gatekeeper } from './tls/index.ts';
 
 export interface DialerListener {
-  /** @param vouched With TLS: the identity in the peer's certificate. */
-  dialed(link: LinkId, stream: FrameStream, vouched: CertifiedIdentity | undefined): void;
+  /** @param certified With TLS: the identity in the peer's certificate. */
+  dialed(link: LinkId, stream: FrameStream, certified: CertifiedIdentity | undefined): void;
   failed(link: LinkId, reason: string, cause: CloseCause): void;
 }
 
@@ -115,12 +115,12 @@ export class Dialer {
   }
 
   #openChannel(link: LinkId, address: Address): void {
-    let vouched: CertifiedIdentity | undefined;
-    // With TLS each channel has credentials of its own, so that the identity in `vouched` is that
+    let certified: CertifiedIdentity | undefined;
+    // With TLS each channel has credentials of its own, so that the identity in `certified` is that
     // of this link's peer.
     const credentials =
       this.#gate?.tls.memberChannel((peer) => {
-        vouched = memberFactsIn(peer);
+        certified = memberFactsIn(peer);
       }) ?? insecureChannel();
     const client = new GossipClient(address, credentials, channelOptions.link);
     const channel = client.getChannel();
@@ -132,7 +132,7 @@ export class Dialer {
       const state = channel.getConnectivityState(true);
       if (state === connectivityState.READY) {
         this.#pending.delete(link);
-        this.#listener.dialed(link, dialedStream(this.#open(client), close), vouched);
+        this.#listener.dialed(link, dialedStream(this.#open(client), close), certified);
       } else if (state === connectivityState.TRANSIENT_FAILURE) {
         this.#findCause(link, client);
       } else {

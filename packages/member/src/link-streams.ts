@@ -47,9 +47,9 @@ export class LinkStreams {
     const { feed, gatekeeper, server } = options;
     this.#options = options;
     this.#dialer = new Dialer(gatekeeper, this.frames, {
-      dialed: (link, stream, vouched) => {
+      dialed: (link, stream, certified) => {
         this.#add(link, stream);
-        feed({ kind: 'link-dialed', link, vouched });
+        feed({ kind: 'link-dialed', link, certified });
       },
       failed: (link, reason, cause) => {
         this.#remove(link, reason, cause);
@@ -61,7 +61,11 @@ export class LinkStreams {
       { link },
       {
         link: (call: Parameters<typeof acceptedStream>[0]) => {
-          this.accept(acceptedStream(call), hostOf(call.getPeer()), gatekeeper?.vouchedFor(call));
+          this.accept(
+            acceptedStream(call),
+            hostOf(call.getPeer()),
+            gatekeeper?.certifiedIdentityOf(call),
+          );
         },
       },
     );
@@ -78,7 +82,7 @@ export class LinkStreams {
   }
 
   /** @param host The host that has opened the stream. */
-  accept(stream: FrameStream, host: string, vouched?: CertifiedIdentity): void {
+  accept(stream: FrameStream, host: string, certified?: CertifiedIdentity): void {
     const { admission, feed, logger, newLinkId } = this.#options;
     if (this.#isClosed) {
       stream.abort('this member is stopping');
@@ -93,7 +97,7 @@ export class LinkStreams {
       return;
     }
     this.#add(link, stream);
-    feed({ kind: 'link-accepted', link, vouched });
+    feed({ kind: 'link-accepted', link, certified });
   }
 
   send(link: LinkId, frame: Frame): void {

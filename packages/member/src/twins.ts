@@ -13,7 +13,7 @@ import { dropOldest } from './oldest.ts';
  */
 const bidStepMax = 32;
 /**
- * How long a sign of a duplicate id is remembered. This is longer than the pause between two
+ * How long a sign of a twin is remembered. This is longer than the pause between two
  * reports of a conflict over this member's own id.
  */
 const rememberedMs = 15_000;

@@ -141,7 +141,7 @@ export class Candidacy {
 
   /** Another candidate with the same id or address, which is a configuration error. */
   get double(): Leader | undefined {
-    return this.#campaign.duplicate;
+    return this.#campaign.twin;
   }
 
   /**

@@ -11,8 +11,8 @@ const checkEveryMs = 1_000;
 export function warnOfTwin(elector: Elector, isNamedByCertificate: boolean, warn: Warn): void {
   const { elections, id, member } = elector;
   const check = (): void => {
-    // Gossip notices a duplicate at once if the two electors are connected. etcd reveals every
-    // duplicate, but only after two lease times.
+    // Gossip notices a twin at once if the two electors are connected. etcd reveals every
+    // twin, but only after two lease times.
     const inEtcd = elections.find(({ double }) => double !== undefined)?.double;
     if (member.hasTwin || inEtcd?.id === id) {
       const problem = `another running elector has the id ${id}, so callers and operators cannot tell them apart`;

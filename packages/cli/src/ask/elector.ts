@@ -208,7 +208,7 @@ export const pauseCommand = (asking: Asking) =>
       'Keeps an elector out of all elections until "herald resume", even if it is restarted. If it leads, the first standby ' +
       'takes over as soon as its work has ended. Needs the certificate of an operator.',
     format: formatPaused,
-    isDone: (status) => !isLeading(status) && namesakesIn(status).length === 0,
+    isDone: (status) => !isLeading(status) && twinsIn(status).length === 0,
   });
 
 export const resumeCommand = (asking: Asking) =>
@@ -290,22 +290,22 @@ function formatPaused(status: StatusResponse): string {
   const { electorId } = status;
   if (isLeading(status))
     return `${electorId} was resumed before it had handed over, and still leads\n`;
-  const namesakes = namesakesIn(status);
+  const twins = twinsIn(status);
   const lines = status.elections.map(({ election }) => {
     const state = electionState(election, [status]);
     const leader = state === undefined ? 'unknown' : leaderText(state);
-    const isOther = namesakes.includes(election);
+    const isOther = twins.includes(election);
     return `  ${election}: ${isOther ? `another elector with the id ${electorId}` : leader} leads\n`;
   });
   const advice = `${ownIdRemedy}: "herald status" says where they are\n`;
   return (
     `${electorId} is paused, until "herald resume ${electorId}"\n${lines.join('')}` +
-    (namesakes.length === 0 ? '' : advice)
+    (twins.length === 0 ? '' : advice)
   );
 }
 
 /** The elections whose leader has the id of the answering elector, but is another process. */
-function namesakesIn({ electorId, elections }: StatusResponse): readonly string[] {
+function twinsIn({ electorId, elections }: StatusResponse): readonly string[] {
   return elections.flatMap(({ best, election, state }) => {
     const record = best.status === 'current' ? best.carried?.sealed.record : undefined;
     const isNamed = record?.kind === 'leader' && record.leader.id === electorId;

@@ -286,7 +286,7 @@ function overdueJobs({ elections }: ClusterState, nowMs: number): readonly Probl
 
 function doubles(state: ClusterState): readonly Problem[] {
   // An elector reports the same conflict in all its elections, so keep only one report.
-  const byElector = new Map(troubledBy(state, 'double').map((each) => [each.elector, each]));
+  const byElector = new Map(troubledBy(state, 'twin').map((each) => [each.elector, each]));
   return [...byElector.values()].map(({ elector, trouble }) => ({
     problem: `${elector.electorId} at ${elector.address}: ${trouble}`,
     remedy: trouble.includes('the id')
@@ -298,7 +298,7 @@ function doubles(state: ClusterState): readonly Problem[] {
 function twins(state: ClusterState): readonly Problem[] {
   // Skip the ids that `doubles` reports. Two electors of the same election detect a shared id
   // themselves within seconds.
-  const reported = new Set(troubledBy(state, 'double').map(({ elector }) => elector.electorId));
+  const reported = new Set(troubledBy(state, 'twin').map(({ elector }) => elector.electorId));
   return (state.twins ?? [])
     .filter(({ id }) => !reported.has(id))
     .map(({ addresses, id }) => ({
@@ -310,7 +310,7 @@ function twins(state: ClusterState): readonly Problem[] {
 function sharedAddresses(state: ClusterState): readonly Problem[] {
   // Skip the addresses that `doubles` reports. Electors detect a shared address themselves within
   // seconds.
-  const reported = new Set(troubledBy(state, 'double').map(({ elector }) => elector.address));
+  const reported = new Set(troubledBy(state, 'twin').map(({ elector }) => elector.address));
   return state.members.sharedAddresses
     .filter(({ address }) => !reported.has(address))
     .map(({ address, members: ids }) => ({
@@ -348,7 +348,7 @@ const kinds = [
   ['service', 'health check'],
   ['command', 'crash-looping'],
   ['job', 'herald runs'],
-  ['double', 'another elector'],
+  ['twin', 'another elector'],
   ['cluster', 'the cluster refuses'],
 ] as const;
 

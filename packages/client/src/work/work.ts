@@ -95,8 +95,8 @@ export async function runAt<T>(
   if (!idempotent && isLeaving(followed, call, leader)) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
-  using term = new Term(followed, call, known, rules);
-  const end = await run(call, work, leader, term);
+  using workRun = new WorkRun(followed, call, known, rules);
+  const end = await run(call, work, leader, workRun);
   const durationMs = clock.nowMs() - startedAtMs;
   const log = (outcome: AttemptOutcome, detail?: string): void => {
     const attempt = { endpoint: leader.address, what: 'work', durationMs, outcome } as const;
@@ -113,7 +113,7 @@ export async function runAt<T>(
     return retry;
   }
   const { error } = end;
-  const failure = readFailure(followed, term, error, leader, idempotent);
+  const failure = readFailure(followed, workRun, error, leader, idempotent);
   log(failure === undefined ? 'failed' : outcomes[failure.kind], messageOf(error));
   if (failure === undefined) {
     // A `HeraldClientError` here comes from a call nested in the work. The caller will take it for
@@ -267,12 +267,12 @@ function isLeaving(
 /** Classifies an error of the work. Returns `undefined` if the error is the work's own. */
 function readFailure(
   { name, parts }: Followed,
-  term: Term,
+  workRun: WorkRun,
   error: unknown,
   { address }: LeaderResult,
   idempotent: boolean,
 ): Reading | undefined {
-  const { abortReason } = term;
+  const { abortReason } = workRun;
   const causes = abortReason === undefined ? [] : causesOf(error);
   if (causes.some((cause) => cause === abortReason)) return { kind: 'cancelled' };
   const failure = parts.readFailure(error, address);
@@ -286,7 +286,7 @@ function readFailure(
     case 'cancelled':
       // A cancellation is Herald's doing only if the leader was replaced or resigned. Otherwise it
       // is the work's own error.
-      return term.isOver ? failure : undefined;
+      return workRun.isOver ? failure : undefined;
     case 'busy':
       return idempotent ? failure : undefined;
     default:
@@ -330,7 +330,7 @@ function notRepeated(
  * resigned, and when the call ends. A run at a replaced leader is still awaited, because work that the leader has
  * acknowledged is done.
  */
-class Term implements OwnWorkContext, Disposable {
+class WorkRun implements OwnWorkContext, Disposable {
   declare awaitsAnswer?: () => boolean;
   readonly attempt: number;
   /** The client has learnt of a newer epoch, or that the leader resigned. */

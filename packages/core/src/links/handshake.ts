@@ -37,8 +37,8 @@ export class Handshake {
   }
 
   /** Sends the hello once the stream that we dialled is open. */
-  begin(id: LinkId, vouched: CertifiedIdentity | undefined, nowMs: number): void {
-    const link = this.#overlay.opened(id, vouched, nowMs);
+  begin(id: LinkId, certified: CertifiedIdentity | undefined, nowMs: number): void {
+    const link = this.#overlay.opened(id, certified, nowMs);
     if (link === undefined) return;
     const { cluster, own, protocol } = this.#identity;
     this.#context.outbox.send(id, {
@@ -82,7 +82,7 @@ export class Handshake {
         ? 'unexpected welcome'
         : welcome.protocol < protocol.min || welcome.protocol > protocol.max
           ? `protocol ${welcome.protocol} was not offered`
-          : impostureOf(link.vouched, member);
+          : impostureOf(link.certified, member);
     if (objection !== undefined) {
       this.#overlay.violated(link, objection, nowMs);
       return;
@@ -119,7 +119,7 @@ export class Handshake {
    */
   #refusalOf(link: Link, hello: HelloFrame, nowMs: number): Refusal | undefined {
     const { member, probe } = hello;
-    const imposture = impostureOf(link.vouched, member);
+    const imposture = impostureOf(link.certified, member);
     if (imposture !== undefined) return { reason: 'invalid', detail: imposture };
     this.#checkNodeId(member, 'greeted', nowMs);
     const objection = objectionTo(hello, this.#identity);

@@ -24,7 +24,7 @@ export interface Link {
   readonly address: Address | undefined;
   phase: LinkPhase;
   /** The identity in the certificate of the other end; undefined where links are not authenticated. */
-  vouched: CertifiedIdentity | undefined;
+  certified: CertifiedIdentity | undefined;
   /** Known once the link is up. */
   peer: Contact | undefined;
   /** When the present phase began. */
@@ -72,7 +72,7 @@ export class LinkTable {
       direction: dialled === undefined ? 'inbound' : 'outbound',
       address: dialled?.address,
       phase: dialled === undefined ? 'greeting' : 'dialing',
-      vouched: undefined,
+      certified: undefined,
       peer: undefined,
       sinceMs: nowMs,
       purpose: dialled?.purpose ?? 'link',

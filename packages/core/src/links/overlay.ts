@@ -110,10 +110,10 @@ export class Overlay {
     return true;
   }
 
-  accepted(id: LinkId, vouched: CertifiedIdentity | undefined, nowMs: number): void {
+  accepted(id: LinkId, certified: CertifiedIdentity | undefined, nowMs: number): void {
     const { links } = this.#context;
     const link = links.add(id, undefined, nowMs);
-    link.vouched = vouched;
+    link.certified = certified;
     this.#expectGreeting(nowMs);
     if (links.countInbound('greeting') > limits.greetingLinksMax) {
       this.close(link, 'too many links that did not greet yet', nowMs);
@@ -124,10 +124,10 @@ export class Overlay {
    * The stream that we dialled can be written to. Returns the link, unless this member has
    * abandoned the dial in the meantime.
    */
-  opened(id: LinkId, vouched: CertifiedIdentity | undefined, nowMs: number): Link | undefined {
+  opened(id: LinkId, certified: CertifiedIdentity | undefined, nowMs: number): Link | undefined {
     const link = this.#context.links.get(id);
     if (link?.phase !== 'dialing') return undefined;
-    link.vouched = vouched;
+    link.certified = certified;
     this.#enter(link, 'greeting', nowMs);
     this.#expectGreeting(nowMs);
     return link;

@@ -116,7 +116,7 @@ export class Gatekeeper {
   }
 
   /** The identity of the member that opened the stream, as its certificate proves it. */
-  vouchedFor(call: Authenticated): CertifiedIdentity | undefined {
+  certifiedIdentityOf(call: Authenticated): CertifiedIdentity | undefined {
     const result = this.#identityOf(call);
     return result.kind === 'identity' ? memberFactsIn(result.identity) : undefined;
   }

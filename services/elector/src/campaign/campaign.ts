@@ -17,7 +17,7 @@ import { candidateKey, formatProposal, readProposal, toLeader } from './candidat
 import type { Profile } from './candidate.ts';
 import type { ElectorContext } from './context.ts';
 import type { ElectionView } from './decide.ts';
-import { DuplicateDetector } from './duplicate.ts';
+import { TwinDetector } from './twin.ts';
 import type { CandidateKey, ElectionCache } from './election-cache.ts';
 import type { Lease } from '../term/lease.ts';
 import { Ticket } from '../term/ticket.ts';
@@ -42,7 +42,7 @@ export class Campaign {
   readonly #cache: Pick<ElectionCache, 'of'>;
   readonly #context: ElectorContext;
   readonly #loop: LoopHandle;
-  readonly #duplicates = new DuplicateDetector();
+  readonly #twins = new TwinDetector();
   readonly #changes = new Changes();
   readonly #closing = new AbortController();
   #resumed = new AbortController();
@@ -154,8 +154,8 @@ export class Campaign {
   }
 
   /** Another candidate that uses this elector's id or address by mistake. */
-  get duplicate(): Leader | undefined {
-    return this.#duplicates.find(this.#context.clock.nowMs(), this.#ticket?.lease.ttlMs);
+  get twin(): Leader | undefined {
+    return this.#twins.find(this.#context.clock.nowMs(), this.#ticket?.lease.ttlMs);
   }
 
   /** Aborts when the campaign is closed. */
@@ -266,7 +266,7 @@ export class Campaign {
   findOwnKey({ candidates, lineage }: Pick<ElectionView, 'candidates' | 'lineage'>): void {
     const { ticket } = this;
     const { clock } = this.#context;
-    this.#duplicates.update(candidates, this.#profile, this.#ticket?.lease.id, clock.nowMs());
+    this.#twins.update(candidates, this.#profile, this.#ticket?.lease.id, clock.nowMs());
     if (ticket === undefined) return;
     const key = candidates.find(
       (each) => each.leaseId === ticket.lease.id && this.isOfTicket(each),

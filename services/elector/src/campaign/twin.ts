@@ -1,12 +1,12 @@
 /**
- * Detects a second elector with the same id or address. The result is only reported to operators.
+ * Detects a twin: a second elector with the same id or address. It is only reported to operators.
  */
 import type { Leader } from '@herald/core';
 import { pace } from '../config.ts';
 import type { Profile } from './candidate.ts';
 import type { CandidateKey } from './election-cache.ts';
 
-export class DuplicateDetector {
+export class TwinDetector {
   /**
    * Another candidate's key that has this elector's id or address, and the time since which such a
    * key has existed.
