@@ -47,6 +47,12 @@ test('the hop benchmark compares a node with a bare relay', async () => {
   assert.match(written, /a change, times the bare relay +\| – +\| \d+\.\d\d/);
 });
 
+test('the client benchmark compares a caller and a guard with their baselines', async () => {
+  const written = await measured('client --row fetch --calls 100');
+  for (const row of ['`client.fetch`', 'HTTP guard'])
+    assert.match(written, new RegExp(String.raw`${row} +\| \d[\d.]* +\| \d[\d.]* +\| \d`));
+});
+
 test('a simulated table is not called measured', async () => {
   const written = await measured('cold-start --members 30');
   assert.match(written, /busiest member +\| \d+/);

@@ -2,7 +2,7 @@
 import { heraldVersion } from '@herald/program';
 import type { ProgramDefinition } from '@herald/program';
 import { changes } from './changes.ts';
-import { client } from './client.ts';
+import { client } from './client/client.ts';
 import { coldStart } from './cold-start.ts';
 import { crashes } from './crashes.ts';
 import { deployment } from './deployment/deployment.ts';

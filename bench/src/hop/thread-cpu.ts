@@ -16,6 +16,6 @@ function threadUs(pid: number, thread: string): number {
     return Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8')) / 1_000;
   } catch (cause) {
     const causes = 'it has ended, or this system has no /proc';
-    throw new TestbedError('failed', `cannot read the CPU time of a relay: ${causes}`, { cause });
+    throw new TestbedError('failed', `cannot read the CPU time of a process: ${causes}`, { cause });
   }
 }
