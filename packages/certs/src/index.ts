@@ -1,4 +1,4 @@
-/** Exports `herald certs`, which writes the certificates and keys of a cluster, and a CA for trials and tests. */
+/** Exports the command `herald certs`, the function that writes a cluster's keys, and a class that issues certificates. */
 export { CertificateAuthority } from './authority.ts';
 export type { CertificateRequest } from './authority.ts';
 export { certsCommand } from './certs.ts';

@@ -1,4 +1,4 @@
-/** Checks and reports which cluster an operator's request reaches, and through which process. */
+/** Lets an operator's command check that the intended elector and cluster answer, and say where its request went. */
 import { parseAddress } from '@herald/core';
 import { ProcessError, visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';

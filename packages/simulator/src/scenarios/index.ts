@@ -1,4 +1,4 @@
-/** The scenarios by name. */
+/** The faults that the gossip simulator can play, such as crashes, partitions and lying members, by name. */
 import { churn } from './churn.ts';
 import { calm, pauses, services } from './conditions.ts';
 import { crashThird, crowdedCrash, powerLossThird } from './deaths.ts';

@@ -1,6 +1,6 @@
 /**
- * Turns the stored entries into the list that operators see. Pure. A leader knows the cause and the
- * time of its end, but may not live to record them. Its successor knows when it last heard it.
+ * Turns the stored history of leaderships into the list that operators see. Pure. A leader knows the cause
+ * and the time of its end, but may not live to record them. Its successor knows when it last heard it.
  *
  * Rule P16.3: The time without a leader lies within the stated range if the clocks of both electors
  * agree. If they do not, it is still limited to what the successor has measured by its own clock.

@@ -1,4 +1,4 @@
-/** `herald node`, and the parts that the process of an elector shares with it, because an elector is a member, too. */
+/** Exports `herald node`, and what an elector's command shares with it: options, keys, and the servers for HTTP and DNS. */
 export { nodeCommand } from './node-command.ts';
 export {
   checkMemberOptions,

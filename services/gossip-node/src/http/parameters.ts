@@ -1,4 +1,4 @@
-/** Path parameters of a node's routes. */
+/** Checks the election's name in the paths of a node's HTTP routes, and answers 404 for one that is unknown. */
 import { parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { parsedBy } from '@herald/program';
