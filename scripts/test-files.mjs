@@ -18,6 +18,7 @@ const SLOW_TESTS = {
     '/earlier-elector.',
     '/packaging/from-git.',
     '/packaging/projects.',
+    '/packaging/ranges.',
     '/manual/testing-page-runners.',
     '/packaging/node-versions.',
   ],

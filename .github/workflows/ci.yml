@@ -4,6 +4,9 @@ on:
   push:
     branches: [main]
   pull_request:
+  # Users get new versions of the dependencies, and advisories appear, without any change here.
+  schedule:
+    - cron: '17 4 * * 1'
 
 permissions:
   contents: read

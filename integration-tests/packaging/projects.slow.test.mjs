@@ -26,7 +26,7 @@ import {
 } from '@herald/testbed';
 import { execute } from '../../scripts/documents.mjs';
 import { assemblePackage } from '../../scripts/pack.mjs';
-import { bun, deno, runtimeVersions } from './runtimes.mjs';
+import { bun, deno, esbuildVersion, runtimeVersions } from './runtimes.mjs';
 
 const INSTALL_MS = 10 * 60_000;
 /** Shorter than the lease in `lead.cjs`. */
@@ -36,7 +36,7 @@ const toolVersions = [
   '@arethetypeswrong/cli@0.18.5',
   '@vercel/ncc@0.45.0',
   ...runtimeVersions,
-  'esbuild@0.28.2',
+  esbuildVersion,
   'jest@30.5.2',
   'pnpm@10.34.10',
   'newest-pnpm@npm:pnpm@12.31.0',

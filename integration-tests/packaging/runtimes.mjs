@@ -1,4 +1,4 @@
-/** The npm packages in which the makers of Bun and Deno publish them, and the versions that are tested. */
+/** The npm packages of Bun, Deno and esbuild, and the versions that are tested. */
 const { arch, platform } = process;
 
 // The packages `bun` and `deno` only choose one of these, in an install script.
@@ -6,3 +6,5 @@ export const bun = `@oven/bun-${platform}-${arch === 'arm64' ? 'aarch64' : `${ar
 export const deno = `@deno/${platform}-${arch}${platform === 'linux' ? '-glibc' : ''}`;
 
 export const runtimeVersions = [`${bun}@1.4.5`, `${deno}@2.9.6`];
+
+export const esbuildVersion = 'esbuild@0.28.2';
