@@ -25,6 +25,8 @@ export async function checkNames(
     const tookMs = monotonicNowMs() - startedAtMs;
     if (tookMs < slowLookUpMs) return [];
     const found = `the name server is slow: a look-up ${outcome} ${(tookMs / 1_000).toFixed(1)} s`;
+    // Members work with a slow name server, so it is a problem only if it outlasts a check.
+    if (tookMs < timeoutMs) return [finding('name', host, `note: ${found}; ${slowLookUpAdvice}`)];
     return [finding('name', host, found, slowLookUpAdvice)];
   };
   const names = new Set(hosts.filter((host) => isIP(bareHost(host)) === 0));
