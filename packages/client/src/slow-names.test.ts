@@ -1,7 +1,6 @@
 /** The client's paths to nodes and leaders while the name server is late. Sockets are real, and the test answers look-ups. */
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
-import { syncBuiltinESMExports } from 'node:module';
 import { isIP } from 'node:net';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
@@ -36,11 +35,6 @@ function holdLookUps(t: TestContext) {
   t.mock.method(dns.promises, 'lookup', lookup);
   t.mock.method(dns, 'lookup', (...args: Parameters<typeof usual>) => {
     if (isIP(args[0]) !== 0) usual(...args);
-  });
-  syncBuiltinESMExports();
-  t.after(() => {
-    t.mock.restoreAll();
-    syncBuiltinESMExports();
   });
   // A real look-up keeps the process alive.
   const alive = setInterval(() => undefined, 1_000);

@@ -8,8 +8,7 @@
  *
  * The guardian of a last will loads this file, so it imports only Node's own modules.
  */
-import { ADDRCONFIG } from 'node:dns';
-import { lookup } from 'node:dns/promises';
+import { ADDRCONFIG, promises as dns } from 'node:dns';
 import { isIP } from 'node:net';
 import type { LookupFunction } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -175,7 +174,8 @@ function lookUpOf(host: string): LookUp {
 
 async function askSystem(host: string): Promise<Addresses> {
   try {
-    const addresses = (await lookup(host, { all: true })).map(({ address }) => address);
+    // Read from the module at each call, as grpc-js does, because a program's tests may replace it.
+    const addresses = (await dns.lookup(host, { all: true })).map(({ address }) => address);
     rememberAddresses(host, addresses);
     return addresses;
   } catch (error) {
