@@ -125,6 +125,11 @@ export function rememberAddresses(host: string, addresses: Addresses): void {
   if (lastAddresses.size > lastAddressesMax) lastAddresses.delete(oldest);
 }
 
+/** The next use of `host` waits for the name server. */
+export function forgetAddresses(host: string): void {
+  lastAddresses.delete(host);
+}
+
 /** Describes the look-up of `host` that is in progress, if it is late. */
 export function lateLookUpOf(host: string): string | undefined {
   const tookMs = performance.now() - (lookUpsInProgress.get(host)?.startedAtMs ?? Infinity);

@@ -2,7 +2,7 @@
 import { Backoff, hostOf } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import { whyNoAddress } from '@herald/wire/look-up-host';
+import { forgetAddresses, whyNoAddress } from '@herald/wire/look-up-host';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
@@ -31,6 +31,9 @@ export async function waitForEtcd(
   open: () => Promise<void>,
   { clock = processClock, endpoints, logger, waitMs, random, signal }: WaitForEtcdOptions,
 ): Promise<void> {
+  // An elector trusts the first etcd that answers. An address that this process found earlier may
+  // now belong to another etcd, in which the elector would be a second leader.
+  for (const endpoint of endpoints) forgetAddresses(hostOf(endpoint));
   const backoff = new Backoff({ ...pace.retryBackoff, random });
   using late = clock.timeout(waitMs, signal);
   const either = late.signal;
