@@ -125,20 +125,20 @@ test('a channel moves when the late answer differs from the last one', async (t)
   await eventually('the new address', async () => (await epoch()) === 8n);
 });
 
-test("a stub reaches the leader's last address, and leaves it when the name has moved", async (t) => {
-  const { answer } = holdLookUps(t);
+test("a stub asks `dns.lookup`, and never dials the leader's last address", async (t) => {
+  const usual = dns.lookup;
+  t.mock.method(dns, 'lookup', (...[host, ...rest]: Parameters<typeof usual>) => {
+    usual(host === 'leader.test' ? '127.0.0.1' : host, ...rest);
+  });
+  t.mock.method(dns.promises, 'lookup', () => new Promise(() => undefined));
   await using world = startWorld();
   await using server = await startTicketServer('a');
-  rememberAddresses('leader.test', ['127.0.0.1']);
+  rememberAddresses('leader.test', ['::1']);
   world.elect(1, `leader.test:${portOf(server.address)}`);
   const { options, target } = leaderChannel(world.client);
   const stub = newStub(target, options);
   t.after(() => stub.close());
   assert.equal((await draw(stub)).by, 'a');
-  const channel = stub.getChannel();
-  const ready = channel.getConnectivityState(false);
-  await answer('leader.test', ['::1']);
-  await eventually('the connection to end', () => channel.getConnectivityState(false) !== ready);
 });
 
 test('a refusal at the last address of the leader counts without the name server', async (t) => {

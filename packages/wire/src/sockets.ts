@@ -7,11 +7,12 @@
  * can carry a `signal`. Nothing is patched. A version of grpc-js that ignores the signal would
  * leave its sockets open, but work normally.
  */
+import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { Channel, connectivityState, experimental } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import { withSharedLookUps } from './host-resolver.ts';
-import { lookUpHost, ofOwnFamilies, socketLookup } from './look-up-host.ts';
+import { lookUpHost, slowLookUpMs } from './look-up-host.ts';
 
 type Helper = experimental.ChannelControlHelper;
 type Subchannel = experimental.SubchannelInterface;
@@ -28,31 +29,30 @@ const connectTimeoutMs = 20_000;
 /** How long a connection that grpc-js has closed may take to send its last frames. */
 const lingerMs = 1_000;
 
+/**
+ * Waits for the name server, because a leader's last address may now belong to another service, which would run the
+ * call. If the answer is late, a look-up of our own lets a time-out name the cause.
+ */
+const lookUpLeader: LookupFunction = (host, options, found) => {
+  const late = setTimeout(() => void lookUpHost(host).catch(() => undefined), slowLookUpMs).unref();
+  dns.lookup(host, options, (...answer) => {
+    clearTimeout(late);
+    found(...answer);
+  });
+};
+
 /** One socket, from its dial to its end. */
 class Connection {
   readonly #ending = new AbortController();
   readonly signal = this.#ending.signal;
   #wasReady = false;
   #isDraining = false;
-  #hasMoved = false;
   #calls = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor() {
     this.#endIn(connectTimeoutMs);
   }
-
-  /**
-   * Used only if the address has a host name, as a leader's may. If a late answer shows that the
-   * name has moved, the connection ends as soon as it has no call.
-   */
-  readonly lookup = socketLookup(async (host) => {
-    const dialled: readonly string[] = await lookUpHost(host, (now) => {
-      this.#hasMoved = !now.some((address) => dialled.includes(address));
-      this.#endIfMoved();
-    });
-    return ofOwnFamilies(dialled);
-  });
 
   ready(): void {
     this.#wasReady = true;
@@ -76,11 +76,6 @@ class Connection {
   callEnded(): void {
     this.#calls--;
     if (this.#isDraining) this.drain();
-    this.#endIfMoved();
-  }
-
-  #endIfMoved(): void {
-    if (this.#hasMoved && this.#calls === 0) this.#ending.abort();
   }
 
   #endIn(delayMs: number): void {
@@ -101,7 +96,7 @@ class Connections {
       if (state === connectivityState.CONNECTING) {
         this.current = new Connection();
         address.signal = this.current.signal;
-        address.lookup = this.current.lookup;
+        address.lookup = lookUpLeader;
         this.#cancelIfUnused(this.current);
       } else if (state === connectivityState.READY) {
         this.current?.ready();
