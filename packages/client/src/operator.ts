@@ -24,7 +24,7 @@ import type {
   StatusResponse,
   StepDownResponse,
 } from '@herald/wire';
-import { withSlowName } from '@herald/wire/look-up-host';
+import { forgetAddresses, withSlowName } from '@herald/wire/look-up-host';
 import { AttemptLog } from './base/attempts.ts';
 import { ask } from './call/question.ts';
 import type { Question } from './call/question.ts';
@@ -281,6 +281,8 @@ async function askOnce<Answer>(
   checkNames[what]?.(call);
   const log = new AttemptLog();
   const { signal = new AbortController().signal, timeoutMs } = parseCall(call, defaults.timeoutMs);
+  // The name's last address may now belong to another elector, which would obey.
+  forgetAddresses(hostOf(elector));
   const end = await ask({ clock, endpoint: elector, what, timeoutMs, signal, log, ask: send });
   if (end.kind === 'answered') return withJson(end.answer);
   const { attempts } = log;

@@ -1,12 +1,19 @@
 /** The client's paths to nodes and leaders while the name server is late. Sockets are real, and the test answers look-ups. */
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
-import { isIP } from 'node:net';
+import { once } from 'node:events';
+import { createServer, isIP } from 'node:net';
+import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { parseAddress, splitAddress } from '@herald/core';
 import { eventually } from '@herald/testbed';
-import { lookUpHost, lookUpPatiently, rememberAddresses } from '@herald/wire/look-up-host';
+import {
+  lookUpHost,
+  lookUpPatiently,
+  rememberAddresses,
+  slowLookUpMs,
+} from '@herald/wire/look-up-host';
 import { areAllAt, peerOf } from './call/peers.ts';
 import { leaderChannel } from './grpc-native/leader-channel.ts';
 import { createClient, createGrpcTransport, createOperator } from './index.ts';
@@ -123,6 +130,20 @@ test('a channel moves when the late answer differs from the last one', async (t)
   assert.equal(portOf(after.address), port);
   await answer('late.test', ['::1']);
   await eventually('the new address', async () => (await epoch()) === 8n);
+});
+
+test("an operator's request waits for the name server, and never goes to the name's last address", async (t) => {
+  const { answer } = holdLookUps(t);
+  let dials = 0;
+  const former = createServer((socket) => void (dials++, socket.destroy())).listen(0, '127.0.0.1');
+  t.after(() => former.close());
+  await once(former, 'listening');
+  rememberAddresses('elector.test', ['127.0.0.1']);
+  const elector = `elector.test:${(former.address() as AddressInfo).port}`;
+  await using operator = createOperator({ elector, insecure: true });
+  await assert.rejects(operator.status({ timeoutMs: slowLookUpMs }), { code: 'DEADLINE_EXCEEDED' });
+  assert.equal(dials, 0);
+  await answer('elector.test', failure('ENOTFOUND'));
 });
 
 test("a stub asks `dns.lookup`, and never dials the leader's last address", async (t) => {
