@@ -198,9 +198,10 @@ test('P15.4: unanswered renewals are a failure once the lease runs low, and unti
   assert.deepEqual([seen.failures.length, seen.untilMs, sent.length], [count, [2_700], 5]);
 });
 
-test('P1.4: a late answer does not replace a newer read, which lacks a key that was just entered', async () => {
+test('P1.4: the newest read counts, which lacks a key that was just entered, whichever answer is last', async () => {
   const { campaigns, next, renewer } = start('entering');
   const ticket = campaigns[0]!.ticket!;
+  await (await next()).answer({ revision: 5n, hasKeys: false });
   const [first, second] = [await next(), await next()];
   await second.answer({ revision: 9n, hasKeys: false });
   await first.answer({ revision: 6n, hasKeys: false });

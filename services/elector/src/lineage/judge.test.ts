@@ -118,10 +118,15 @@ test('P2: lineage and revision do not go back', () => {
 });
 
 test('P2.4: an etcd that is behind the records of the members has lost its history', () => {
-  const before = { accepted: undefined, gossip: tierAt(2, 5n), gossipRevision: 8n };
-  assertLost(judgeLineage(read(7n, marked(2)), before), /revision 8, .* only at revision 7/, 2);
-  assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
-  assert.equal(judgeLineage(read(7n, marked(3)), before).kind, 'accepted');
+  // A standby that was cut off from etcd has accepted a history, but has not read its last revisions.
+  for (const known of [undefined, accepted(2, 6n)]) {
+    const before = { accepted: known, gossip: tierAt(2, 5n), gossipRevision: 8n };
+    assertLost(judgeLineage(read(7n, marked(2)), before), /revision 8, .* only at revision 7/, 2);
+    assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
+    assert.equal(judgeLineage(read(7n, marked(3)), before).kind, 'accepted');
+    const raised = { accepted: known, gossip: tierAt(3, 5n) };
+    assertLost(judgeLineage(read(9n, marked(2)), raised), /tier is at lineage 3, etcd at 2/, 3);
+  }
 });
 
 test('another cluster is refused until its mark has a higher lineage', () => {

@@ -42,6 +42,12 @@ export const lists = [
         'false',
       ],
       ['P2.4', 'an etcd behind the members is accepted', 'gossipRevision > revision', 'false'],
+      [
+        'P2.4',
+        'a known etcd is not compared with the members',
+        'acceptUnlessBehindTier(mark.lineage, last',
+        'accept(read, mark.lineage, last',
+      ],
     ],
   },
 ];
