@@ -48,7 +48,7 @@ export class ControlLoop implements LoopHandle {
   readonly #background = new Set<Promise<void>>();
   /** Elections that the next pass must reconcile even if their keys are unchanged. */
   readonly #due: Set<ElectionName>;
-  /** See `takesOverUntilMs`. */
+  /** See `planVouch`. */
   readonly #takeovers = new Map<NodeId, number>();
   #signingKeyId = '';
   /** When the next pass begins, at the latest. */
@@ -309,8 +309,8 @@ export class ControlLoop implements LoopHandle {
       this.#signingKeyId = gossip.signingKeyId;
       const nowMs = clock.nowMs();
       for (const [id, untilMs] of this.#takeovers) if (untilMs < nowMs) this.#takeovers.delete(id);
-      const isDue = ({ election, silentAtMs }: Reconciler): boolean =>
-        hasNewSigningKey || due.has(election) || read.changed.has(election) || silentAtMs <= nowMs;
+      const isDue = ({ election, vouchAtMs }: Reconciler): boolean =>
+        hasNewSigningKey || due.has(election) || read.changed.has(election) || vouchAtMs <= nowMs;
       // Elections that are left out of the reads stay due until a read includes them again.
       for (const election of this.#reader.setAside.keys()) this.#due.add(election);
       const shown = [...this.#reconcilers.values()].filter((each) => !this.#isSetAside(each));
@@ -390,7 +390,7 @@ export class ControlLoop implements LoopHandle {
       // time has moved on and no pass begins.
       let dueAtMs = this.#passAtMs;
       for (const each of hasFailed ? [] : this.#reconcilers.values()) {
-        dueAtMs = Math.min(dueAtMs, each.silentAtMs);
+        dueAtMs = Math.min(dueAtMs, each.vouchAtMs);
       }
       const waitMs = dueAtMs - this.#context.clock.nowMs();
       if (waitMs <= 0) return;

@@ -9,6 +9,7 @@ import {
   decide,
   hasSuccessor,
   isUrgent,
+  planVouch,
   renewalOf,
   silentInMs,
   versionOf,
@@ -440,4 +441,36 @@ test('P2: observers that read one history in any order never disagree, go back o
     }),
     { numRuns: 300 },
   );
+});
+
+test('P4.3: an elector vouches for a silent leader, but lets a successor publish first', () => {
+  const line: Line = [
+    ['a', 5n],
+    ['b', 7n],
+    ['foreign', 8n],
+  ];
+  const [a, b, foreign] = viewOf({ revision: 9n, line }).candidates;
+  const usual = { leader: b!, leaderBefore: b, atMs: 1_000, isClosing: false, mayVouch: undefined };
+  // The read, the tier's epoch, the end of the takeover; then the step now, and the next read.
+  for (const [name, change, epoch, takesOverUntilMs, expected] of [
+    ['silent', {}, 5n, 0, 'vouch 7, 1500'],
+    ['first read', { leaderBefore: undefined }, 5n, 0, 'vouch 7, 1500'],
+    ['new', { leaderBefore: a }, 5n, 0, 'wait, 1150'],
+    ['new and foreign', { leader: foreign! }, 5n, 0, 'vouch 8, 1500'],
+    ['new, while closing', { leaderBefore: a, isClosing: true }, 5n, 1_400, 'vouch 7, 1500'],
+    ['busy', {}, 5n, 1_400, 'wait, 1400'],
+    ['no longer busy', {}, 5n, 1_000, 'vouch 7, 1500'],
+    ['busy only at the read', { mayVouch: false }, 5n, 0, 'wait, 1150'],
+    ['busy, and has published', {}, 7n, 1_400, 'wait, 2100'],
+    ['busy for longer than its record lasts', {}, 7n, 9_000, 'wait, 2100'],
+  ] as const) {
+    const read = { ...usual, ...change };
+    const view = { ...viewOf({ revision: 9n }), candidates: [read.leader] };
+    const gossip = held('leader', { epoch });
+    const situation = { self, view, gossip, own: undefined, nowMs: read.atMs, patience: 0.7 };
+    const silentAtMs = read.atMs + silentInMs(situation);
+    const plan = planVouch(read, gossip.sealed.record.version, silentAtMs, takesOverUntilMs);
+    const step = (plan.mayVouch && describeSteps(decide(situation))) || 'wait';
+    assert.equal(`${step}, ${plan.atMs}`, expected, name);
+  }
 });

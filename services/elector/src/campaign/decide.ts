@@ -28,6 +28,7 @@ import type {
   NodeId,
   Version,
 } from '@herald/core';
+import { pace } from '../config.ts';
 import type { EtcdKey, LeaseLife } from '../etcd/etcd.ts';
 import type { Proposal } from './candidate.ts';
 import type { CandidateKey, ElectionKeys } from './election-cache.ts';
@@ -175,6 +176,41 @@ export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): 
   // The leader has retracted its record.
   if (record.validityMs === 0) return Infinity;
   return record.validityMs * patience - ageMs(gossip, nowMs);
+}
+
+/** The last read that showed a leader. Its time is on the elector's clock, as are those of `planVouch`. */
+export interface LeaderRead {
+  readonly leader: CandidateKey;
+  readonly leaderBefore: CandidateKey | undefined;
+  readonly atMs: number;
+  readonly isClosing: boolean;
+  /** What `planVouch` answered when the read arrived; undefined until then. */
+  readonly mayVouch: boolean | undefined;
+}
+
+/**
+ * Whether this elector may vouch after this read, and when it has to read again in order to vouch.
+ * A new leader gets time to publish its own record, unless this elector is closing and cannot wait.
+ *
+ * @param known The version that the tier holds now.
+ * @param silentAtMs See `silentInMs`.
+ * @param takesOverUntilMs A successor publishes many leaderships one after the other, and each
+ *   postpones this time. Vouching for the remaining ones earlier would double the work of all members.
+ */
+export function planVouch(
+  read: LeaderRead,
+  known: Version | undefined,
+  silentAtMs: number,
+  takesOverUntilMs: number,
+): { readonly mayVouch: boolean; readonly atMs: number } {
+  const { leader, leaderBefore = leader } = read;
+  const busyUntilMs = known?.epoch === leader.createRevision ? 0 : takesOverUntilMs;
+  const isNew = leaderBefore.createRevision !== leader.createRevision;
+  // A candidate that is not Herald's publishes nothing.
+  const isExpected = (isNew && leader.proposal.kind === 'herald') || busyUntilMs > read.atMs;
+  const mayVouch = read.mayVouch ?? (!isExpected || read.isClosing);
+  const retryAtMs = read.atMs + (mayVouch ? pace.vouchRetryMs : pace.bystanderDelayMs);
+  return { mayVouch, atMs: Math.max(retryAtMs, silentAtMs, busyUntilMs) };
 }
 
 /**

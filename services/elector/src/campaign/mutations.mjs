@@ -8,20 +8,20 @@ const simulationTests = [
 
 export const lists = [
   {
-    file: 'reconciler.ts',
-    tests: ['../../simulation/leases'],
+    file: 'decide.ts',
+    tests: ['./decide', '../../simulation/leases'],
     edits: [
       [
         'P4.3',
         'nobody vouches for a successor that has fallen silent',
-        'return this.#loop.takesOverUntilMs(leader.proposal.leader.id);',
-        'return Infinity;',
+        '? 0 : takesOverUntilMs',
+        '? 0 : Infinity',
       ],
       [
         'P4.3',
         'a takeover delays the vouching in elections that it has finished',
-        ' || known?.epoch === leader.createRevision',
-        '',
+        'known?.epoch === leader.createRevision',
+        'false',
       ],
     ],
   },
@@ -310,8 +310,15 @@ export const lists = [
   },
   {
     file: 'renewer.ts',
-    tests: ['../../simulation/steadiness'],
+    tests: ['./renewer', '../../simulation/steadiness'],
     edits: [
+      ['P1.4', 'an older read replaces a newer one', '(this.#keys?.revision ?? 0n)', '0n'],
+      [
+        'P1.4',
+        'a newer read is dropped',
+        'keys.revision >= (this.#keys?.revision ?? 0n)',
+        '!this.#keys',
+      ],
       [
         'P1.4',
         'a keep-alive of a deposed Raft leader counts',

@@ -4,19 +4,15 @@
  */
 import { assertNever } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId } from '@herald/core';
-import { pace } from '../config.ts';
 import type { Campaign, LoopHandle } from './campaign.ts';
 import type { LoopContext } from './context.ts';
-import { decide, hasSuccessor, silentInMs, versionOf, vouchedForMs } from './decide.ts';
-import type { ElectionView, Situation, Step } from './decide.ts';
+import { decide, hasSuccessor, planVouch, silentInMs, versionOf, vouchedForMs } from './decide.ts';
+import type { ElectionView, LeaderRead, Situation, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 import type { ElectionReader, ElectionsRead } from './election-reader.ts';
 
 interface Loop extends Pick<LoopHandle, 'inBackground'> {
-  /**
-   * A successor publishes many leaderships one after the other. It is not silent in the remaining ones until this time, which
-   * each of its new records postpones. Vouching for it earlier would only double the work of all members.
-   */
+  /** See `planVouch`. */
   takesOverUntilMs(leaderId: NodeId): number;
 }
 
@@ -29,8 +25,7 @@ export class Reconciler {
   readonly #patience: number;
   #view: ElectionView | undefined;
   #steps: readonly Step[] = [];
-  /** The earliest time at which this elector may publish a record on behalf of a silent leader. */
-  #vouchAtMs = 0;
+  #read: LeaderRead | undefined;
   /**
    * The time from which the leader counts as silent. It is cached until the tier holds another
    * record, because the control loop asks for it often, in all elections.
@@ -74,13 +69,10 @@ export class Reconciler {
     this.#silence = undefined;
     campaign.findOwnKey(view);
     const [leader] = view.candidates;
-    const isNew = leaderBefore?.createRevision !== leader?.createRevision;
-    // Let a new leader publish its own record first, unless this elector is closing and cannot
-    // wait.
-    const isExpected =
-      (isNew && publishesItself(leaderBefore, leader)) || this.#busyUntilMs > clock.nowMs();
-    const mayVouch = !isExpected || campaign.closing.aborted;
-    this.#vouchAtMs = clock.nowMs() + (mayVouch ? pace.vouchRetryMs : pace.bystanderDelayMs);
+    const [atMs, isClosing] = [clock.nowMs(), campaign.closing.aborted];
+    const read = leader && { leader, leaderBefore, atMs, isClosing, mayVouch: undefined };
+    const mayVouch = read !== undefined && this.#plan(view, read).mayVouch;
+    this.#read = read && { ...read, mayVouch };
     this.#steps = decide(this.#situation(view)).filter((step) => {
       if (step.do === 'refuse') lineageTracker.lose(step.detail, step.lineage);
       else if (step.do === 'resign') campaign.ticket?.end(step.why);
@@ -108,22 +100,18 @@ export class Reconciler {
    * The time, on the elector's clock, at which this elector has to publish a record on behalf of
    * the leader that etcd last showed.
    */
-  get silentAtMs(): number {
-    if (this.#view === undefined) return Infinity;
+  get vouchAtMs(): number {
+    return this.#view && this.#read ? this.#plan(this.#view, this.#read).atMs : Infinity;
+  }
+
+  #plan(view: ElectionView, read: LeaderRead): ReturnType<typeof planVouch> {
     const { clock, gossip } = this.#context;
     const held = gossip.leader(this.election);
     if (this.#silence === undefined || this.#silence.held !== held) {
-      this.#silence = { held, atMs: silentInMs(this.#situation(this.#view)) + clock.nowMs() };
+      this.#silence = { held, atMs: silentInMs(this.#situation(view)) + clock.nowMs() };
     }
-    return Math.max(this.#vouchAtMs, this.#silence.atMs, this.#busyUntilMs);
-  }
-
-  /** Until when the leader's first record is still expected, because it is busy with other elections. */
-  get #busyUntilMs(): number {
-    const leader = this.#view?.candidates[0];
-    const known = this.#context.gossip.leader(this.election)?.sealed.record.version;
-    if (leader === undefined || known?.epoch === leader.createRevision) return 0;
-    return this.#loop.takesOverUntilMs(leader.proposal.leader.id);
+    const takesOverUntilMs = this.#loop.takesOverUntilMs(read.leader.proposal.leader.id);
+    return planVouch(read, held?.sealed.record.version, this.#silence.atMs, takesOverUntilMs);
   }
 
   /**
@@ -190,12 +178,4 @@ export class Reconciler {
       nowMs: gossip.nowMs(),
     };
   }
-}
-
-/** Whether a new leader publishes its own record. Foreign candidates do not. */
-function publishesItself(
-  before: CandidateKey | undefined,
-  leader: CandidateKey | undefined,
-): boolean {
-  return before !== undefined && leader?.proposal.kind === 'herald';
 }
