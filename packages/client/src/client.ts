@@ -174,6 +174,7 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
     ...given,
     closing,
     delays,
+    optionNames: options.optionNames,
     givenTimeoutMs: parseCall({ timeoutMs: options.timeoutMs } as CallOptions, undefined).timeoutMs,
     pace: new Pace(delays, options, random, given.clock.nowMs()),
     endpoints: new EndpointPool(seeds, random),

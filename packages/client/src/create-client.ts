@@ -61,6 +61,7 @@ export type CreateOperatorOptions =
 const checkOperatorNames = optionCheck<OperatorOptions & SecurityOptions>('createOperator', {
   ...securityNames,
   elector: true,
+  describeProblem: true,
   transport: true,
   clock: true,
 });

@@ -30,6 +30,9 @@ export type ClientErrorCode =
   | 'CLOSED'
   | 'INVALID_ARGUMENT';
 
+/** @internal What the advice in errors calls these options. The commands name their flags. */
+export type OptionNames = Readonly<Record<'allowExpired' | 'seeds' | 'trustedKeys', string>>;
+
 /** What a call did before it failed. */
 export interface FailureDetails {
   readonly cause?: unknown;

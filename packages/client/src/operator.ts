@@ -48,6 +48,8 @@ export interface OperatorOptions {
   /** Checks the signatures of records in the elector's answers. Default: they are not checked. */
   readonly trustedKeys?: RecordCheck | undefined;
   readonly clock?: Clock;
+  /** @internal Makes an error's message from a phrase such as `did not answer`. For `herald status`. */
+  readonly describeProblem?: ((problem: string) => string) | undefined;
 }
 
 export interface StatusOptions extends CallOptions {
@@ -151,7 +153,7 @@ type Send<Answer> = Question<Answer>['ask'];
 export function createOperatorOver(options: OperatorOptions): Operator {
   const elector = checked(() => takeAddress(takeObject(options, 'options').elector, 'elector'));
   const { clock = systemClock, transport, trustedKeys } = options;
-  const question = { clock, elector };
+  const question = { clock, elector, describeProblem: options.describeProblem };
   const checkedStatus = (status: StatusResponse): StatusResponse => {
     for (const { best } of status.elections) checkTrusted(best, trustedKeys);
     return status;
@@ -273,7 +275,14 @@ function refuseJobs(): never {
 }
 
 async function askOnce<Answer>(
-  { clock, elector }: { readonly clock: Clock; readonly elector: Address },
+  {
+    clock,
+    elector,
+    describeProblem,
+  }: { readonly clock: Clock; readonly elector: Address } & Pick<
+    OperatorOptions,
+    'describeProblem'
+  >,
   what: Attempt['what'],
   call: CallOptions,
   send: Send<Answer>,
@@ -288,9 +297,10 @@ async function askOnce<Answer>(
   const { attempts } = log;
   const { error, outcome } = end;
   const who = `the elector at ${elector}`;
+  const describe = describeProblem ?? ((problem) => `${who} ${problem}`);
   switch (outcome) {
     case 'timeout': {
-      const message = `${who} did not answer within ${String(timeoutMs)} ms`;
+      const message = describe(`did not answer within ${String(timeoutMs)} ms`);
       throw new HeraldClientError('DEADLINE_EXCEEDED', withSlowName(message, [hostOf(elector)]), {
         attempts,
       });
@@ -302,7 +312,7 @@ async function askOnce<Answer>(
     default: {
       const verbs = { untrusted: 'sent an untrusted record', rejected: 'refused' } as const;
       const verb = outcome in verbs ? verbs[outcome as keyof typeof verbs] : 'could not be reached';
-      const message = `${who} ${verb}: ${error.message}`;
+      const message = describe(`${verb}: ${error.message}`);
       throw new HeraldClientError(error.code, message, { attempts, cause: error });
     }
   }

@@ -244,8 +244,16 @@ export async function openClient(
   const { election = 'any', join: named } = options;
   const seeds = named.length > 0 ? named : await localMembers(asking, options, connection);
   const { addressMap, transport, trustedKeys } = connection;
-  return createClient({ seeds, election, addressMap, transport, trustedKeys });
+  return createClient({ seeds, election, addressMap, transport, trustedKeys, optionNames });
 }
+
+/** The client's errors advise flags in place of the library's options. */
+const optionNames = {
+  seeds: '--join',
+  // Other commands report an expired leader too, but lack the flag.
+  allowExpired: '"herald leader --allow-expired"',
+  trustedKeys: '--trusted-keys',
+};
 
 const processErrors: Readonly<Record<ClientErrorCode, ProcessErrorCode>> = {
   NO_LEADER: 'NO_LEADER',
@@ -283,21 +291,9 @@ export function askCommand<const Table extends OptionTable & typeof security>(
   };
 }
 
-/** Maps the library's names of options to the flags of the command line. */
-const flagsByOption = [
-  ['the seeds', '--join'],
-  // Other commands report an expired leader too, but lack the flag.
-  ['allowExpired', '"herald leader --allow-expired"'],
-  ['trustedKeys', '--trusted-keys'],
-] as const;
-
-/** Formats a client error, with flags in place of the library's names of options. */
+/** Formats a client error, with the number of its attempts. */
 export function describeClientError(error: HeraldClientError): string {
   const { code, message, redirects, retries } = error;
-  const text = flagsByOption.reduce(
-    (replaced, [name, flag]) => replaced.replace(name, flag),
-    message,
-  );
   const effort = retries === 0 ? '' : ` (after ${1 + redirects + retries} attempts)`;
-  return visibleText(`${code}: ${text}${effort}`);
+  return visibleText(`${code}: ${message}${effort}`);
 }

@@ -76,6 +76,10 @@ test('leader: exits with 4 if nobody leads, and with 3 if no member is reachable
 test('leader --allow-expired shows the last known leader', async () => {
   const c = cluster();
   c.network.at('a:1').hold(leader(17), 120_000);
+  await eventually('advice that names the flag', async () => {
+    const { stderr } = await run(c, ['leader', ...ask, '--timeout', '100ms']);
+    return stderr.includes('; "herald leader --allow-expired" returns it');
+  });
   const { code, stdout } = await run(c, ['leader', ...ask, '--allow-expired']);
   assert.equal(code, exitCodes.ok);
   assert.match(stdout, /^payments was last led by elector-a\n/);

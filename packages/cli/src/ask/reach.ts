@@ -29,6 +29,7 @@ export interface Addressee {
   readonly cluster?: string | undefined;
   /** The addresses that the command began with. */
   readonly seeds?: readonly Address[];
+  readonly describeProblem?: (problem: string) => string;
 }
 
 export interface Reached extends AsyncDisposable {
@@ -64,7 +65,7 @@ export async function reachElector(
   connection: Connection,
   call: Call,
 ): Promise<Reached> {
-  const { id, seeds = [] } = addressee;
+  const { describeProblem, id, seeds = [] } = addressee;
   const address = id === undefined ? addressee.address : mapped(addressee.address, connection);
   call.signal.throwIfAborted();
   // Not `AbortSignal.any`, because on Node 20 it leaks on the long-lived signal of `herald top`.
@@ -78,7 +79,7 @@ export async function reachElector(
   using limit = timeLimit(call.timeoutMs, race.signal);
   const { signal } = limit;
 
-  const direct = askAt(address, connection, { ...call, signal: race.signal });
+  const direct = askAt(address, connection, { ...call, signal: race.signal }, describeProblem);
   const headStart = sleep(Math.min(headStartMs, call.timeoutMs / 2), undefined, { signal });
   const early = Promise.race([direct, headStart]).catch(() => undefined);
   const others = seeds.filter((seed) => seed !== address);
@@ -100,8 +101,9 @@ async function askAt(
   address: string,
   { transport, trustedKeys }: Connection,
   call: Call,
+  describeProblem?: Addressee['describeProblem'],
 ): Promise<Reached> {
-  const operator = createOperator({ elector: address, transport, trustedKeys });
+  const operator = createOperator({ elector: address, transport, trustedKeys, describeProblem });
   const status = await operator.status(call);
   return { address, operator, status, transport, [Symbol.asyncDispose]: () => Promise.resolve() };
 }

@@ -262,7 +262,10 @@ async function askElector(
 ): Promise<ElectorAnswer> {
   const { client, connection, signal, timeoutMs } = look;
   const { address, nodeId: electorId } = contact;
-  const addressee = { address, cluster, id: electorId, seeds: seedsOf(client) };
+  const dialled = mapped(address, connection);
+  const describeProblem = (problem: string): string =>
+    dialled === address ? problem : `(dialled at ${dialled}) ${problem}`;
+  const addressee = { address, cluster, id: electorId, seeds: seedsOf(client), describeProblem };
   try {
     await using reached = await reachElector(addressee, connection, { signal, timeoutMs });
     const { status } = reached;
@@ -272,14 +275,7 @@ async function askElector(
     return silent({ electorId, address, silence, answeredBy: status.electorId });
   } catch (error) {
     signal.throwIfAborted();
-    const message = messageOf(error);
-    const dialled = mapped(address, connection);
-    const silence = visibleText(
-      message.replace(
-        `the elector at ${dialled} `,
-        dialled === address ? '' : `(dialled at ${dialled}) `,
-      ),
-    );
+    const silence = visibleText(messageOf(error));
     return silent({ electorId, address, silence, answeredBy: undefined });
   }
 }

@@ -53,8 +53,12 @@ test('status: says that its count leaves out unreachable members, which the web 
 });
 
 test('status: reports each problem with a remedy, and exits with 5', async () => {
-  const problemsOf = async (electors: Parameters<typeof clusterOf>[0]): Promise<string> => {
-    const { code, stdout } = await run(clusterOf(electors), ['status', '--join', 'node-1:1']);
+  const problemsOf = async (
+    electors: Parameters<typeof clusterOf>[0],
+    ...flags: string[]
+  ): Promise<string> => {
+    const words = ['status', '--join', 'node-1:1', ...flags];
+    const { code, stdout } = await run(clusterOf(electors), words);
     assert.equal(code, exitCodes.unwell);
     return stdout.slice(stdout.indexOf('What is wrong:'));
   };
@@ -63,6 +67,8 @@ test('status: reports each problem with a remedy, and exits with 5', async () =>
     silent,
     /elector-b at elector-b:1 could not be reached: connection refused\n.*doctor --join elector-b:1/,
   );
+  const mapped = await problemsOf({ 'elector-a': leading }, '--address-map', 'elector-a:1=b:1');
+  assert.match(mapped, /elector-a at elector-a:1 \(dialled at b:1\) could not be reached/);
   assert.match(silent, /nobody would take over from the leader of payments: .*\n.* bring back/);
   const paused = await problemsOf({ 'elector-a': leading, 'elector-b': { state: 'paused' } });
   assert.match(paused, /nobody would take over.*\n.*herald resume elector-b/);

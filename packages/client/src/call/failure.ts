@@ -14,7 +14,7 @@ import type { Refusal } from '../leader/refusal.ts';
 import { unansweredListing } from '../base/attempts.ts';
 import type { Attempt } from '../base/attempts.ts';
 import type { PendingCall } from './call.ts';
-import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
+import type { ClientErrorCode, HeraldClientError, OptionNames } from '../errors.ts';
 
 export interface FailureContext {
   readonly election: ElectionName;
@@ -24,6 +24,7 @@ export interface FailureContext {
   readonly known: KnownRecord | undefined;
   readonly refusal: Refusal | undefined;
   readonly nowMs: number;
+  readonly optionNames: OptionNames | undefined;
 }
 
 type Judgement = readonly [code: ClientErrorCode, message: string, cause?: unknown];
@@ -60,7 +61,7 @@ function judge(context: FailureContext): Judgement {
 }
 
 function judgeAnswers(context: FailureContext): Judgement {
-  const { call, election, known, nowMs } = context;
+  const { call, election, known, nowMs, optionNames } = context;
   const within = withinOf(call);
   const last = call.log.attempts.at(-1);
   if (last?.what === 'work' && last.outcome === 'pending') {
@@ -93,7 +94,7 @@ function judgeAnswers(context: FailureContext): Judgement {
     case 'expired':
       return [
         'EXPIRED',
-        `the leader of ${election} that is known (epoch ${epoch}) has not been renewed for ${age}: check that electors run, reach etcd, and are linked to the nodes; allowExpired returns it all the same`,
+        `the leader of ${election} that is known (epoch ${epoch}) has not been renewed for ${age}: check that electors run, reach etcd, and are linked to the nodes; ${optionNames?.allowExpired ?? 'allowExpired'} returns it all the same`,
       ];
     case 'too-old':
       return [
@@ -156,7 +157,8 @@ function judgeLed({ call, election }: FailureContext): Judgement {
 }
 
 /** No node answered, so the code depends on how the requests failed. */
-function judgeSilence({ call, question }: FailureContext): Judgement {
+function judgeSilence({ call, optionNames, question }: FailureContext): Judgement {
+  const { seeds = 'the seeds', trustedKeys = 'trustedKeys' } = optionNames ?? {};
   const { attempts } = call.log;
   const within = withinOf(call);
   const asked = listOf(attempts.map(({ endpoint }) => endpoint));
@@ -165,7 +167,7 @@ function judgeSilence({ call, question }: FailureContext): Judgement {
   const untrusted = lastThatWas('untrusted');
   if (untrusted !== undefined) {
     const message = `no node answered the request for ${question} with a record that a trusted key has signed (asked ${asked})`;
-    const advice = 'check that trustedKeys and its cluster are those of the electors';
+    const advice = `check that ${trustedKeys} and its cluster are those of the electors`;
     return ['UNTRUSTED', `${message}${detailOf(untrusted)}; ${advice}`];
   }
   const unreachable = lastThatWas('unreachable');
@@ -176,13 +178,13 @@ function judgeSilence({ call, question }: FailureContext): Judgement {
     const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
     if (local !== undefined) return ['UNREACHABLE', `${message}${detailOf(local)}`];
     const isOfTls = unreachable.detail?.includes('certificate') === true;
-    const advice = isOfTls ? 'check the keys of this client and of the nodes' : 'check the seeds';
+    const advice = isOfTls ? 'check the keys of this client and of the nodes' : `check ${seeds}`;
     return ['UNREACHABLE', `${message}${detailOf(unreachable)}; ${advice}`];
   }
   const rejected = lastThatWas('rejected');
   if (rejected !== undefined) {
     const message = `the request for ${question} was refused (by ${asked})${detailOf(rejected)}`;
-    return ['REJECTED', `${message}; check the seeds for addresses that are not Herald nodes`];
+    return ['REJECTED', `${message}; check ${seeds} for addresses that are not Herald nodes`];
   }
   if (attempts.length === 0 && call.endReason === undefined) {
     const why = 'all known nodes are busy and have asked the client to retry later';

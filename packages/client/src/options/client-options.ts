@@ -17,6 +17,7 @@ import type { AddressMap } from '../leader/address-map.ts';
 import type { Requirement } from '../leader/belief.ts';
 import type { Clock } from '../base/clock.ts';
 import { checked, invalid } from '../errors.ts';
+import type { OptionNames } from '../errors.ts';
 import type { HeraldClientError } from '../errors.ts';
 import type { SecurityOptions } from './security-options.ts';
 import type { ClientHooks } from '../hooks.ts';
@@ -88,6 +89,8 @@ export interface ClientOptions extends SecurityOptions {
   readonly clock?: Clock;
   /** For tests: uniform in [0, 1). Default: `Math.random`. */
   readonly random?: Random;
+  /** @internal */
+  readonly optionNames?: OptionNames;
 }
 
 export interface CallOptions {

@@ -44,6 +44,7 @@ export const checkNames = {
     transport: true,
     clock: true,
     random: true,
+    optionNames: true,
   }),
   http: optionCheck<HttpOptions>('http', { scheme: true, dispatcher: true }),
   transport: optionCheck<SecurityOptions & { pinnedTo: string }>('createGrpcTransport', {

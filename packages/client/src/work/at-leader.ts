@@ -92,7 +92,8 @@ export function failedCall(
 ): HeraldClientError {
   const nowMs = parts.clock.nowMs();
   const { known, refusal } = belief;
-  return failureOf({ election: name, question, call, known, refusal, nowMs });
+  const { optionNames } = parts;
+  return failureOf({ election: name, question, call, known, refusal, nowMs, optionNames });
 }
 
 /**

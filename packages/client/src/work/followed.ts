@@ -1,6 +1,7 @@
 /** What a call needs of its client and its election. */
 import type { ElectionName } from '@herald/core';
 import type { Belief, KnownRecord } from '../leader/belief.ts';
+import type { OptionNames } from '../errors.ts';
 import type { HttpOptions } from '../options/http-options.ts';
 import type { Monitor } from '../discovery/monitor.ts';
 import type { DiscoveryParts } from '../discovery/parts.ts';
@@ -12,6 +13,7 @@ export interface ClientParts extends DiscoveryParts {
   readonly givenTimeoutMs: number | undefined;
   readonly http: HttpOptions;
   readonly readFailure: Reader;
+  readonly optionNames: OptionNames | undefined;
 }
 
 /** One election that a client follows. */
