@@ -15,6 +15,6 @@ await using folder = await temporaryFolder('herald-build');
 console.log(`building ${values.from}, which takes minutes`);
 const before = await buildCommit(values.from, folder.path);
 const { broken, calls, leaderships } = await upgradeWhileCalled(before, ownBuild, console.log);
-console.log(`${calls} calls, ${leaderships} leaderships, ${broken.length} broken promises`);
+console.log(`${calls} calls, ${leaderships.length} leaderships, ${broken.length} broken promises`);
 for (const each of broken) console.log(`  ${each}`);
 if (broken.length > 0) process.exitCode = 1;

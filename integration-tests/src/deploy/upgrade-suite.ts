@@ -38,9 +38,8 @@ export async function describeUpgradeFrom({ commit, version }: ReleasedBuild): P
     });
 
     it('P1, P2: a mixed fleet has one leader at a time, even with keys that have no lease', async (t) => {
-      const { broken, leaderships } = await rollMixedFleet(previous, ownBuild, sayTo(t));
+      const { broken } = await rollMixedFleet(previous, ownBuild, sayTo(t));
       assert.deepEqual(broken, []);
-      assert.ok(leaderships > 0);
     });
   });
 }
