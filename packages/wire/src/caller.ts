@@ -52,13 +52,18 @@ export function callerMetadata(caller: Caller, onto: Metadata = new Metadata()):
  * @param from Metadata of a gRPC call, or headers of an HTTP request.
  */
 export function readCaller(from: Metadata | HttpHeaders): Caller | undefined {
+  return withJson(callerIn(from));
+}
+
+/** Like `readCaller`, but without `toJSON`, which costs more than the reading. */
+export function callerIn(from: Metadata | HttpHeaders): Caller | undefined {
   const metadata = isMetadata(from) ? from : valuesOf(from);
   try {
     const election = textIn(metadata, keys.election);
     const lineage = decimalIn(metadata, keys.lineage, BigInt(wireBounds.uint32Max));
     const epoch = decimalIn(metadata, keys.epoch, wireBounds.revisionMax);
     if (election === undefined || lineage === undefined || epoch === undefined) return undefined;
-    return withJson({ election: parseElectionName(election), lineage: Number(lineage), epoch });
+    return { election: parseElectionName(election), lineage: Number(lineage), epoch };
   } catch (thrown) {
     if (thrown instanceof WireError || thrown instanceof InvalidValueError) return undefined;
     throw thrown;
@@ -87,5 +92,10 @@ function isMetadata(from: Metadata | HttpHeaders): from is Metadata {
 }
 
 function valuesOf(headers: HttpHeaders): MetadataValues {
-  return { get: (key) => [headers[key] ?? []].flat() };
+  return {
+    get: (key) => {
+      const value = headers[key] ?? [];
+      return Array.isArray(value) ? (value as string[]) : [value as string];
+    },
+  };
 }

@@ -43,7 +43,7 @@ export function decimalIn(metadata: MetadataValues, key: string, max: bigint): b
 }
 
 function onlyValue(metadata: MetadataValues, key: string): string | Buffer | undefined {
-  const [value, ...others] = metadata.get(key);
-  if (others.length > 0) throw new WireError('MALFORMED', key, 'must be given once');
-  return value;
+  const values = metadata.get(key);
+  if (values.length > 1) throw new WireError('MALFORMED', key, 'must be given once');
+  return values[0];
 }

@@ -10,7 +10,7 @@
 import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
 import type { ServerInterceptor } from '@grpc/grpc-js';
 import { takeFunction, takeYesNo } from '@herald/core';
-import { harmless, notLeaderStatus, readCaller } from '@herald/wire';
+import { callerIn, harmless, notLeaderStatus } from '@herald/wire';
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
@@ -63,7 +63,7 @@ export function guardInterceptor(
     };
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((metadata, next) => {
-        caller = readCaller(metadata);
+        caller = callerIn(metadata);
         if (requestStream ? begins() : passes(guard.check(caller))) next(metadata);
       })
       .withOnReceiveMessage((message, next) => {

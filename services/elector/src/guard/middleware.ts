@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { takeObject, takeWholeNumber, takeYesNo } from '@herald/core';
-import { hasDialled, notLeaderHeaders, readCaller } from '@herald/wire';
+import { callerIn, hasDialled, notLeaderHeaders } from '@herald/wire';
 import type { NotLeader } from '@herald/wire';
 import { checked } from '../errors.ts';
 import { GuardedCall } from './guarded-call.ts';
@@ -58,7 +58,7 @@ export function guardMiddleware(
   });
   return (request, response, next) => {
     const call = new GuardedCall(guard);
-    const caller = readCaller(request.headers);
+    const caller = callerIn(request.headers);
     const refusal = call.begin(caller);
     if (refusal !== undefined) {
       const address = caller && guard.addressMeantBy(caller);
