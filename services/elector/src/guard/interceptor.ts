@@ -7,8 +7,8 @@
  *
  * Rule P8.5: If the option `guards` throws, the call is guarded.
  */
-import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
-import type { ServerInterceptor } from '@grpc/grpc-js';
+import { ServerInterceptingCall, status } from '@grpc/grpc-js';
+import type { ServerInterceptor, ServerListener } from '@grpc/grpc-js';
 import { takeFunction, takeYesNo } from '@herald/core';
 import { callerIn, harmless, notLeaderStatus } from '@herald/wire';
 import type { Caller, NotLeader } from '@herald/wire';
@@ -61,24 +61,24 @@ export function guardInterceptor(
       if (responseStream) guarded.stream(endStreams ? toEnd : undefined);
       return true;
     };
-    const listener = new ServerListenerBuilder()
-      .withOnReceiveMetadata((metadata, next) => {
+    const listener: ServerListener = {
+      onReceiveMetadata: (metadata, next) => {
         caller = callerIn(metadata);
         if (requestStream ? begins() : passes(guard.check(caller))) next(metadata);
-      })
-      .withOnReceiveMessage((message, next) => {
+      },
+      onReceiveMessage: (message, next) => {
         if (aborted === undefined) next(message);
-      })
-      .withOnReceiveHalfClose((next) => {
+      },
+      onReceiveHalfClose: (next) => {
         if (aborted !== undefined) return;
         // Check a single request again, because a slow sender may outlast a leadership.
         if (requestStream || begins()) next();
-      })
+      },
       // grpc-js calls `onCancel` whenever a call ends, even if its status has been sent.
-      .withOnCancel(() => {
+      onCancel: () => {
         guarded.close();
-      })
-      .build();
+      },
+    };
     return new ServerInterceptingCall(call, {
       start: (next) => {
         next(listener);
