@@ -50,6 +50,7 @@ export const sections = {
     Promises: 'docs/SPEC.md',
     Protocol: 'docs/PROTOCOL.md',
     Decisions: 'docs/DECISIONS.md',
+    'Private APIs': 'docs/PRIVATE-APIS.md',
     Reliability: 'docs/RELIABILITY.md',
     Benchmarks: 'docs/BENCHMARKS.md',
     Contributing: 'CONTRIBUTING.md',

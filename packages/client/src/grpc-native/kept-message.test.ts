@@ -109,16 +109,26 @@ test('P5.6: a stream is repeated as it was written', async (t) => {
   }
 });
 
-test('P5.6: a message that cannot be copied for a later interceptor is repeated only if it is unchanged', async (t) => {
-  class Secret {
-    #amount = 10;
-    clear(): void {
-      this.#amount = 0;
-    }
-    toJSON(): number {
-      return this.#amount;
-    }
+/** A copy of it lacks the private field. */
+class Secret {
+  #amount = 10;
+  clear(): void {
+    this.#amount = 0;
   }
+  toJSON(): number {
+    return this.#amount;
+  }
+}
+
+test('P5.6: without later interceptors the bytes are repeated, so a message need not be copied', async (t) => {
+  const { draw } = await setUp(t);
+  const secret = new Secret();
+  const answer = draw(secret, serializeAnew);
+  secret.clear();
+  assert.deepEqual(await answer, { by: 'new', sent: [10] });
+});
+
+test('P5.6: a message that cannot be copied for a later interceptor is repeated only if it is unchanged', async (t) => {
   const kept = await setUp(t, stamp);
   assert.deepEqual(await kept.draw(new Secret(), serializeAnew), { by: 'new', sent: [10] });
   const { draw, successor } = await setUp(t, stamp);

@@ -1,10 +1,12 @@
+import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, Socket } from 'node:net';
 import { test } from 'node:test';
+import { createServer as createTlsServer } from 'node:tls';
+import { credentials } from '@grpc/grpc-js';
 import { parseAddress } from '@herald/core';
 import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
-import { draw, newStub, startWorld } from '../test-support/tickets.ts';
+import { draw, newStub, startTicketServer, startWorld } from '../test-support/tickets.ts';
 import { leaderChannel } from './leader-channel.ts';
 
 for (const closed of ['stub', 'client'] as const) {
@@ -30,3 +32,42 @@ for (const closed of ['stub', 'client'] as const) {
     await failed;
   });
 }
+
+test('a stub sends no IP address as the TLS server name, which Node 26 refuses', async (t) => {
+  const names: string[] = [];
+  const server = createTlsServer({
+    SNICallback: (name, done) => {
+      names.push(name);
+      done(new Error('only the name matters'));
+    },
+  });
+  t.after(() => server.close());
+  await listenOnLoopback(server);
+  await using world = startWorld();
+  world.elect(1, parseAddress(`127.0.0.1:${portOf(server)}`));
+  const { target, options } = leaderChannel(world.client);
+  const stub = newStub(target, options, credentials.createSsl());
+  t.after(() => {
+    stub.close();
+  });
+  // The server has no certificate, so it fails the handshake after it has read the greeting.
+  await Promise.all([once(server, 'tlsClientError'), assert.rejects(draw(stub))]);
+  assert.deepEqual(names, []);
+});
+
+test("a stub's connection is probed, which needs the private session of grpc-js", async (t) => {
+  const { mock } = t.mock.method(Socket.prototype, 'setKeepAlive');
+  await using server = await startTicketServer('leader');
+  await using world = startWorld();
+  world.elect(1, server.address);
+  const { target, options } = leaderChannel(world.client);
+  const stub = newStub(target, options);
+  t.after(() => {
+    stub.close();
+  });
+  // grpc-js picks the connection for a waiting call before it stores the session.
+  await draw(stub);
+  await draw(stub);
+  const probed = mock.calls.map((call) => `127.0.0.1:${(call.this as Socket).remotePort}`);
+  assert.ok(probed.includes(server.address));
+});

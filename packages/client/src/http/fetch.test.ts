@@ -24,6 +24,10 @@ const collect = runInNewContext('gc') as () => void;
 
 const post = { method: 'POST', body: 'order' };
 
+const shared = globalThis as Partial<Record<symbol, FetchDispatcher>>;
+const dispatch = (options: never, handler: never): boolean =>
+  shared[Symbol.for('undici.globalDispatcher.1')]?.dispatch(options, handler) ?? false;
+
 /** A leader that answers with `handle`, and a successor that echoes the body. */
 async function setUp(t: TestContext, handle: Handler, options: Partial<ClientOverOptions> = {}) {
   const seen: string[] = [];
@@ -143,6 +147,20 @@ test('P5.6: each leader gets the same bytes, as they were at the call', async (t
   }
 });
 
+test("a dispatcher like undici's MockAgent gets the body as text, so that it can match it", async (t) => {
+  const { fetch } = await setUp(t, (_request, response) => response.end());
+  let body: unknown;
+  const dispatcher = {
+    isMockActive: true,
+    dispatch: (options: { body: unknown }, handler: never) => {
+      body = options.body;
+      return dispatch(options as never, handler);
+    },
+  };
+  await fetch('/', { ...post, dispatcher });
+  assert.equal(body, 'order');
+});
+
 test('the first request of a process is observed by the dispatcher like any other', async () => {
   const program = `
     import { createTestTier } from '${new URL('../memory/index.js', import.meta.url).href}';
@@ -237,9 +255,6 @@ test('P5.5: a POST continues if the leader exits right after its 421', async (t)
 });
 
 test('P5.5: a POST whose connection is still being made continues, and is not sent late', async (t) => {
-  const shared = globalThis as Partial<Record<symbol, FetchDispatcher>>;
-  const dispatch = (options: never, handler: never): boolean =>
-    shared[Symbol.for('undici.globalDispatcher.1')]?.dispatch(options, handler) ?? false;
   let connect: (() => void) | undefined;
   const { failOver, fetch, first, seen, tier } = await setUp(t, (_request, response) =>
     response.end(),

@@ -73,8 +73,12 @@ const TicketsStub = makeGenericClientConstructor(definition, 'tickets.Tickets') 
   options: GrpcClientOptions,
 ) => TicketsStub;
 
-export function newStub(target: string, options: GrpcClientOptions): TicketsStub {
-  return new TicketsStub(target, credentials.createInsecure(), options);
+export function newStub(
+  target: string,
+  options: GrpcClientOptions,
+  creds = credentials.createInsecure(),
+): TicketsStub {
+  return new TicketsStub(target, creds, options);
 }
 
 /** The gRPC deadline of a call that begins now. */

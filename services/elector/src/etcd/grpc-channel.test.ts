@@ -22,3 +22,21 @@ for (const scheme of ['http', 'https']) {
     await eventually('the end of the socket', () => socket.closed, { timeoutMs: 15_000 });
   });
 }
+
+test('a call that times out does not close the channel under another call', async (t) => {
+  const server = createServer((socket) => {
+    t.after(() => socket.destroy());
+  });
+  t.after(() => server.close());
+  const channel = openGrpcChannel(
+    `http://127.0.0.1:${await listenOnLoopback(server)}`,
+    undefined,
+    undefined,
+  );
+  t.after(() => {
+    channel.close();
+  });
+  // etcd3 would close the channel up to 2 s after the first timeout.
+  const calls = [1, 3_000].map((timeoutMs) => channel.call('status', {}, timeoutMs));
+  await Promise.all(calls.map((call) => assert.rejects(call, /DEADLINE_EXCEEDED/)));
+});
