@@ -152,12 +152,8 @@ async function tryAt(
   }
   const watch = watchOf(request);
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
-  const headers = { ...context.headers, ...dialledHeader(address) };
-  // The global `fetch` looks the name up by itself, and does not show what it waits for. So if the
-  // connection is late, a look-up of our own lets the error name the name server.
-  const askNameServer = setTimeout(() => {
-    if (watch.progress === 'connecting') lookUpHost(hostOf(address)).catch(() => undefined);
-  }, slowLookUpMs).unref();
+  const headers = Object.assign({}, context.headers, dialledHeader(address));
+  const askNameServer = lookUpIfLate(address, watch);
   let response: Response;
   try {
     response = await send(request, url, { headers, signal: context.signal }, watch);
@@ -179,6 +175,19 @@ async function tryAt(
     throw refusal;
   }
   return response;
+}
+
+const startsWithIP = /^(?:\[|[\d.]+:)/;
+
+/**
+ * The global `fetch` looks a name up by itself, and does not show what it waits for. So if the connection is late, a
+ * look-up of our own lets the error name the name server.
+ */
+function lookUpIfLate(address: string, watch: DispatchWatch): NodeJS.Timeout | undefined {
+  if (startsWithIP.test(address)) return undefined;
+  return setTimeout(() => {
+    if (watch.progress === 'connecting') lookUpHost(hostOf(address)).catch(() => undefined);
+  }, slowLookUpMs).unref();
 }
 
 /**
@@ -241,13 +250,14 @@ async function send(
   watch: DispatchWatch,
 ): Promise<Response> {
   const { body, method } = request;
+  // No spread comes first, because Node 20 takes about ten times as long to add fields to a copy.
   const init = {
-    ...request.rest,
     method,
     body: body instanceof ReplayBody ? body.open() : await body,
-    duplex: 'half',
     headers: withHeaders(request.headers, context.headers),
     signal: context.signal,
+    ...request.rest,
+    duplex: 'half',
     ...sendOnceOptions(request),
     ...watch.init,
   } as RequestInit;
@@ -257,8 +267,9 @@ async function send(
   const either = new AbortController();
   onAbort(context.signal, () => either.abort(context.signal.reason));
   const stopListening = onAbort(request.signal, abortWith(request, either, watch));
+  init.signal = either.signal;
   try {
-    const response = await fetch(url, { ...init, signal: either.signal });
+    const response = await fetch(url, init);
     if (response.body === null) stopListening();
     else heldBodies.register(response.body, stopListening);
     return watch.reveal(response);

@@ -87,9 +87,10 @@ export function parseRequest(
     } = takeObject(init, 'init');
     const verb = takeText(method ?? source?.method ?? 'GET', 'method');
     const ownHeaders = new Headers(headers ?? source?.headers);
+    const options = optionsOf(init);
     const hasOptions =
-      [body, headers, method, redirect, signal].some((each) => each !== undefined) ||
-      Object.keys(optionsOf(init)).length > 0;
+      options !== undefined ||
+      [body, headers, method, redirect, signal].some((each) => each !== undefined);
     const call = { signal: signal === undefined ? source?.signal : signal, timeoutMs };
     return {
       url: parseUrl(takeText(source?.url ?? input, 'input'), http),
@@ -101,7 +102,7 @@ export function parseRequest(
       endWithLeader: parseYesNo(endWithLeader, 'endWithLeader'),
       ...parseCall(call as Parameters<typeof parseCall>[0], givenTimeoutMs),
       dispatcher: ifAny(dispatcher, 'dispatcher', takeDispatcher) ?? http.dispatcher,
-      rest: { ...rest, ...optionsOf(source), ...(hasOptions && noReferrer), ...optionsOf(init) },
+      rest: Object.assign(rest, source && optionsOf(source), hasOptions && noReferrer, options),
       source,
       // The body is taken last, because taking it locks a stream.
       body: body === undefined || body === null ? takeBodyOf(source) : takeBody(body, ownHeaders),
@@ -180,8 +181,9 @@ const noReferrer = { referrer: undefined, referrerPolicy: undefined };
  * Reads the options by name, because those of a `Request` are inherited. They are copied as text, because a referrer
  * may be a `URL` that changes later.
  */
-function optionsOf(given: object | undefined): Record<string, string> {
+function optionsOf(given: object): Record<string, string> | undefined {
   const fields = fieldsOf(given);
   const names = textOptions.filter((name) => fields[name] !== undefined);
+  if (names.length === 0) return undefined;
   return Object.fromEntries(names.map((name) => [name, String(fields[name])]));
 }
