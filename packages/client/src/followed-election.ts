@@ -55,8 +55,15 @@ export let awaitsSuccessorMs: (election: Election) => number;
 /** The part of an election that tells why it has refused a record. */
 export let refusalsOf: (election: Election) => Pick<Belief, 'refusal' | 'onRefusal'> | undefined;
 
+/** `election.leader?.version`, without the cost of building `leader`. */
+export let versionOf: (election: Election) => Version | undefined;
+
 export class FollowedElection implements Election {
   static {
+    versionOf = (election) =>
+      #parts in election
+        ? election.#followed.belief.known?.sealed.record.version
+        : election.leader?.version;
     setsTimeout = (election) => #parts in election && election.#parts.givenTimeoutMs !== undefined;
     refusalsOf = (election) => (#parts in election ? election.#followed.belief : undefined);
     awaitsSuccessorMs = (election) =>

@@ -90,7 +90,8 @@ export class ReplayBuffer<Message> {
         this.#isWriting = false;
         this.#pump();
       };
-      call.sendMessageWithContext({ ...next.context, callback }, next.message);
+      // Not a spread, because Node 20 is slow to add a field to one.
+      call.sendMessageWithContext(Object.assign({}, next.context, { callback }), next.message);
     }
     // There is no need to wait for the last write, because grpc-js half-closes after it.
     const isAllHanded = this.#sentCount === this.#messages.length;

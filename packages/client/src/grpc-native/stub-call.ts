@@ -23,7 +23,7 @@ import { callerMetadata, readNotLeader } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import { systemClock } from '../base/clock.ts';
 import type { Election } from '../election.ts';
-import { setsTimeout } from '../followed-election.ts';
+import { setsTimeout, versionOf } from '../followed-election.ts';
 import { abort } from '../base/on-abort.ts';
 import { clientLimits, defaults } from '../base/tuning.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
@@ -164,7 +164,8 @@ export class StubCall implements LowerCall {
     // A channel of another copy of grpc-js never becomes ready, and a missed deadline would hide why.
     if (isOfAnotherCopy(metadata))
       metadata.setOptions({ ...metadata.getOptions(), waitForReady: false });
-    const known = source.peek()?.leader?.version;
+    const election = source.peek();
+    const known = election && versionOf(election);
     if (known === undefined) return metadata;
     const { epoch, lineage } = known;
     return callerMetadata({ election: source.electionName, lineage, epoch }, metadata);
@@ -204,14 +205,18 @@ export class StubCall implements LowerCall {
 
   #onStatus(ended: StatusObject): void {
     const refusal = readNotLeader(ended);
+    if (refusal === undefined) {
+      this.#end(ended);
+      return;
+    }
     const election = this.#settings.source.peek();
     const peer = this.#call.getPeer();
-    if (refusal?.known !== undefined) {
+    if (refusal.known !== undefined) {
       const roundTripMs = systemClock.nowMs() - this.#sentAtMs;
       election?.hear({ carried: refusal.known, endpoint: peer, roundTripMs });
     }
     const mayFollow = this.#state === 'running' && this.#messages.canReplay && !this.#isCancelled;
-    if (!mayFollow || refusal === undefined || election?.electionName !== refusal.election) {
+    if (!mayFollow || election?.electionName !== refusal.election) {
       this.#end(ended);
       return;
     }
