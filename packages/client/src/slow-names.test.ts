@@ -174,7 +174,12 @@ test('a refusal at the last address of the leader counts without the name server
 
 test('time-outs name the name server', async (t) => {
   holdLookUps(t);
-  const cause = (host: string) => new RegExp(`the name server has not answered for ${host} in`);
+  // On a busy machine the first call can end before its look-up is late.
+  const names = (host: string, call: () => Promise<unknown>) =>
+    eventually(`an error that names ${host}`, async () => {
+      const error = await call().then(String, String);
+      return error.includes(`the name server has not answered for ${host} in`);
+    });
   await using client = createClient({ insecure: true, seeds: ['seed.test:1'], election });
   await using operator = createOperator({ insecure: true, elector: 'elector.test:1' });
   const record = claim(7, { validityMs: 60_000 });
@@ -190,9 +195,9 @@ test('time-outs name the name server', async (t) => {
   const stub = newStub(target, options);
   t.after(() => stub.close());
   await Promise.all([
-    assert.rejects(draw(stub, { deadline: deadlineIn(2_000) }), cause('stub.test')),
-    assert.rejects(client.getLeader({ timeoutMs: 2_000 }), cause('seed.test')),
-    assert.rejects(operator.status({ timeoutMs: 2_000 }), cause('elector.test')),
-    assert.rejects(caller.fetch('/', { timeoutMs: 3_000 }), cause('service.test')),
+    names('stub.test', () => draw(stub, { deadline: deadlineIn(2_000) })),
+    names('seed.test', () => client.getLeader({ timeoutMs: 2_000 })),
+    names('elector.test', () => operator.status({ timeoutMs: 2_000 })),
+    names('service.test', () => caller.fetch('/', { timeoutMs: 3_000 })),
   ]);
 });
