@@ -50,7 +50,8 @@ function start(t: TestContext) {
     /** Starts a call. @returns A function that ends it. */
     call: () => {
       connection.socket.bytesWritten += 100;
-      const { onCallEnded } = picker.pick({} as experimental.PickArgs);
+      const { onCallStarted, onCallEnded } = picker.pick({} as experimental.PickArgs);
+      onCallStarted?.();
       return (code: status) => {
         if (code === status.OK) connection.answer();
         onCallEnded?.(code, '', undefined as never);

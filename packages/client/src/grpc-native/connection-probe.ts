@@ -39,27 +39,32 @@ export function withProbes(picker: experimental.Picker): experimental.Picker {
   return {
     pick: (args) => {
       const picked = picker.pick(args);
-      const session = sessionOf(picked.subchannel);
-      if (session === undefined) return picked;
-      const probe = probes.get(session) ?? new ConnectionProbe(session);
-      probes.set(session, probe);
+      if (picked.subchannel === null) return picked;
+      let probe: ConnectionProbe | undefined;
+      // Not at the pick, because grpc-js picks a new connection for the waiting calls before it stores the session.
+      const onCallStarted = (): void => {
+        probe = probeOf(picked.subchannel);
+        picked.onCallStarted?.();
+      };
       const onCallEnded: typeof picked.onCallEnded = (code, details, metadata) => {
         // These two codes usually come from the caller, so they do not show that the server answered.
-        if (code !== status.DEADLINE_EXCEEDED && code !== status.CANCELLED) probe.answered();
+        if (code !== status.DEADLINE_EXCEEDED && code !== status.CANCELLED) probe?.answered();
         picked.onCallEnded?.(code, details, metadata);
       };
-      return { ...picked, onCallEnded };
+      return { ...picked, onCallStarted, onCallEnded };
     },
   };
 }
 
 /** grpc-js has no API to send a ping, so this reads its private session. If there is none, nothing is probed. */
-function sessionOf(
-  subchannel: experimental.SubchannelInterface | null,
-): ClientHttp2Session | undefined {
+function probeOf(subchannel: experimental.SubchannelInterface | null): ConnectionProbe | undefined {
   const real = subchannel?.getRealSubchannel() as
     { readonly transport?: { readonly session?: ClientHttp2Session } | null } | undefined;
-  return real?.transport?.session;
+  const session = real?.transport?.session;
+  if (session === undefined) return undefined;
+  const probe = probes.get(session) ?? new ConnectionProbe(session);
+  probes.set(session, probe);
+  return probe;
 }
 
 class ConnectionProbe {

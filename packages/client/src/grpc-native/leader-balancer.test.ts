@@ -55,7 +55,7 @@ test('a stub sends no IP address as the TLS server name, which Node 26 refuses',
   assert.deepEqual(names, []);
 });
 
-test("a stub's connection is probed, which needs the private session of grpc-js", async (t) => {
+test("a stub's connection is probed from its first call on, which needs the private session of grpc-js", async (t) => {
   const { mock } = t.mock.method(Socket.prototype, 'setKeepAlive');
   await using server = await startTicketServer('leader');
   await using world = startWorld();
@@ -65,8 +65,6 @@ test("a stub's connection is probed, which needs the private session of grpc-js"
   t.after(() => {
     stub.close();
   });
-  // grpc-js picks the connection for a waiting call before it stores the session.
-  await draw(stub);
   await draw(stub);
   const probed = mock.calls.map((call) => `127.0.0.1:${(call.this as Socket).remotePort}`);
   assert.ok(probed.includes(server.address));
