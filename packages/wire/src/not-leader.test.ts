@@ -311,6 +311,7 @@ describe("the caller's election and token", () => {
     const headers = { host: 'a', 'herald-election': election, 'herald-lineage': '1' };
     const told = { ...headers, 'herald-epoch': '17' };
     assert.deepEqual(readCaller(told), { election, lineage: 1, epoch: 17n });
+    assert.match(JSON.stringify(readCaller(told)), /"epoch":"17"/);
     for (const epoch of [undefined, 'é', '17, 18', ['17', '18']]) {
       assert.equal(readCaller({ ...headers, 'herald-epoch': epoch }), undefined);
     }
