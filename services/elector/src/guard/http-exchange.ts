@@ -52,12 +52,15 @@ export function socketOf(request: AnyRequest, response: ServerResponse): Socket 
  */
 export function onEventStream(response: ServerResponse, then: () => void): void {
   const writeHead = response.writeHead.bind(response) as (...args: unknown[]) => ServerResponse;
-  response.writeHead = (...args: unknown[]) => {
+  // V8 puts a function that is assigned directly to a property into the old generation, from where
+  // it would keep each request alive until a full collection.
+  const watching = (...args: unknown[]): ServerResponse => {
     const written = writeHead(...args);
     const type = contentTypeIn(args.at(-1)) ?? response.getHeader('content-type');
     if (typeof type === 'string' && /^text\/event-stream\b/i.test(type)) then();
     return written;
   };
+  response.writeHead = watching;
 }
 
 /** @param headers An object, a list of pairs, or a list of names and values in turn. */
