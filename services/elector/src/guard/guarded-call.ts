@@ -45,7 +45,7 @@ export class GuardedCall {
   /** The last check before the handler runs. Returns the refusal, or binds the call to the present leadership. */
   begin(caller: Caller | undefined): NotLeader | undefined {
     const term = this.#guard.term();
-    this.#leadership = term?.open ?? this.#guard.open();
+    this.#leadership = this.#guard.open();
     this.#abrupt = term?.abrupt;
     const refusal = this.#guard.check(caller);
     if (refusal !== undefined) return refusal;

@@ -5,7 +5,7 @@ import { createServer, ServerResponse } from 'node:http';
 import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import { after, afterEach, before, describe, it as test } from 'node:test';
+import { after, afterEach, before, describe, mock, it as test } from 'node:test';
 import websocket from '@fastify/websocket';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { sendUnaryData, ServerWritableStream, ServiceError } from '@grpc/grpc-js';
@@ -67,7 +67,7 @@ async function newLeader(limits: Partial<ContestantOptions> = {}) {
   const guard = leaderGuard({ id, member, election: () => candidacy }, election);
   const handOver = () => candidacy.stepDown('test', { graceful: true });
   const untilHandedOver = () => eventually('it has handed over', () => term.held.signal.aborted);
-  return { address: candidacy.profile.address, guard, term, handOver, untilHandedOver };
+  return { address: candidacy.profile.address, candidacy, guard, term, handOver, untilHandedOver };
 }
 
 async function listen(server: HttpServer): Promise<number> {
@@ -102,6 +102,18 @@ function send(port: number, text: string): Socket {
 }
 
 const get = 'GET / HTTP/1.1\r\nhost: a\r\n\r\n';
+
+describe('a guard reads the public part of a real candidacy', () => {
+  it("so a program's test can make a leader refuse, by replacing `version`", async () => {
+    const { candidacy, guard } = await newLeader();
+    assert.equal(guard.check(), undefined);
+    const version = mock.getter(candidacy, 'version', () => undefined);
+    disposals.push(() => {
+      version.mock.restore();
+    });
+    assert.equal(guard.check()?.election, election);
+  });
+});
 
 describe('P12: behind the middleware', () => {
   it('a call in progress keeps the leadership until it is answered, and new calls are refused', async () => {

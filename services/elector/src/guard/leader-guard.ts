@@ -102,7 +102,7 @@ export class LeaderGuard {
     const caller = this.#callerOf(given);
     const isMeant = caller === undefined || caller.election === this.election;
     if (caller !== undefined && isMeant) lastTermOf(this.#candidacy)?.noteCaller(readToken(caller));
-    const own = openTokenOf(this.#candidacy);
+    const own = this.#candidacy.version;
     const isCallerAhead =
       caller !== undefined && own !== undefined && compareTokens(caller, own) > 0;
     if (isMeant && own !== undefined && !isCallerAhead) return undefined;
@@ -186,13 +186,6 @@ export function leaderGuard(elector: GuardedElector, election: string): LeaderGu
 function lastTermOf(candidacy: GuardedCandidacy): Term | undefined {
   const { lastTerm } = candidacy as { readonly lastTerm?: unknown };
   return lastTerm instanceof Term ? lastTerm : undefined;
-}
-
-/** Avoids `version` where it can, because that getter prepares its result for JSON each time. */
-function openTokenOf(candidacy: GuardedCandidacy): FencingToken | undefined {
-  const open = lastTermOf(candidacy)?.open;
-  if (open === undefined) return candidacy.version;
-  return open.isLeader() ? open.token : undefined;
 }
 
 function termOf(candidacy: GuardedCandidacy): Term | undefined {
