@@ -50,8 +50,7 @@ function start(t: TestContext) {
     /** Starts a call. @returns A function that ends it. */
     call: () => {
       connection.socket.bytesWritten += 100;
-      const { onCallStarted, onCallEnded } = picker.pick({} as experimental.PickArgs);
-      onCallStarted?.();
+      const { onCallEnded } = picker.pick({} as experimental.PickArgs);
       return (code: status) => {
         if (code === status.OK) connection.answer();
         onCallEnded?.(code, '', undefined as never);
@@ -76,6 +75,20 @@ test('a connection that falls silent is ended within 40 s, whatever is sent on i
     pass(1);
   }
   assert.ok(connection.destroyed);
+});
+
+test('a single call that has waited for its connection is not cut, however long its server blocks', (t) => {
+  const { connection, pass } = start(t);
+  let transport: object | null = null;
+  const subchannel = { getRealSubchannel: () => ({ transport }) };
+  const picker = withProbes({ pick: () => ({ subchannel }) } as unknown as experimental.Picker);
+  const { onCallStarted } = picker.pick({} as experimental.PickArgs);
+  transport = { session: connection };
+  onCallStarted?.();
+  connection.socket.bytesWritten += 100;
+  connection.isDead = true;
+  pass(120);
+  assert.equal(connection.destroyed, false);
 });
 
 test('no server is pinged so often that it ends the connection, however slow its answers are', (t) => {

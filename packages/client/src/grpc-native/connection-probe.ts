@@ -34,37 +34,46 @@ const pauseChecks = 52;
  */
 const probes = new WeakMap<ClientHttp2Session, ConnectionProbe>();
 
-/** Wraps `picker`, so that each connection that it picks is probed from its first call on. */
+/** Wraps `picker`, so that each connection that it picks is probed. */
 export function withProbes(picker: experimental.Picker): experimental.Picker {
   return {
     pick: (args) => {
       const picked = picker.pick(args);
-      if (picked.subchannel === null) return picked;
-      let probe: ConnectionProbe | undefined;
-      // Not at the pick, because grpc-js picks a new connection for the waiting calls before it stores the session.
-      const onCallStarted = (): void => {
-        probe = probeOf(picked.subchannel);
-        picked.onCallStarted?.();
-      };
+      const session = sessionOf(picked.subchannel);
+      if (session === undefined) {
+        // grpc-js picks a new connection for the waiting calls before it stores the session. They get no pings, because
+        // a single call may rely on waiting for a server that blocks for longer than a ping may take.
+        const onCallStarted = (): void => {
+          const opened = sessionOf(picked.subchannel);
+          if (opened !== undefined) startKeepAlive(opened);
+          picked.onCallStarted?.();
+        };
+        return { ...picked, onCallStarted };
+      }
+      const probe = probes.get(session) ?? new ConnectionProbe(session);
+      probes.set(session, probe);
       const onCallEnded: typeof picked.onCallEnded = (code, details, metadata) => {
         // These two codes usually come from the caller, so they do not show that the server answered.
-        if (code !== status.DEADLINE_EXCEEDED && code !== status.CANCELLED) probe?.answered();
+        if (code !== status.DEADLINE_EXCEEDED && code !== status.CANCELLED) probe.answered();
         picked.onCallEnded?.(code, details, metadata);
       };
-      return { ...picked, onCallStarted, onCallEnded };
+      return { ...picked, onCallEnded };
     },
   };
 }
 
 /** grpc-js has no API to send a ping, so this reads its private session. If there is none, nothing is probed. */
-function probeOf(subchannel: experimental.SubchannelInterface | null): ConnectionProbe | undefined {
+function sessionOf(
+  subchannel: experimental.SubchannelInterface | null,
+): ClientHttp2Session | undefined {
   const real = subchannel?.getRealSubchannel() as
     { readonly transport?: { readonly session?: ClientHttp2Session } | null } | undefined;
-  const session = real?.transport?.session;
-  if (session === undefined) return undefined;
-  const probe = probes.get(session) ?? new ConnectionProbe(session);
-  probes.set(session, probe);
-  return probe;
+  return real?.transport?.session;
+}
+
+/** Node blocks `setKeepAlive` on the socket of an HTTP/2 session, so it is called through the prototype. */
+function startKeepAlive({ socket }: ClientHttp2Session): void {
+  Socket.prototype.setKeepAlive.call(socket, true, checkEveryMs);
 }
 
 class ConnectionProbe {
@@ -81,9 +90,7 @@ class ConnectionProbe {
 
   constructor(session: ClientHttp2Session) {
     this.#session = session;
-    // Node blocks `setKeepAlive` on the socket of an HTTP/2 session, along with the methods that
-    // would disturb the session. So it is called through the prototype.
-    Socket.prototype.setKeepAlive.call(session.socket, true, checkEveryMs);
+    startKeepAlive(session);
     const looking = setInterval(() => {
       this.#check();
     }, checkEveryMs).unref();

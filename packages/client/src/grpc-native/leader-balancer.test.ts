@@ -55,7 +55,7 @@ test('a stub sends no IP address as the TLS server name, which Node 26 refuses',
   assert.deepEqual(names, []);
 });
 
-test("a stub's connection is probed from its first call on, which needs the private session of grpc-js", async (t) => {
+test("a stub's connection has TCP keep-alive from its first call on, which needs the private session of grpc-js", async (t) => {
   const { mock } = t.mock.method(Socket.prototype, 'setKeepAlive');
   await using server = await startTicketServer('leader');
   await using world = startWorld();
