@@ -21,6 +21,10 @@ export const passingFaults: Readonly<Record<string, readonly string[]>> = {
     ...['deployment', 'one-name', 'flows-forgotten', 'wall-clock-set'],
   ],
   'the node keeps its links and callers, and its own log reports it': ['descriptors-used-up'],
+  'members go on with the addresses and keys that they have, and their own logs report it': [
+    'slow-name-server',
+    'keys-stalled',
+  ],
 };
 
 export const matrixFaults: readonly LastingFault[] = [
