@@ -57,6 +57,9 @@ test('each metric that an alert names has a series, and a refused key is counted
   t.mock.method(process, 'emitWarning', () => undefined);
   await writeFile(join(keys, 'cert.pem'), 'damaged');
   intervals.mock.calls[0]!.arguments[0]();
+  await eventually('the reload', async () =>
+    (await seriesOf(metrics, 'herald_reloads_total')).some((line) => line.endsWith(' 1')),
+  );
   assert.deepEqual(await seriesOf(metrics, 'herald_reloads_total'), [
     'herald_reloads_total{outcome="replaced",elector="elector-1"} 0',
     'herald_reloads_total{outcome="refused",elector="elector-1"} 1',
