@@ -10,7 +10,7 @@ import {
   parseSeeds,
   unlessFalse,
 } from './options/client-options.ts';
-import type { CallOptions, ClientOptions } from './options/client-options.ts';
+import type { CallOptions, ClientOptions, CommandOptions } from './options/client-options.ts';
 import { systemClock } from './base/clock.ts';
 import type { Election } from './election.ts';
 import { FollowedElection } from './followed-election.ts';
@@ -156,7 +156,10 @@ function takeRecordCheck(given: RecordCheck, field: string): RecordCheck {
   return takeObject(given, field, 'what createTrustSet returns', ['objectionTo', 'onReplaced']);
 }
 
-function createParts(options: ClientOverOptions, closing: AbortSignal): ClientParts {
+function createParts(
+  options: ClientOverOptions & CommandOptions,
+  closing: AbortSignal,
+): ClientParts {
   const given = checked(() => ({
     transport: takeObject(options.transport, 'transport'),
     clock: takeObject(unlessFalse(options.clock) ?? systemClock, 'clock', 'a clock', [

@@ -244,7 +244,8 @@ export async function openClient(
   const { election = 'any', join: named } = options;
   const seeds = named.length > 0 ? named : await localMembers(asking, options, connection);
   const { addressMap, transport, trustedKeys } = connection;
-  return createClient({ seeds, election, addressMap, transport, trustedKeys, optionNames });
+  const given = { seeds, election, addressMap, transport, trustedKeys, optionNames };
+  return createClient(given);
 }
 
 /** The client's errors advise flags in place of the library's options. */

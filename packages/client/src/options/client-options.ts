@@ -89,7 +89,10 @@ export interface ClientOptions extends SecurityOptions {
   readonly clock?: Clock;
   /** For tests: uniform in [0, 1). Default: `Math.random`. */
   readonly random?: Random;
-  /** @internal */
+}
+
+/** Only Herald's own commands give this, so the public types of options lack it. */
+export interface CommandOptions {
   readonly optionNames?: OptionNames;
 }
 

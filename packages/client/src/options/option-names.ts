@@ -6,6 +6,7 @@ import { optionCheck } from '@herald/wire';
 import type {
   CallOptions,
   ClientOptions,
+  CommandOptions,
   ConvergenceOptions,
   GetLeaderOptions,
   WatchLeaderOptions,
@@ -25,7 +26,7 @@ const leaderNames = {
 } as const;
 
 export const checkNames = {
-  client: optionCheck<ClientOptions>('createClient', {
+  client: optionCheck<ClientOptions & CommandOptions>('createClient', {
     ...securityNames,
     seeds: true,
     election: true,
