@@ -266,15 +266,20 @@ describe('a lease', () => {
       await world.run(500);
       // It learns of the successor from the gossip only.
       const mend = c.network.disturb(() => lost);
+      const { model } = world.etcd;
+      const whileALed = model.revision;
       a.call((runtime) => runtime.close());
       await world.until('c knows the successor', () => newsAt(c) === 'b current');
       mend();
       let staleReads = 0;
       c.network.disturb((call) => {
-        if (reads(call) && staleReads++ === 0) world.etcd.staleRevisions = 1;
+        if (reads(call) && staleReads++ === 0) {
+          world.etcd.staleRevisions = Number(model.revision - whileALed);
+        }
         return undefined;
       });
       await world.run(5_000);
+      assert.ok(c.network.staleReadAtMs > 0);
       assert.deepEqual([candidacyOf(b).state, candidacyOf(c).state], ['leading', state]);
     });
   }
