@@ -24,5 +24,5 @@ it('each script of CI runs all of its files, and the workflow reaches each scrip
   for (const name of ciScripts)
     has(`.ci/${name}`, new RegExp(`^[^#\\n]*npm test -- --slow --ci ${name}\\)?$`, 'm'));
   has('.ci/release', /^step \.ci\/kubernetes$/m);
-  has('.github/workflows/ci.yml', /script: \[run, release, other-etcd\]/);
+  has('.github/workflows/ci.yml', /script: \[run, release, other-etcd, mutations\]/);
 });
