@@ -32,7 +32,7 @@ export interface CallGuard {
 export class GuardedCall {
   readonly #guard: CallGuard;
   #leadership: Leadership | undefined;
-  #abrupt: AbortSignal | undefined;
+  #term: Term | undefined;
   #awaited: { readonly term: Term; readonly work: Work } | undefined;
   #isAnswered = false;
   #isClosed = false;
@@ -46,7 +46,7 @@ export class GuardedCall {
   begin(caller: Caller | undefined): NotLeader | undefined {
     const term = this.#guard.term();
     this.#leadership = this.#guard.open();
-    this.#abrupt = term?.abrupt;
+    this.#term = term;
     const refusal = this.#guard.check(caller);
     if (refusal !== undefined) return refusal;
     if (term !== undefined) this.#awaited = { term, work: term.begin('call') };
@@ -63,7 +63,7 @@ export class GuardedCall {
     this.#awaited = undefined;
     const leadership = this.#leadership;
     if (toEnd === undefined || leadership === undefined || this.#isClosed) return;
-    this.#forgetStream = endWith(toEnd(leadership), leadership.signal, this.#abrupt);
+    this.#forgetStream = endWith(toEnd(leadership), leadership.signal, this.#term);
   }
 
   /** The handler has given its whole answer. */

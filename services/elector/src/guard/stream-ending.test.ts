@@ -118,6 +118,12 @@ describe('P12.7: server-sent events', () => {
     assert.equal(await all, 'hello bye (complete)');
   });
 
+  it('are cut before a shutdown ends, also without a standby', async () => {
+    const { response, runtime } = await newEventStream();
+    await runtime.close(undefined, planned);
+    assert.ok(response.destroyed || response.socket?.writableEnded);
+  });
+
   it('that their handler ends do not hold up a server that is closing', async () => {
     const { handOver, read, response, server, signal } = await newEventStream();
     const { socket } = response;

@@ -9,6 +9,8 @@
  */
 import { promisify } from 'node:util';
 import { deflate } from 'node:zlib';
+import type { Term } from '../term/term.ts';
+import type { Work } from '../term/work.ts';
 
 export interface ResponseStream {
   /** Keeps incoming messages from the handler, and makes its late writes harmless. */
@@ -44,16 +46,19 @@ class Streams {
   readonly #open = new Map<ResponseStream, Progress>();
   readonly #signal: AbortSignal;
   readonly #abrupt: AbortSignal;
+  readonly #term: Term | undefined;
+  #goodbye: Work | undefined;
   #timer: NodeJS.Timeout | undefined;
   /** Whether a compressed stream has been dismissed, or has closed, since the last round. */
   #hasUsedPool = false;
   /** Jobs of our own in the pool's queue, which serves its jobs in order. */
   #probes = 0;
 
-  constructor(signal: AbortSignal, abrupt: AbortSignal) {
+  constructor(signal: AbortSignal, term: Term | undefined) {
     this.#signal = signal;
-    this.#abrupt = abrupt;
-    abrupt.addEventListener('abort', () => {
+    this.#abrupt = term?.abrupt ?? signal;
+    this.#term = term;
+    this.#abrupt.addEventListener('abort', () => {
       for (const stream of this.#takeAll()) stream.cut();
     });
     signal.addEventListener('abort', () => {
@@ -77,6 +82,7 @@ class Streams {
     stream.mute();
     this.#hasUsedPool ||= isCompressed(stream);
     this.#open.set(stream, { written: stream.written(), rounds: 0 });
+    this.#goodbye ??= this.#term?.goodbyes.begin('call');
     // The rounds begin in a later turn, so the time that the listeners take does not count.
     this.#timer ??= setTimeout(() => this.#round(performance.now() + longestMs)).unref();
   }
@@ -96,6 +102,7 @@ class Streams {
         cutGently(stream);
       }
       if (this.#open.size > 0) this.#round(untilMs);
+      else this.#takeAll();
     }, roundMs).unref();
   }
 
@@ -119,6 +126,8 @@ class Streams {
   #takeAll(): readonly ResponseStream[] {
     clearTimeout(this.#timer);
     this.#timer = undefined;
+    this.#goodbye?.end();
+    this.#goodbye = undefined;
     const streams = [...this.#open.keys()];
     this.#open.clear();
     return streams;
@@ -138,15 +147,15 @@ const streamsBySignal = new WeakMap<AbortSignal, Streams>();
 
 /**
  * @param signal Aborts when no new work may begin.
- * @param abrupt Aborts if there is no time for a goodbye.
+ * @param term Without one, there is no time for a goodbye.
  * @returns a function that unregisters the stream
  */
 export function endWith(
   stream: ResponseStream,
   signal: AbortSignal,
-  abrupt: AbortSignal = signal,
+  term: Term | undefined,
 ): () => void {
-  const streams = streamsBySignal.get(signal) ?? new Streams(signal, abrupt);
+  const streams = streamsBySignal.get(signal) ?? new Streams(signal, term);
   streamsBySignal.set(signal, streams);
   streams.add(stream);
   return () => streams.delete(stream);

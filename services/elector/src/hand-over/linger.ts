@@ -5,6 +5,7 @@
  * machine the successor, a caller or this process may stall for longer.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
+import type { Term } from '../term/term.ts';
 import { successorOf } from './successor.ts';
 import type { Surroundings } from './successor.ts';
 
@@ -38,6 +39,16 @@ export interface FormerLeadership {
   readonly token: FencingToken;
   /** When a caller last named this leadership as the current one. */
   readonly calledAtMs: () => number;
+}
+
+/** Without a standby nothing else would keep the process until its streams have been ended. */
+export async function awaitGoodbyes(
+  terms: readonly Term[],
+  { clock }: Surroundings,
+  hurry: AbortSignal,
+): Promise<void> {
+  using late = clock.timeout(lingerMsMax, hurry);
+  for (const { goodbyes } of terms) await goodbyes.untilEnded(() => true, late.signal);
 }
 
 /** @param ended The ended leaderships for which a standby was ready to take over. */

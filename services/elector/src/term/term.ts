@@ -88,6 +88,8 @@ export class Term {
   readonly held: Leadership;
   /** Why the leader does no work, for `herald status`; undefined if nothing shows that. */
   idleBecause: string | undefined;
+  /** Streams that are saying goodbye. The successor does not wait for them, but the end of the process does. */
+  readonly goodbyes = new WorkInProgress();
   readonly #options: TermOptions;
   readonly #work = new WorkInProgress();
   readonly #stopping = new AbortController();
