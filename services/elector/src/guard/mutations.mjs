@@ -52,12 +52,6 @@ export const lists = [
       ['P12.7', 'messages reach the handler after the signal', 'stream.mute();', ''],
       [
         'P12.7',
-        'a shutdown does not wait for the cut',
-        "this.#term?.goodbyes.begin('call')",
-        'undefined',
-      ],
-      [
-        'P12.7',
         'a lost lease leaves time for a goodbye',
         'for (const stream of this.#takeAll()) stream.cut();',
         '',

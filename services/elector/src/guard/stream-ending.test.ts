@@ -14,6 +14,7 @@ import { parseNodeId } from '@herald/core';
 import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { WebSocket, WebSocketServer } from 'ws';
+import { createTestElector } from '../memory/index.ts';
 import { election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { planned } from '../term/hand-over-mode.ts';
@@ -112,16 +113,44 @@ describe('P12.7: server-sent events', () => {
 
   it('get their goodbye in a shutdown that has no work to wait for', async () => {
     const { read, response, runtime, signal } = await newEventStream();
-    signal.addEventListener('abort', () => response.end('bye '));
+    signal.addEventListener('abort', () => setTimeout(() => response.end('bye '), 40));
     const all = read();
     await runtime.close(undefined, planned);
     assert.equal(await all, 'hello bye (complete)');
   });
 
   it('are cut before a shutdown ends, also without a standby', async () => {
-    const { response, runtime } = await newEventStream();
-    await runtime.close(undefined, planned);
-    assert.ok(response.destroyed || response.socket?.writableEnded);
+    for (const before of ['nothing', 'pause', 'second signal']) {
+      const { response, runtime } = await newEventStream();
+      const writer = setInterval(() => response.write('more'), 1);
+      disposals.push(() => clearInterval(writer));
+      if (before === 'pause') await runtime.pause();
+      if (before === 'second signal') runtime.hurry();
+      await runtime.close(undefined, planned);
+      assert.ok(response.destroyed, `after ${before}`);
+    }
+  });
+
+  it('get their goodbye from an in-memory elector, and are cut without a timer', async () => {
+    for (const saysGoodbye of [false, true]) {
+      const kit = createTestElector({ elections: [election] });
+      const { signal } = await kit.grant();
+      const guarded = leaderGuard(kit.elector, election).middleware();
+      const server = createServer();
+      const answer = fetch(`http://${await listen(server)}`);
+      const [request, response] = (await once(server, 'request')) as [
+        IncomingMessage,
+        ServerResponse,
+      ];
+      guarded(request, response, () => {
+        response.writeHead(200, { 'content-type': 'text/event-stream' }).write('hello ');
+        if (saysGoodbye) signal.addEventListener('abort', () => response.end('bye'));
+      });
+      const text = (await answer).text().catch(() => 'broken');
+      await kit.elector.election(election).stepDown('test', { graceful: true });
+      assert.ok(saysGoodbye || response.destroyed);
+      assert.equal(await text, saysGoodbye ? 'hello bye' : 'broken');
+    }
   });
 
   it('that their handler ends do not hold up a server that is closing', async () => {

@@ -41,14 +41,17 @@ export interface FormerLeadership {
   readonly calledAtMs: () => number;
 }
 
-/** Without a standby nothing else would keep the process until its streams have been ended. */
-export async function awaitGoodbyes(
+/** Cuts all streams, after their goodbyes if those are in time. Without a standby, the process could otherwise end first. */
+export async function endStreams(
   terms: readonly Term[],
   { clock }: Surroundings,
   hurry: AbortSignal,
 ): Promise<void> {
   using late = clock.timeout(lingerMsMax, hurry);
-  for (const { goodbyes } of terms) await goodbyes.untilEnded(() => true, late.signal);
+  for (const term of terms) {
+    await term.goodbyes.untilEnded(() => true, late.signal);
+    term.endGoodbyes();
+  }
 }
 
 /** @param ended The ended leaderships for which a standby was ready to take over. */

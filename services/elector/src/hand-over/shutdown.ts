@@ -8,7 +8,7 @@
 import type { Campaign } from '../campaign/campaign.ts';
 import type { ElectorContext } from '../campaign/context.ts';
 import { leave } from './hand-over.ts';
-import { awaitGoodbyes, linger } from './linger.ts';
+import { endStreams, linger } from './linger.ts';
 import { isPlanned } from '../term/hand-over-mode.ts';
 import type { HandOverMode } from '../term/hand-over-mode.ts';
 
@@ -80,9 +80,9 @@ export async function shutDown(
   // 4. Callers learn of the successors. Until then the guard refuses them, so they can repeat their calls.
   //    Standbys are counted again, because a deployment can replace them during the steps above.
   const succeeded = plannedTerms.filter(({ hasStandby }) => hasStandby());
-  const terms = plannedTerms.map(({ term }) => term);
+  const terms = campaigns.flatMap(({ lastTerm }) => lastTerm ?? []);
   const lingering = listener === undefined ? undefined : linger(succeeded, parts, hurry);
-  await Promise.all([lingering, awaitGoodbyes(terms, parts, hurry)]);
+  await Promise.all([lingering, endStreams(terms, parts, hurry)]);
 
   // 5. The history gets the cause, in what is left of the time for etcd.
   await recorder?.close(Math.min(leftMs, recordMsMax));

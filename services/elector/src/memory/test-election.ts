@@ -73,6 +73,11 @@ export class TestElection {
       const before = this.#line.slice(0, candidacy.place - 1);
       for (const { key } of before) this.#options.keys.remove(key);
       this.campaign.lead();
+      const { term } = this.campaign;
+      // The wait for a stream's goodbye needs timers, which a test may have faked.
+      term?.open.signal.addEventListener('abort', () => {
+        void Promise.resolve().then(() => term.endGoodbyes());
+      });
       this.#pass();
     }
     const leadership = candidacy.currentLeadership();

@@ -122,6 +122,11 @@ export class Term {
     return this.#abrupt.signal;
   }
 
+  /** Aborts `abrupt`, which cuts the streams that are still open. Call it only after `open` has ended. */
+  endGoodbyes(): void {
+    this.#abrupt.abort();
+  }
+
   /**
    * Whether a hand-over has begun. From then on no run of a job is started, and health checks are
    * ignored.
