@@ -313,9 +313,12 @@ describe('Herald leads in a project', () => {
       await eventually('its end', () => /^ended$/m.test(program.stdout));
     });
 
-    await t.test('where `yarn bin herald-init` prints a path that can be started', async () => {
+    await t.test('where `yarn bin herald-init` prints a path that can be started', async (t) => {
       const init = await run(cwd, [...yarn, 'bin', 'herald-init'], { env });
-      assert.equal(await run(cwd, [init.trim(), 'echo', 'started']), 'started\n');
+      // Outside a container it ends only when no guardian is left on the whole machine.
+      const program = startProgram([init.trim(), 'echo', 'started']);
+      t.after(() => program[Symbol.asyncDispose]());
+      await eventually('its output', () => program.stdout === 'started\n');
     });
   });
 
