@@ -32,6 +32,8 @@ const deadline = { untilMs: 5_000, since: { wallMs: 0, bootMs: 0 } };
  */
 function startGuardian(context: TestContext, will: Will, stoppedAtMs?: number) {
   const stopClocks = `data:text/javascript,
+    /* It would otherwise outlive a test that is killed. */
+    setTimeout(process.exit, 300_000, 1).unref();
     process.hrtime.bigint = () => ${stoppedAtMs}n * 1_000_000n;
     performance.now = Date.now = () => ${stoppedAtMs};
     globalThis.setTimeout = () => undefined;`;
