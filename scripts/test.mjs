@@ -38,7 +38,7 @@ const CONCURRENCY = { fast: 6, slow: 4 };
 const elector = (...folders) => folders.map((folder) => join('services/elector/src', folder));
 const GROUPS = [
   ['integration-tests'],
-  elector('campaign', 'term', 'hand-over', 'guard', 'http'),
+  elector('campaign', 'term', 'guard', 'http'),
   elector('command', 'etcd'),
   elector('.', 'jobs'),
   [...elector('history', 'lineage'), 'services/elector/simulation'],
@@ -47,6 +47,8 @@ const GROUPS = [
   ['packages/cli', 'packages/certs', 'packages/lab', 'bench'],
   ['packages/program', 'packages/testbed'],
   ['packages/client', 'packages/wire'],
+  // A dry run of a signal's listener walks the heap within its time limit, so these tests need a small one.
+  elector('hand-over'),
 ];
 
 /** Ends a file that hangs. Each test has its own deadlines. Slow files install and compile, which a busy machine stretches. */
