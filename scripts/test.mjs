@@ -38,7 +38,7 @@ const CONCURRENCY = { fast: 6, slow: 4 };
 const elector = (...folders) => folders.map((folder) => join('services/elector/src', folder));
 const GROUPS = [
   ['integration-tests'],
-  elector('campaign', 'term', 'guard', 'http'),
+  elector('campaign', 'term', 'hand-over', 'guard', 'http'),
   elector('command', 'etcd'),
   elector('.', 'jobs'),
   [...elector('history', 'lineage'), 'services/elector/simulation'],
@@ -48,7 +48,7 @@ const GROUPS = [
   ['packages/program', 'packages/testbed'],
   ['packages/client', 'packages/wire'],
   // A dry run of a signal's listener walks the heap within its time limit, so these tests need a small one.
-  elector('hand-over'),
+  elector('hand-over/other-listeners.test.ts'),
 ];
 
 /** Ends a file that hangs. Each test has its own deadlines. Slow files install and compile, which a busy machine stretches. */
@@ -131,7 +131,7 @@ function entriesOf(paths) {
 }
 
 function groupOf(path) {
-  const matches = GROUPS.flat().filter((folder) => path.startsWith(`${folder}/`));
+  const matches = GROUPS.flat().filter((part) => `${path}/`.startsWith(`${part}/`));
   const [longest] = matches.sort((a, b) => b.length - a.length);
   return GROUPS.find((group) => group.includes(longest));
 }
