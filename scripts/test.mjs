@@ -138,7 +138,7 @@ function groupOf(path) {
 
 /** Writes the file that runs these test files in one process, and returns its path. */
 function writeEntry(paths) {
-  const entry = join('dist/tests', `${dirname(paths[0])}.mjs`);
+  const entry = join('dist/tests', `${paths[0]}.mjs`);
   const named = Object.fromEntries(paths.map((path) => [path, resolve(built(path))]));
   const [from, files] = [import.meta.resolve('./test-group.mjs'), named].map((each) =>
     JSON.stringify(each),
