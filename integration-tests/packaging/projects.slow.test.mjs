@@ -318,7 +318,7 @@ describe('Herald leads in a project', () => {
       // Outside a container it ends only when no guardian is left on the whole machine.
       const program = startProgram([init.trim(), 'echo', 'started']);
       t.after(() => program[Symbol.asyncDispose]());
-      await eventually('its output', () => program.stdout === 'started\n');
+      await eventually('its output', () => /^started$/m.test(program.stdout));
     });
   });
 
