@@ -43,8 +43,8 @@ export interface FormerLeadership {
 
 /** Cuts all streams, after their goodbyes if those are in time. Without a standby, the process could otherwise end first. */
 export async function endStreams(
-  terms: readonly Term[],
-  { clock }: Surroundings,
+  terms: readonly Pick<Term, 'endGoodbyes' | 'goodbyes'>[],
+  { clock }: Pick<Surroundings, 'clock'>,
   hurry: AbortSignal,
 ): Promise<void> {
   using late = clock.timeout(lingerMsMax, hurry);

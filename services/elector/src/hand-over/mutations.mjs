@@ -42,6 +42,12 @@ export const lists = [
         'successorWaitMs, hurry)',
         '0, hurry)',
       ],
+      [
+        'P12.7',
+        'a shutdown does not wait for goodbyes',
+        'await term.goodbyes.untilEnded(() => true, late.signal);',
+        '',
+      ],
     ],
   },
   {
