@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
 import type { Server as NetServer, Socket } from 'node:net';
-import { after, afterEach, before, describe, mock, it as test } from 'node:test';
+import { after, afterEach, before, describe, it as test } from 'node:test';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { ServerDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { CertificateAuthority } from '@herald/certs';
@@ -129,17 +129,6 @@ describe('P12.7: server-sent events', () => {
       await runtime.close(undefined, planned);
       assert.ok(response.destroyed, `after ${before}`);
     }
-  });
-
-  it('are cut in a shutdown while a test has faked the timers', async () => {
-    const { read, runtime } = await newEventStream();
-    const realTimeout = setTimeout;
-    const never = () => realTimeout(() => undefined, 2 * patienceMs).unref();
-    const faked = mock.method(globalThis, 'setTimeout', never);
-    disposals.push(() => faked.mock.restore());
-    const all = read();
-    await runtime.close(undefined, planned);
-    assert.equal(await all, 'hello (broken)');
   });
 
   it('get their goodbye from an in-memory elector, and are cut without a timer', async () => {

@@ -25,9 +25,6 @@ export interface ResponseStream {
   cutGently?(): void;
 }
 
-/** Taken at the start, so that a program's test that fakes the timers later still sees its streams cut. */
-const { clearTimeout, setTimeout } = globalThis;
-
 const roundMs = 50;
 
 /** Bounds the wait if the handlers of many compressed streams ignore the signal, and take turns in writing. */
