@@ -9,7 +9,8 @@
  * A day fails if a POST fails, runs twice or outlasts 10 s, if work is cut or overlaps that of another leadership, or
  * if a leadership ends although its replica is neither stopped nor asked to step down. Days with a busy service need
  * processor time to spare, because leases of 3 s are lost on an overloaded machine. So does a blue/green deployment
- * with slow callers and without nodes: it lies outside the conditions of docs/HANDOVER.md, and can lose a POST.
+ * with slow callers and without nodes: it lies outside the conditions of docs/HANDOVER.md, and can lose a POST. Members of
+ * etcd restart without the pause that docs/ETCD.md advises, so a busy service can lose its lease, mostly with a password.
  */
 import { spawnSync } from 'node:child_process';
 import { putEtcdOnPath, readFlags, temporaryFolder } from '@herald/testbed';

@@ -151,6 +151,19 @@ describe('a standby', () => {
     assert.equal(world.checks.figures.leaderships, 0);
   });
 
+  for (const stalled of endpoints) {
+    test(`P15.2: leaves ${stalled} if that member answers only keep-alives, and takes over at once`, async () => {
+      const { world, a, b } = await threeInLine();
+      b.network.disturb(({ endpoint, method }) =>
+        endpoint === stalled && method !== 'leaseKeepAlive' ? lost : undefined,
+      );
+      await world.run(6_000);
+      assert.equal(b.network.connections.open, 1);
+      void candidacyOf(a).stepDown('test');
+      await untilLeads(world, b, 100);
+    });
+  }
+
   test('P15.1: makes way if it can renew its lease but cannot read its election', async () => {
     const { world, a, b, c } = await threeInLine();
     b.network.disturb((call) => (readsValues(call) ? lost : undefined));
@@ -161,10 +174,10 @@ describe('a standby', () => {
 });
 
 describe('the cost', () => {
-  test('P6.1: at rest, three electors have two connections each, and send eight calls a second', async () => {
+  test('P6.1: at rest, three electors have one connection each, and send eight calls a second', async () => {
     const { world } = await threeInLine();
     await world.run(2_000);
-    assert.deepEqual(await costOf(world, 10_000), { perSecond: 8, dials: 0, open: 6 });
+    assert.deepEqual(await costOf(world, 10_000), { perSecond: 8, dials: 0, open: 3 });
   });
 
   test('P15.3: a busy process opens no connection', async () => {
@@ -186,9 +199,9 @@ describe('the cost', () => {
       await costOf(world, 2_000),
     ];
     t.diagnostic(JSON.stringify({ rest, onset, lasting }));
-    assert.ok(onset.perSecond <= 6 * rest.perSecond && onset.dials <= 400);
+    assert.ok(onset.perSecond <= 6 * rest.perSecond && onset.dials <= 200);
     assert.ok(lasting.perSecond <= 2 * rest.perSecond);
-    assert.deepEqual([lasting.dials, lasting.open], [0, 200]);
+    assert.deepEqual([lasting.dials, lasting.open], [0, 100]);
   });
 });
 

@@ -114,7 +114,7 @@ describe('P15.6: at rest', () => {
     const { connections } = world.machines[0]!.network;
     const before = connections.dialled;
     await world.run(11 * minuteMs);
-    assert.deepEqual([connections.dialled - before, connections.open], [10, 2]);
+    assert.deepEqual([connections.dialled - before, connections.open], [10, 1]);
     await survive(world, 'raftElection', 1);
     assert.deepEqual(signIns, []);
   });

@@ -23,7 +23,7 @@ export class ElectorMeter implements Meter {
   );
   readonly #countCall = this.#metrics.events(
     'herald_elector_etcd_calls_total',
-    'Calls to etcd; leases have a connection of their own',
+    'Calls to etcd, about data or about a lease',
   );
   readonly #unplannedCounts = new Map<ElectionName, number>();
   #lateCount = 0;

@@ -132,7 +132,7 @@ describe('the process', { concurrency: 3 }, () => {
     assert.match(String(published['version']), /^0\.\d+\.\d+\.0$/);
   });
 
-  test('an elector of several elections holds two connections to etcd, leading or not', async () => {
+  test('an elector of several elections holds one connection to etcd, leading or not', async () => {
     const elections = ['many-1', 'many-2', 'many-3'].flatMap((name) => ['--election', name]);
     await using a = startHerald(args('a', 'many-0', ...elections));
     await using b = startHerald(args('b', 'many-0', ...elections));
@@ -144,9 +144,9 @@ describe('the process', { concurrency: 3 }, () => {
     for (const { pid } of [a, b]) {
       // On a busy machine it may reconnect, so count the connections once they have settled.
       const samples: number[] = [];
-      await eventually('two are seen, ten times in a row', async () => {
+      await eventually('one is seen, ten times in a row', async () => {
         samples.push(await etcd.connectionsFrom(pid));
-        return samples.length >= 10 && samples.slice(-10).every((count) => count === 2);
+        return samples.length >= 10 && samples.slice(-10).every((count) => count === 1);
       });
     }
   });

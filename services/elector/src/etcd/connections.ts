@@ -2,10 +2,10 @@
  * The connections of one session. At rest there is one, the *present* connection. *Spares* to the
  * next endpoints exist only while calls are late, or the token is kept alive (`sign-in.ts`).
  *
- * Rule P15.3: In trouble, an elector sends each call up to three times, over up to six connections
+ * Rule P15.3: In trouble, an elector sends each call up to three times, over up to three connections
  * to an etcd of three members, and a standby renews twice as often. A call is late only if it takes
  * longer than the last one, and pauses of the process hardly count. So if etcd stays slow, the
- * elector returns to two connections, and sends at most twice as much as at rest.
+ * elector returns to one connection, and sends at most twice as much as at rest.
  */
 import { assert } from '@herald/core';
 import { ElectorError } from '../errors.ts';
@@ -60,6 +60,10 @@ export class Connections implements Disposable {
 
   isOpen(connection: EtcdConnection): boolean {
     return this.#open.includes(connection);
+  }
+
+  isPresent(connection: EtcdConnection): boolean {
+    return this.#open[this.#index] === connection;
   }
 
   /** Moves to `winner`, unless the present connection has answered since `sinceMs`. */

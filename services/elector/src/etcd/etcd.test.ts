@@ -248,7 +248,7 @@ describe('watch', () => {
 });
 
 describe('connections', () => {
-  test('P6.1: leases use one connection, and all other calls share another', async () => {
+  test('P6.1: leases, watches and all other calls share one connection', async () => {
     const before = await etcd.connectionsFrom(process.pid);
     const count = (expected: number) =>
       eventually(`${expected} connections`, async () => {
@@ -262,7 +262,7 @@ describe('connections', () => {
     for await (const changes of client.watch(['s1/'], 1n, stop.signal)) {
       assert.ok(changes.length > 0);
       await client.readLineage('s1/a');
-      await count(2);
+      await count(1);
       stop.abort();
     }
     client[Symbol.dispose]();

@@ -16,7 +16,7 @@ import { isAt, splitEdits, toOperations, whichSucceeded } from './edits.ts';
 import type { EtcdKey, KeyEdit } from './edits.ts';
 import { isCompacted } from './etcd-errors.ts';
 import { grantLease, renewLease } from './lease-calls.ts';
-import { EtcdSession, signInOf } from './session.ts';
+import { EtcdSession } from './session.ts';
 import type { CallLimits, EtcdSessionOptions } from './session.ts';
 import { prefixRange, watchPrefixes } from './watch.ts';
 import type { KeyChange, KeyRange } from './watch.ts';
@@ -56,6 +56,7 @@ export type Condition =
   Pick<EtcdKey, 'key' | 'createRevision'> | Pick<EtcdKey, 'key' | 'modRevision'>;
 
 const repeatable = { isRepeatable: true } as const;
+const ofLease = { subject: 'lease' } as const;
 
 /** The header of an answer that names no cluster. */
 const noHeader = { cluster_id: '0', revision: '0', raft_term: '0' };
@@ -80,24 +81,19 @@ export interface LeaseRoute {
   readonly token: string;
 }
 
-export interface EtcdClientOptions extends Omit<EtcdSessionOptions, 'onCall'> {
-  readonly onCall?: (connection: 'data' | 'lease', outcome: 'ok' | 'failed') => void;
-}
-
 export class Etcd implements Disposable {
-  readonly #data: EtcdSession;
-  /** Leases have their own connection. A renewal uses both, so neither fails unnoticed. */
-  readonly #leases: EtcdSession;
+  /**
+   * Leases have no connection of their own. A renewal includes a read, so it would need two
+   * connections at the same moment, and each would look for a working member by itself.
+   */
+  readonly #session: EtcdSession;
   /** etcd takes the user from a sign-in, or else from the name in a client certificate. */
   readonly #mayBeUser: () => boolean;
 
-  constructor({ onCall, ...options }: EtcdClientOptions) {
-    const signIn = signInOf(options);
-    const open = (connection: 'data' | 'lease'): EtcdSession =>
-      new EtcdSession({ ...options, onCall: (outcome) => onCall?.(connection, outcome) }, signIn);
-    this.#mayBeUser = () => signIn !== undefined || options.access?.tls?.().cert !== undefined;
-    this.#data = open('data');
-    this.#leases = open('lease');
+  constructor(options: EtcdSessionOptions) {
+    const { access } = options;
+    this.#mayBeUser = () => access?.user !== undefined || access?.tls?.().cert !== undefined;
+    this.#session = new EtcdSession(options);
   }
 
   /**
@@ -197,7 +193,7 @@ export class Etcd implements Disposable {
     const what = "asking how far etcd's log has come";
     const limits = { anyCluster: true };
     return toRaftLog(
-      await this.#data.call(
+      await this.#session.call(
         what,
         (connection, untilMs) => connection.call('status', {}, untilMs),
         limits,
@@ -339,21 +335,23 @@ export class Etcd implements Disposable {
     return (await this.#transact(what, conditions, [{ request_put: put }], [], limits)).succeeded;
   }
 
-  /** Finds an endpoint that answers, because a grant is not repeatable and its connection was idle. */
+  /** Finds an endpoint that answers, and whether it is a proxy, because a grant is not repeatable. */
   async prepareGrant(): Promise<void> {
-    await this.#leases.call(
+    await this.#session.call(
       'granting a lease',
       async (connection, untilMs) => {
         await connection.askIfProxy(untilMs);
         return { header: noHeader };
       },
-      repeatable,
+      { ...repeatable, ...ofLease },
     );
   }
 
   async grant(ttlSeconds: number): Promise<GrantedLease> {
-    const response = await this.#leases.call('granting a lease', (connection, untilMs) =>
-      grantLease(connection, ttlSeconds, untilMs),
+    const response = await this.#session.call(
+      'granting a lease',
+      (connection, untilMs) => grantLease(connection, ttlSeconds, untilMs),
+      ofLease,
     );
     return { leaseId: BigInt(response.ID), ttlMs: response.TTL * 1_000 };
   }
@@ -370,22 +368,19 @@ export class Etcd implements Disposable {
     limits?: CallLimits,
     knownTerm = '0',
   ): Promise<Pick<LeaseLife, 'raftTerm' | 'ttlMs'>> {
-    const response = await this.#leases.call(
+    const response = await this.#session.call(
       'renewing a lease',
       (connection, untilMs) => renewLease(connection, leaseId, untilMs, knownTerm),
-      { ...limits, ...repeatable },
+      { ...limits, ...repeatable, ...ofLease },
     );
     const ttlMs = response.TTL * 1_000;
     if (ttlMs > 0) return { raftTerm: response.header.raft_term, ttlMs };
     throw new ElectorError('LEASE_LOST', `etcd no longer knows lease ${formatLeaseId(leaseId)}`);
   }
 
-  /**
-   * The endpoint and token with which a last will reaches etcd. They come from the data connection,
-   * because reads keep a token alive, while lease renewals do not on older etcd releases.
-   */
+  /** The endpoint and token with which a last will reaches etcd. */
   get leaseRoute(): LeaseRoute {
-    const { endpoint, token } = this.#data.connect();
+    const { endpoint, token } = this.#session.connect();
     return { endpoint, token };
   }
 
@@ -396,11 +391,11 @@ export class Etcd implements Disposable {
    */
   async revoke(leaseId: bigint): Promise<bigint | undefined> {
     try {
-      const response = await this.#leases.call(
+      const response = await this.#session.call(
         'revoking a lease',
         (connection, untilMs) =>
           connection.call('leaseRevoke', { ID: leaseId.toString() }, untilMs),
-        repeatable,
+        { ...repeatable, ...ofLease },
       );
       return BigInt(response.header.revision);
     } catch (error) {
@@ -410,11 +405,11 @@ export class Etcd implements Disposable {
   }
 
   async life(leaseId: bigint): Promise<LeaseLife> {
-    const { header, TTL, grantedTTL } = await this.#leases.call(
+    const { header, TTL, grantedTTL } = await this.#session.call(
       'asking what is left of a lease',
       (connection, untilMs) =>
         connection.call('leaseTimeToLive', { ID: leaseId.toString() }, untilMs),
-      repeatable,
+      { ...repeatable, ...ofLease },
     );
     const remainingMs = Math.max(0, Number(TTL)) * 1_000;
     return { raftTerm: header.raft_term, remainingMs, ttlMs: Number(grantedTTL) * 1_000 };
@@ -426,7 +421,7 @@ export class Etcd implements Disposable {
     startRevision: bigint,
     signal: AbortSignal,
   ): AsyncIterable<readonly KeyChange[]> {
-    return watchPrefixes(this.#data, prefixes, startRevision, signal);
+    return watchPrefixes(this.#session, prefixes, startRevision, signal);
   }
 
   /**
@@ -434,12 +429,11 @@ export class Etcd implements Disposable {
    * stale.
    */
   distrust(): void {
-    this.#data.distrust();
+    this.#session.distrust();
   }
 
   [Symbol.dispose](): void {
-    this.#data[Symbol.dispose]();
-    this.#leases[Symbol.dispose]();
+    this.#session[Symbol.dispose]();
   }
 
   async #read<Key extends KeyHead>(
@@ -451,7 +445,7 @@ export class Etcd implements Disposable {
     failure: IRequestOp[] = [],
   ): Promise<KeysRead<Key>> {
     const success = [{ request_range: { key: toBytes(markKey) } }, ...ranges];
-    const { header, responses, raftLog, isStatusRefused } = await this.#data.call(
+    const { header, responses, raftLog, isStatusRefused } = await this.#session.call(
       what,
       async (connection, untilMs) => {
         const reading = connection.call('txn', { compare: [], success, failure }, untilMs);
@@ -484,7 +478,7 @@ export class Etcd implements Disposable {
     limits?: CallLimits,
   ) {
     const request = { compare, success, failure };
-    return this.#data.call(
+    return this.#session.call(
       readable(what),
       (connection, untilMs) => connection.call('txn', request, untilMs),
       limits,

@@ -6,6 +6,7 @@ const turnsMin = 4;
 
 export interface Hedging {
   readonly clock: Clock;
+  /** With 0, all attempts start at once. */
   readonly delayMs: number;
   /** Whether the error of the attempt with this index ends the call. */
   readonly isFinal: (error: unknown, index: number) => boolean;
@@ -32,7 +33,7 @@ export function hedge<Answer>(
     };
     // The delay is split into several timers, so a pause of this process uses up only one of them.
     const wait = (turnsLeft: number): void => {
-      if (turnsLeft === 0) startNext();
+      if (turnsLeft === 0 || delayMs === 0) startNext();
       else cancelTimer = clock.after(delayMs / turnsMin, () => wait(turnsLeft - 1));
     };
     const startNext = (): void => {

@@ -3,9 +3,9 @@
  * fails, falls silent or reaches another cluster, but not because one call on it was slow.
  *
  * Rule P15.2: A call that is safe to repeat also goes to the next two endpoints: in turn if it is
- * late, and at once if it fails. The first answer counts, and the session stays with that endpoint.
- * A single endpoint gets a second connection instead. Any other call is sent once. A
- * `callTimeoutMs` that the program sets limits every call.
+ * late, and at once if it fails or the connection has just broken. The first answer counts, and the
+ * session stays with that endpoint. A single endpoint gets a second connection instead. Any other
+ * call is sent once. A `callTimeoutMs` that the program sets limits every call.
  */
 import { assert, hostOf } from '@herald/core';
 import type { Random } from '@herald/core';
@@ -39,6 +39,12 @@ export interface RawHeader {
   readonly raft_term: string;
 }
 
+/**
+ * What a call is about. A member whose disk stalls still renews leases at once, so only calls about
+ * data show that a connection is worth keeping, and how long a call may take.
+ */
+export type Subject = 'data' | 'lease';
+
 export interface EtcdSessionOptions {
   /** At least one, as `http://host:port` or `https://host:port`. */
   readonly endpoints: readonly string[];
@@ -62,7 +68,7 @@ export interface EtcdSessionOptions {
   /** Called if a user is configured but etcd has authentication switched off. */
   readonly onUserUnneeded?: () => void;
   /** Called after every call, for metrics. */
-  readonly onCall?: (outcome: 'ok' | 'failed') => void;
+  readonly onCall?: (subject: Subject, outcome: 'ok' | 'failed') => void;
 }
 
 export interface CallLimits {
@@ -75,6 +81,8 @@ export interface CallLimits {
   readonly anyCluster?: boolean;
   /** The call is hedged, so etcd may carry it out several times. */
   readonly isRepeatable?: boolean;
+  /** Default: `data`. */
+  readonly subject?: Subject;
 }
 
 interface Answer {
@@ -87,7 +95,7 @@ type Perform<Response> = (connection: EtcdConnection, untilMs: number) => Promis
 const firstAnswerMs = 500;
 
 /** Undefined if no user is configured. */
-export function signInOf(options: Omit<EtcdSessionOptions, 'onCall'>): SignIn | undefined {
+function signInOf(options: EtcdSessionOptions): SignIn | undefined {
   const { access, clock = processClock, onUserUnneeded: onUnneeded, random } = options;
   const { user, refresh } = access ?? {};
   return user && new SignIn({ user, refresh, clock, random, onUnneeded });
@@ -100,17 +108,19 @@ export class EtcdSession implements Disposable {
   readonly #connections: Connections;
   readonly #ttlMs: number;
   /** How long the last answer took. */
-  #latencyMs = firstAnswerMs;
+  readonly #latencyMs: Record<Subject, number> = { data: firstAnswerMs, lease: firstAnswerMs };
   #hasTimedOut = false;
   /** No endpoint could be reached. Until one answers, a call ends with its first failure, to spare them the dials. */
   #isFailing = false;
+  /** The present connection has failed, and no call was answered since. Often its watch notices first. */
+  #hasBroken = false;
 
-  /** @param signIn Shared by the sessions of one elector. */
-  constructor(options: EtcdSessionOptions, signIn = signInOf(options)) {
+  constructor(options: EtcdSessionOptions) {
     assert(options.endpoints.length > 0, 'a session needs an endpoint');
     this.#options = options;
     const { access, clock = processClock, random } = options;
     this.clock = clock;
+    const signIn = signInOf(options);
     this.#signIn = signIn;
     this.#ttlMs = options.ttlMs ?? defaults.ttlSeconds * 1_000;
     const { endpoints, openChannel = openGrpcChannel } = options;
@@ -125,7 +135,7 @@ export class EtcdSession implements Disposable {
   get callTimeoutMs(): number {
     return (
       this.#options.callTimeoutMs ??
-      pace.callTimeoutMs(this.#ttlMs, this.#latencyMs, this.#hasTimedOut)
+      pace.callTimeoutMs(this.#ttlMs, this.#latencyMs.data, this.#hasTimedOut)
     );
   }
 
@@ -155,7 +165,7 @@ export class EtcdSession implements Disposable {
     what: string,
     perform: Perform<Response>,
     untilMs: number,
-    { anyCluster = false, isRepeatable = false }: CallLimits,
+    { anyCluster = false, isRepeatable = false, subject = 'data' }: CallLimits,
   ): Promise<Response> {
     const { clock } = this;
     const [startMs, wasFailing] = [clock.nowMs(), this.#isFailing];
@@ -167,16 +177,17 @@ export class EtcdSession implements Disposable {
         throw new ElectorError('ETCD_TIMEOUT', `${what}: no time left`);
       const connection = connect();
       // A wrong entry among the spare endpoints must not look like a replaced etcd.
-      const limits = { timeoutMs, anyCluster: anyCluster && index === 0, isRepeatable };
+      const limits = { timeoutMs, anyCluster: anyCluster && index === 0, isRepeatable, subject };
       return {
         connection,
         sentAtMs,
         response: await this.#send(connection, what, perform, limits),
       };
     });
+    const lateMs = this.#latencyMs[subject] + pace.hedgeMs(this.#ttlMs);
     const { connection, response, sentAtMs } = await hedge(attempts, {
       clock,
-      delayMs: Math.min(this.#latencyMs + pace.hedgeMs(this.#ttlMs), (untilMs - startMs) / 2),
+      delayMs: this.#hasBroken && !wasFailing ? 0 : Math.min(lateMs, (untilMs - startMs) / 2),
       isFinal: (error, index) =>
         !isElectorError(error) ||
         error.code === 'LEASE_LOST' ||
@@ -186,7 +197,8 @@ export class EtcdSession implements Disposable {
       throw error;
     });
     this.#isFailing = false;
-    this.#latencyMs = clock.nowMs() - sentAtMs;
+    this.#hasBroken = false;
+    this.#latencyMs[subject] = clock.nowMs() - sentAtMs;
     this.#connections.prefer(connection, startMs);
     if (this.#options.endpoints.length > 1 && this.isOpen(connection)) {
       this.#signIn?.keepAlive(connection, () => this.#connections.all());
@@ -198,7 +210,7 @@ export class EtcdSession implements Disposable {
     connection: EtcdConnection,
     what: string,
     perform: Perform<Response>,
-    { anyCluster, isRepeatable, timeoutMs }: Required<CallLimits>,
+    { anyCluster, isRepeatable, subject, timeoutMs }: Required<CallLimits>,
   ): Promise<Response> {
     const sentAtMs = this.clock.nowMs();
     let token: Token | undefined;
@@ -222,14 +234,16 @@ export class EtcdSession implements Disposable {
     };
     try {
       const response = await attempt(timeoutMs);
-      connection.noteAnswer();
-      this.#hasTimedOut = false;
+      if (subject === 'data') {
+        connection.noteAnswer();
+        this.#hasTimedOut = false;
+      }
       if (token !== undefined) this.#signIn?.prove(token);
       if (!anyCluster) this.#checkCluster(response.header, connection);
-      this.#options.onCall?.('ok');
+      this.#options.onCall?.(subject, 'ok');
       return response;
     } catch (thrown) {
-      this.#options.onCall?.('failed');
+      this.#options.onCall?.(subject, 'failed');
       throw this.failed(connection, thrown, what, sentAtMs);
     }
   }
@@ -264,6 +278,7 @@ export class EtcdSession implements Disposable {
       (refusalKindOf(thrown) === 'user' && !connection.isOpenedWith(this.#options.access?.tls?.()));
     const isTimeout = error.code === 'ETCD_TIMEOUT';
     this.#hasTimedOut ||= isTimeout;
+    this.#hasBroken ||= isUnreachable(error) && this.#connections.isPresent(connection);
     if (isTimeout ? connection.isSilentSince(sentAtMs) : isToBlame)
       this.#connections.drop(connection);
     const cause = isTimeout ? whyNoAddress(hostOf(connection.endpoint)) : undefined;

@@ -1,0 +1,69 @@
+/** Which endpoints a session dials, and how long it lets calls take. Its clock stands still unless a test moves it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { processClock } from '../time/clock.ts';
+import type { EtcdChannel } from './channel.ts';
+import { EtcdSession } from './session.ts';
+import type { Subject } from './session.ts';
+
+const endpoints = ['http://a:1', 'http://b:1', 'http://c:1'];
+const answer = { header: { cluster_id: '1', revision: '1', raft_term: '1' } };
+const refused = new Error('14 UNAVAILABLE: connect ECONNREFUSED');
+const repeatable = { isRepeatable: true };
+
+function start() {
+  const time = { nowMs: 0 };
+  const session = new EtcdSession({
+    endpoints,
+    ttlMs: 30_000,
+    random: () => 0,
+    clock: Object.assign(Object.create(processClock) as typeof processClock, {
+      nowMs: () => time.nowMs,
+      after: () => () => undefined,
+    }),
+    openChannel: () => ({ close: () => undefined }) as EtcdChannel,
+  });
+  /** The endpoints that a repeatable call goes to. */
+  const ask = async (error?: Error): Promise<string[]> => {
+    const asked: string[] = [];
+    const perform = ({ endpoint }: { endpoint: string }) => {
+      asked.push(endpoint);
+      return error ? Promise.reject(error) : Promise.resolve(answer);
+    };
+    await session.call('asking', perform, repeatable).catch(() => undefined);
+    return asked.toSorted();
+  };
+  const breakWatch = () => session.failed(session.connect(), refused, 'watching', time.nowMs);
+  return { session, time, ask, breakWatch, [Symbol.dispose]: () => session[Symbol.dispose]() };
+}
+
+test('P15.2: after a watch has broken, one call goes to all endpoints at once', async () => {
+  using f = start();
+  assert.equal((await f.ask()).length, 1);
+  f.breakWatch();
+  assert.deepEqual(await f.ask(), endpoints);
+  assert.equal((await f.ask()).length, 1);
+});
+
+test('P15.3: while no endpoint can be reached, a broken watch adds no dials', async () => {
+  using f = start();
+  assert.deepEqual(await f.ask(refused), endpoints);
+  f.breakWatch();
+  assert.equal((await f.ask(refused)).length, 1);
+});
+
+test('P15.2: a quick renewal does not shorten the time that slow reads have shown to be needed', async () => {
+  using f = start();
+  const call = (subject: Subject, tookMs: number) =>
+    f.session.call(
+      'calling',
+      () => {
+        f.time.nowMs += tookMs;
+        return Promise.resolve(answer);
+      },
+      { subject },
+    );
+  await call('data', 3_000);
+  await call('lease', 1);
+  assert.equal(f.session.callTimeoutMs, 9_000);
+});
