@@ -335,7 +335,7 @@ export class Etcd implements Disposable {
     return (await this.#transact(what, conditions, [{ request_put: put }], [], limits)).succeeded;
   }
 
-  /** Finds an endpoint that answers, and whether it is a proxy, because a grant is not repeatable. */
+  /** Asks whether the endpoint is a proxy, so that this takes nothing from the time of a grant. */
   async prepareGrant(): Promise<void> {
     await this.#session.call(
       'granting a lease',

@@ -67,3 +67,30 @@ test('P15.2: a quick renewal does not shorten the time that slow reads have show
   await call('lease', 1);
   assert.equal(f.session.callTimeoutMs, 9_000);
 });
+
+test('P15.2: a quick read does not shorten the time that a revocation gets after a time-out', async () => {
+  using f = start();
+  const limitsMs: number[] = [];
+  const revoke = (_: unknown, untilMs: number) => {
+    limitsMs.push(untilMs - f.time.nowMs);
+    return Promise.reject(new Error('4 DEADLINE_EXCEEDED: Deadline exceeded'));
+  };
+  for (let count = 0; count < 2; count++) {
+    await assert.rejects(f.session.call('revoking', revoke, { subject: 'lease' }));
+    await f.ask();
+  }
+  assert.deepEqual(limitsMs, [2_000, 4_000]);
+});
+
+test('P15.2: a spare that is the first to renew a lease does not replace the connection', async () => {
+  using f = start();
+  f.breakWatch();
+  const present = f.session.connect();
+  await f.session.call(
+    'renewing',
+    (connection) =>
+      connection === present ? new Promise<never>(() => undefined) : Promise.resolve(answer),
+    { ...repeatable, subject: 'lease' },
+  );
+  assert.equal(f.session.connect(), present);
+});

@@ -40,8 +40,8 @@ export interface RawHeader {
 }
 
 /**
- * What a call is about. A member whose disk stalls still renews leases at once, so only calls about
- * data show that a connection is worth keeping, and how long a call may take.
+ * What a call is about. A member whose disk stalls still renews leases at once. So each subject has
+ * its own time limits, and only answers about data show which member is worth staying with.
  */
 export type Subject = 'data' | 'lease';
 
@@ -107,9 +107,11 @@ export class EtcdSession implements Disposable {
   readonly #signIn: SignIn | undefined;
   readonly #connections: Connections;
   readonly #ttlMs: number;
-  /** How long the last answer took. */
-  readonly #latencyMs: Record<Subject, number> = { data: firstAnswerMs, lease: firstAnswerMs };
-  #hasTimedOut = false;
+  /** How long the last answer took, and whether a call has timed out since. */
+  readonly #last = {
+    data: { latencyMs: firstAnswerMs, hasTimedOut: false },
+    lease: { latencyMs: firstAnswerMs, hasTimedOut: false },
+  };
   /** No endpoint could be reached. Until one answers, a call ends with its first failure, to spare them the dials. */
   #isFailing = false;
   /** The present connection has failed, and no call was answered since. Often its watch notices first. */
@@ -133,10 +135,12 @@ export class EtcdSession implements Disposable {
   }
 
   get callTimeoutMs(): number {
-    return (
-      this.#options.callTimeoutMs ??
-      pace.callTimeoutMs(this.#ttlMs, this.#latencyMs.data, this.#hasTimedOut)
-    );
+    return this.#timeoutMs('data');
+  }
+
+  #timeoutMs(subject: Subject): number {
+    const { hasTimedOut, latencyMs } = this.#last[subject];
+    return this.#options.callTimeoutMs ?? pace.callTimeoutMs(this.#ttlMs, latencyMs, hasTimedOut);
   }
 
   /**
@@ -148,7 +152,7 @@ export class EtcdSession implements Disposable {
     perform: Perform<Response>,
     limits: CallLimits = {},
   ): Promise<Response> {
-    const { timeoutMs = this.callTimeoutMs } = limits;
+    const { subject = 'data', timeoutMs = this.#timeoutMs(subject) } = limits;
     const untilMs =
       this.clock.nowMs() + Math.min(timeoutMs, this.#options.callTimeoutMs ?? Infinity);
     for (;;) {
@@ -184,7 +188,7 @@ export class EtcdSession implements Disposable {
         response: await this.#send(connection, what, perform, limits),
       };
     });
-    const lateMs = this.#latencyMs[subject] + pace.hedgeMs(this.#ttlMs);
+    const lateMs = this.#last[subject].latencyMs + pace.hedgeMs(this.#ttlMs);
     const { connection, response, sentAtMs } = await hedge(attempts, {
       clock,
       delayMs: this.#hasBroken && !wasFailing ? 0 : Math.min(lateMs, (untilMs - startMs) / 2),
@@ -198,8 +202,8 @@ export class EtcdSession implements Disposable {
     });
     this.#isFailing = false;
     this.#hasBroken = false;
-    this.#latencyMs[subject] = clock.nowMs() - sentAtMs;
-    this.#connections.prefer(connection, startMs);
+    this.#last[subject].latencyMs = clock.nowMs() - sentAtMs;
+    if (subject === 'data') this.#connections.prefer(connection, startMs);
     if (this.#options.endpoints.length > 1 && this.isOpen(connection)) {
       this.#signIn?.keepAlive(connection, () => this.#connections.all());
     }
@@ -234,17 +238,15 @@ export class EtcdSession implements Disposable {
     };
     try {
       const response = await attempt(timeoutMs);
-      if (subject === 'data') {
-        connection.noteAnswer();
-        this.#hasTimedOut = false;
-      }
+      if (subject === 'data') connection.noteAnswer();
+      this.#last[subject].hasTimedOut = false;
       if (token !== undefined) this.#signIn?.prove(token);
       if (!anyCluster) this.#checkCluster(response.header, connection);
       this.#options.onCall?.(subject, 'ok');
       return response;
     } catch (thrown) {
       this.#options.onCall?.(subject, 'failed');
-      throw this.failed(connection, thrown, what, sentAtMs);
+      throw this.failed(connection, thrown, what, sentAtMs, subject);
     }
   }
 
@@ -267,6 +269,7 @@ export class EtcdSession implements Disposable {
     thrown: unknown,
     what: string,
     sentAtMs: number,
+    subject: Subject = 'data',
   ): ElectorError {
     const error = fromEtcd(thrown, what, connection.endpoint);
     const isToBlame =
@@ -277,7 +280,7 @@ export class EtcdSession implements Disposable {
       // A client certificate can identify the etcd user too, so reconnect if it has been replaced.
       (refusalKindOf(thrown) === 'user' && !connection.isOpenedWith(this.#options.access?.tls?.()));
     const isTimeout = error.code === 'ETCD_TIMEOUT';
-    this.#hasTimedOut ||= isTimeout;
+    this.#last[subject].hasTimedOut ||= isTimeout;
     this.#hasBroken ||= isUnreachable(error) && this.#connections.isPresent(connection);
     if (isTimeout ? connection.isSilentSince(sentAtMs) : isToBlame)
       this.#connections.drop(connection);
