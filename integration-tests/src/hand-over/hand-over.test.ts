@@ -41,11 +41,17 @@ after(async () => {
 });
 
 /** Retries a command. It is refused without effect until the asked member has heard of the member that it names. */
-function untilDone(...words: readonly string[]): Promise<EndedProgram> {
-  return eventually(`herald ${words.join(' ')}`, async () => {
-    const outcome = await runHerald([...words, ...join]);
-    return outcome.exit === 0 && outcome;
-  });
+async function untilDone(...words: readonly string[]): Promise<EndedProgram> {
+  const errors = new Set<string>();
+  try {
+    return await eventually(`herald ${words.join(' ')}`, async () => {
+      const outcome = await runHerald([...words, ...join]);
+      errors.add(outcome.stderr);
+      return outcome.exit === 0 && outcome;
+    });
+  } catch (cause) {
+    throw new Error(`the command printed:\n${[...errors].join('\n')}`, { cause });
+  }
 }
 
 it('P1: after "herald step-down --to" the named elector leads, and no other leads in between', async () => {
