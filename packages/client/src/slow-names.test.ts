@@ -182,7 +182,7 @@ test('time-outs name the name server', async (t) => {
     });
   await using client = createClient({ insecure: true, seeds: ['seed.test:1'], election });
   await using operator = createOperator({ insecure: true, elector: 'elector.test:1' });
-  const record = claim(7, { validityMs: 60_000 });
+  const record = claim(7, { validityMs: 60_000, electorAddress: undefined });
   const leader = { ...record.leader, address: 'service.test:8080' };
   await using node = await startNode({ answer: () => answerOf({ ...record, leader }) });
   await using caller = createClient({ insecure: true, seeds: [node.address], election });
