@@ -9,7 +9,14 @@ import type { TestContext } from 'node:test';
 import { createClient } from '@herald/client';
 import { createElector, createRecordSigner, leaderGuard } from '@herald/elector';
 import type { Elector, ElectorOptions } from '@herald/elector';
-import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
+import {
+  eventually,
+  listenOnLoopback,
+  patienceMs,
+  portOf,
+  startEtcd,
+  TcpProxy,
+} from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { channelOptions, generateKeyPair, NodeClient } from '@herald/wire';
 import { Registry } from 'prom-client';
@@ -123,6 +130,45 @@ describe('a real elector with keys', () => {
     const calledAtMs = performance.now();
     assert.ok(leaderGuard(leader, election).check(leadership?.token), 'the call is refused');
     await Promise.all([loop.return(), closing]);
+    const stayedMs = (await leftAtMs) - calledAtMs;
+    assert.ok(stayedMs >= 750, `it stayed for ${stayedMs} ms`);
+  });
+
+  it('P12.4: a standby stays for its callers if it was announced before it could lead', async () => {
+    const election = 'announced';
+    await using way = await TcpProxy.start(etcd.endpoint);
+    const endpoints = way.endpoint.replace('http:', 'https:');
+    await using leader = await start('a', { elections: [election] });
+    await eventually('a to lead', () => leader.election(election).isLeader());
+    await using slow = await start('b', {
+      elections: [election],
+      etcd: { endpoints, tls: forEtcd.material, waitMs: patienceMs },
+    });
+    await eventually('b to wait', () => slow.election(election).state === 'waiting');
+    await using last = await start('c', { elections: [election] });
+    await eventually('b to know of c', () => slow.election(election).line.includes(last.id));
+    const prefix = `herald/${tlsCluster}/${election}/`;
+    const keys = await etcd.ctl('get', '--prefix', prefix, '--sort-by=CREATE', '--write-out=json');
+    const { kvs } = JSON.parse(keys) as { kvs: { create_revision: number }[] };
+    const epoch = BigInt(kvs[1]!.create_revision);
+
+    way.set({ kind: 'hold' });
+    await leader.election(election).stepDown();
+    // Electors vouch only for a lease that they have seen for a whole lease time, so the test does it for them.
+    const version = { lineage: 0, epoch, sequence: epoch, renewal: 0 };
+    const record = { ...leaderRecord(election, 'b'), version, issuer: leader.id };
+    leader.member.publish(record);
+    await eventually(
+      'b to hear of it',
+      () => slow.member.leader(record.election)?.sealed.record.version.epoch === epoch,
+    );
+
+    const leftAtMs = once(slow.member.closing, 'abort').then(() => performance.now());
+    const calledAtMs = performance.now();
+    assert.ok(leaderGuard(slow, election).check(version), 'the call is refused');
+    const closing = slow.close({ graceful: true });
+    way.set({ kind: 'clear' });
+    await closing;
     const stayedMs = (await leftAtMs) - calledAtMs;
     assert.ok(stayedMs >= 750, `it stayed for ${stayedMs} ms`);
   });

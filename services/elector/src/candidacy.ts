@@ -37,6 +37,7 @@ import type { EndedLeadership } from './hand-over/hand-over.ts';
 import { ownMode, planned } from './term/hand-over-mode.ts';
 import type { HandOverMode } from './term/hand-over-mode.ts';
 import type { Term } from './term/term.ts';
+import type { Ticket } from './term/ticket.ts';
 
 /** The fields that `proclaim` can change. */
 export type ProfileChange = Partial<Pick<Profile, 'address' | 'metadata'>>;
@@ -273,6 +274,11 @@ export class Candidacy {
   /** @internal The latest leadership, which may be over. */
   get lastTerm(): Term | undefined {
     return this.#campaign.lastTerm;
+  }
+
+  /** @internal The latest attempt to lead, which may be over. */
+  get lastTicket(): Ticket | undefined {
+    return this.#campaign.lastTicket;
   }
 
   /**

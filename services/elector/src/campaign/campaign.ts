@@ -65,11 +65,7 @@ export class Campaign {
   /** An ended ticket is kept until its key has been released, or etcd has failed to answer. */
   #ticket: Ticket | undefined;
   #lastTerm: Term | undefined;
-  /**
-   * The lease and epoch of the most recent ticket that had a key. The epoch is compared only with
-   * keys on the same lease, because etcd may have been restored since.
-   */
-  #lastKey: { readonly lease: Lease; readonly epoch: bigint } | undefined;
+  #lastTicket: Ticket | undefined;
   /**
    * A ticket whose epoch is still being written to the state folder. It must not lead yet, because
    * a crash could lose that epoch.
@@ -111,6 +107,11 @@ export class Campaign {
   get ticket(): Ticket | undefined {
     const ticket = this.#ticket;
     return ticket?.lease.isHeld() === true && ticket.phase !== 'ended' ? ticket : undefined;
+  }
+
+  /** The latest ticket that had a key. It may have ended. */
+  get lastTicket(): Ticket | undefined {
+    return this.#lastTicket;
   }
 
   /** This campaign's latest leadership, which may be over. */
@@ -256,7 +257,8 @@ export class Campaign {
   isOfTicket({ createRevision }: EtcdKey): boolean {
     const { ticket } = this;
     if (ticket?.phase !== 'entering') return ticket?.epoch === createRevision;
-    return this.#lastKey?.lease !== ticket.lease || createRevision > this.#lastKey.epoch;
+    // Epochs are compared only on the same lease, because etcd may have been restored since.
+    return this.#lastTicket?.lease !== ticket.lease || createRevision > this.#lastTicket.epoch;
   }
 
   /**
@@ -366,7 +368,7 @@ export class Campaign {
   #enter(ticket: Ticket, lineage: number, { createRevision }: EtcdKey): void {
     ticket.enter(lineage, { createRevision, modRevision: createRevision });
     this.#stored = { value: '', revision: 0n };
-    this.#lastKey = { lease: ticket.lease, epoch: createRevision };
+    this.#lastTicket = ticket;
     this.#changes.notify();
     const saving = this.#context.lineageTracker.remember(createRevision);
     if (saving !== undefined) this.#loop.inBackground(this.#untilSaved(ticket, saving));

@@ -259,7 +259,7 @@ export function isUrgent(
 /** Whether `version` belongs to a later leadership than the one with this epoch and lineage. */
 export function hasSuccessor(
   { epoch, lineage }: Pick<OwnKey, 'epoch' | 'lineage'>,
-  version: Version,
+  version: Pick<Version, 'epoch' | 'lineage'>,
 ): boolean {
   if (version.lineage !== lineage) return version.lineage > lineage;
   return version.epoch > epoch;

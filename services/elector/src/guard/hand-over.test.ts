@@ -266,9 +266,9 @@ describe('P12: behind the middleware', () => {
         },
       });
     await call(term.held.epoch + 1_000n);
-    assert.equal(term.calledAtMs, -Infinity);
+    assert.equal(term.ticket.calledAtMs, -Infinity);
     assert.equal((await call(term.held.epoch)).status, 421);
-    assert.ok(term.calledAtMs > -Infinity);
+    assert.ok(term.ticket.calledAtMs > -Infinity);
   });
 
   for (const status of [421, 425]) {

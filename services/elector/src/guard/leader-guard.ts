@@ -14,6 +14,7 @@ import type { NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { Term } from '../term/term.ts';
+import { Ticket } from '../term/ticket.ts';
 import { checked } from '../errors.ts';
 import { retryAfterMs } from '../term/retry-after.ts';
 import type { Gossip } from '../gossip.ts';
@@ -101,7 +102,8 @@ export class LeaderGuard {
   check(given?: CallerLike | TokenLike | string): NotLeader | undefined {
     const caller = this.#callerOf(given);
     const isMeant = caller === undefined || caller.election === this.election;
-    if (caller !== undefined && isMeant) lastTermOf(this.#candidacy)?.noteCaller(readToken(caller));
+    if (caller !== undefined && isMeant)
+      lastTicketOf(this.#candidacy)?.noteCaller(readToken(caller));
     const own = this.#candidacy.version;
     const isCallerAhead =
       caller !== undefined && own !== undefined && compareTokens(caller, own) > 0;
@@ -186,6 +188,11 @@ export function leaderGuard(elector: GuardedElector, election: string): LeaderGu
 function lastTermOf(candidacy: GuardedCandidacy): Term | undefined {
   const { lastTerm } = candidacy as { readonly lastTerm?: unknown };
   return lastTerm instanceof Term ? lastTerm : undefined;
+}
+
+function lastTicketOf(candidacy: GuardedCandidacy): Ticket | undefined {
+  const { lastTicket } = candidacy as { readonly lastTicket?: unknown };
+  return lastTicket instanceof Ticket ? lastTicket : undefined;
 }
 
 function termOf(candidacy: GuardedCandidacy): Term | undefined {

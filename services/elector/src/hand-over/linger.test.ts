@@ -18,7 +18,7 @@ const election = parseElectionName('payments');
 const id = parseNodeId('b');
 
 function lingerMs({
-  led = true,
+  knownEpoch = 7n,
   successorAtMs = Infinity,
   hurryAtMs = Infinity,
   calledUntilMs = -Infinity,
@@ -34,13 +34,13 @@ function lingerMs({
     gossip.publish({ kind: 'leader', election, version, issuer: id, leader, validityMs: 60_000 });
   };
   const token = { lineage: 0, epoch: 7n };
-  announce(token);
+  announce({ lineage: 0, epoch: knownEpoch });
   clock.after(successorAtMs, () => announce(successor));
   clock.after(hurryAtMs, () => hurry.abort());
   clock.after(stall.atMs, () => clock.stall(stall.forMs));
   const calledAtMs = (): number => Math.min(clock.nowMs(), calledUntilMs);
-  const ended = led ? [{ election, token, calledAtMs }] : [];
-  return clock.runUntil(linger(ended, { clock, gossip }, hurry.signal));
+  const released = [{ election, token, calledAtMs }];
+  return clock.runUntil(linger(released, { clock, gossip }, hurry.signal));
 }
 
 test('P12: a former leader stays until callers can have heard of its successor', async () => {
@@ -66,8 +66,16 @@ test('a successor that does not come delays the exit by a bounded time', async (
   assert.equal(await lingerMs({}), successorWaitMs + newsMs);
 });
 
-test('a standby does not linger, and a second signal ends the lingering', async () => {
-  assert.equal(await lingerMs({ led: false }), 0);
+test('P12.4: a standby stays only if it was called, or its turn has come', async () => {
+  assert.equal(await lingerMs({ knownEpoch: 5n }), 0);
+  assert.equal(
+    await lingerMs({ knownEpoch: 5n, calledUntilMs: 0, successorAtMs: 100 }),
+    callerSilenceMs,
+  );
+  assert.equal(await lingerMs({ knownEpoch: 9n }), newsMs);
+});
+
+test('a second signal ends the lingering', async () => {
   assert.equal(await lingerMs({ hurryAtMs: 35 }), 35);
 });
 

@@ -3,8 +3,12 @@
  * While it is alive, they get a refusal and can safely retry. If a connection closes during a
  * request, they cannot tell whether the call ran. No fixed time is enough, because on a busy
  * machine the successor, a caller or this process may stall for longer.
+ *
+ * A standby can have callers too, although it never led. If its key becomes the lowest while it is
+ * slow or shutting down, other electors announce it (P4.3).
  */
 import type { ElectionName, FencingToken } from '@herald/core';
+import { hasSuccessor } from '../campaign/decide.ts';
 import type { Term } from '../term/term.ts';
 import { successorOf } from './successor.ts';
 import type { Surroundings } from './successor.ts';
@@ -34,10 +38,10 @@ const stepMs = 25;
  */
 const stalledStepMs = 100;
 
-export interface FormerLeadership {
+export interface ReleasedKey {
   readonly election: ElectionName;
   readonly token: FencingToken;
-  /** When a caller last named this leadership as the current one. */
+  /** When a caller last named this token as that of the current leadership. */
   readonly calledAtMs: () => number;
 }
 
@@ -54,12 +58,13 @@ export async function endStreams(
   }
 }
 
-/** @param ended The ended leaderships for which a standby was ready to take over. */
+/** @param released This elector's keys that had a standby behind them. */
 export async function linger(
-  ended: readonly FormerLeadership[],
+  released: readonly ReleasedKey[],
   surroundings: Surroundings,
   hurry: AbortSignal,
 ): Promise<void> {
+  const ended = released.filter((key) => mayHaveCallers(key, surroundings));
   if (ended.length === 0) return;
   const { clock } = surroundings;
   const startMs = clock.nowMs();
@@ -70,7 +75,7 @@ export async function linger(
   );
   let newsAtMs = clock.nowMs();
   let leftMs = lingerMsMax - Math.min(newsAtMs - startMs, successorWaitMs);
-  const isCalled = ({ calledAtMs }: FormerLeadership): boolean =>
+  const isCalled = ({ calledAtMs }: ReleasedKey): boolean =>
     clock.nowMs() - calledAtMs() < callerSilenceMs;
   const isNeeded = (): boolean => clock.nowMs() - newsAtMs < newsMs || ended.some(isCalled);
   while (!hurry.aborted && leftMs > 0 && isNeeded()) {
@@ -81,4 +86,13 @@ export async function linger(
     // The end of a stall is the worst moment to leave, because requests have piled up.
     leftMs -= Math.min(tookMs, stalledStepMs);
   }
+}
+
+/** Whether the key has been called, or the election has got as far as its epoch. */
+function mayHaveCallers(
+  { election, token, calledAtMs }: ReleasedKey,
+  { gossip }: Surroundings,
+): boolean {
+  const known = gossip.leader(election)?.sealed.record.version;
+  return calledAtMs() > -Infinity || (known !== undefined && !hasSuccessor(known, token));
 }

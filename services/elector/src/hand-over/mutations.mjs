@@ -35,6 +35,8 @@ export const lists = [
     tests: ['./linger'],
     edits: [
       ['P12.4', 'a former leader exits while it is called', ' || ended.some(isCalled)', ''],
+      ['P12.4', 'a standby that was called exits at once', 'calledAtMs() > -Infinity || ', ''],
+      ['P12.4', 'every standby lingers', '!hasSuccessor(known, token)', 'true'],
       ['P12.4', 'a former leader exits right after a stall', '> stalledStepMs', '> Infinity'],
       [
         'P12.4',
@@ -104,7 +106,13 @@ export const lists = [
     file: 'shutdown.ts',
     tests: ['integration-tests/src/wiring/elector'],
     edits: [
-      ['P12.4', 'wiring: the linger ignores callers', '() => term.calledAtMs', '() => -Infinity'],
+      ['P12.4', 'wiring: the linger ignores callers', '() => ticket.calledAtMs', '() => -Infinity'],
+      [
+        'P12.4',
+        'wiring: an announced standby exits at once',
+        'ticket === undefined ||',
+        'ticket === undefined || term === undefined ||',
+      ],
       [
         'P12.4',
         'wiring: the linger ignores a standby that appears late',

@@ -43,16 +43,18 @@ export async function shutDown(
   timeoutMs: number,
 ): Promise<void> {
   const { campaigns, clock, etcd, hurry, lastWill, listener, logger, recorder } = parts;
-  const plannedTerms = campaigns.flatMap((campaign) => {
-    const { election, term } = campaign;
-    if (term === undefined || !isPlanned(term.join(mode))) return [];
-    const { token } = term.held;
-    const hadStandby = campaign.candidates.length > 1;
-    const hasStandby = (): boolean =>
-      hadStandby ||
-      campaign.candidates.some(({ createRevision }) => createRevision !== token.epoch);
-    return { election, term, token, calledAtMs: () => term.calledAtMs, hasStandby };
+  const planned = campaigns.flatMap((campaign) => {
+    const { election, term, ticket } = campaign;
+    if (ticket === undefined || ticket.phase === 'entering') return [];
+    if (!isPlanned(term?.join(mode) ?? mode)) return [];
+    const token = ticket.version;
+    const isFollowed = (): boolean =>
+      campaign.candidates.some(({ createRevision }) => createRevision > token.epoch);
+    const hadStandby = isFollowed();
+    const hasStandby = (): boolean => hadStandby || isFollowed();
+    return { election, term, token, calledAtMs: () => ticket.calledAtMs, hasStandby };
   });
+  const plannedTerms = planned.flatMap(({ term }) => term ?? []);
 
   // 1. Health checks fail from now on.
   listener?.reportNotServing();
@@ -64,7 +66,7 @@ export async function shutDown(
     await Promise.all(campaigns.map((each) => leave(each, { ...mode, resultMs: timeoutMs })));
     if (plannedTerms.length === 0) leftMs -= clock.nowMs() - startMs;
   } else {
-    for (const { term } of plannedTerms) term.expectPlannedEnd();
+    for (const term of plannedTerms) term.expectPlannedEnd();
   }
 
   // 3. The keys are released in etcd, so successors lead. A late call ends at its own deadline, and
@@ -79,7 +81,7 @@ export async function shutDown(
 
   // 4. Callers learn of the successors. Until then the guard refuses them, so they can repeat their calls.
   //    Standbys are counted again, because a deployment can replace them during the steps above.
-  const succeeded = plannedTerms.filter(({ hasStandby }) => hasStandby());
+  const succeeded = planned.filter(({ hasStandby }) => hasStandby());
   const terms = campaigns.flatMap(({ lastTerm }) => lastTerm ?? []);
   const lingering = listener === undefined ? undefined : linger(succeeded, parts, hurry);
   await Promise.all([lingering, endStreams(terms, parts, hurry)]);

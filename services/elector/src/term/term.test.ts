@@ -166,9 +166,9 @@ test('abandoned work counts for a minute or the stop timeout, and leaves no time
 
 test('only a caller that names this leadership counts as its caller', () => {
   const { term } = lead();
-  term.noteCaller({ lineage: 0, epoch: 7n });
-  term.noteCaller({ lineage: 1, epoch: 8n });
-  assert.equal(term.calledAtMs, -Infinity);
-  term.noteCaller({ lineage: 1, epoch: 7n });
-  assert.equal(term.calledAtMs, 0);
+  term.ticket.noteCaller({ lineage: 0, epoch: 7n });
+  term.ticket.noteCaller({ lineage: 1, epoch: 8n });
+  assert.equal(term.ticket.calledAtMs, -Infinity);
+  term.ticket.noteCaller({ lineage: 1, epoch: 7n });
+  assert.equal(term.ticket.calledAtMs, 0);
 });

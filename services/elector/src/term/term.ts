@@ -10,7 +10,6 @@
  * Rule P12.2: From step 2 on, `isLeader()` is false, signals abort, the guard and `/leader` refuse,
  * and a command gets SIGTERM.
  */
-import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Lapses } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
@@ -99,7 +98,6 @@ export class Term {
   readonly #requests = new Map<HandOverRequest, number>();
   /** The functions that cancel the timers of abandoned work. */
   readonly #abandoned = new Set<() => void>();
-  #calledAtMs = -Infinity;
 
   /** @param ticket Must already lead. */
   constructor(ticket: Ticket, options: TermOptions) {
@@ -146,21 +144,6 @@ export class Term {
    */
   join(mode: HandOverMode): HandOverMode {
     return this.isPlanned ? { ...mode, waitsFor: 'all' } : mode;
-  }
-
-  /**
-   * The last time that a caller named this leadership as the newest one it knows. This is also
-   * updated after the leadership has ended.
-   */
-  get calledAtMs(): number {
-    return this.#calledAtMs;
-  }
-
-  /** @param known The newest leadership that the caller knows. */
-  noteCaller(known: FencingToken): void {
-    const { epoch, lineage } = this.ticket;
-    if (known.epoch === epoch && known.lineage === lineage)
-      this.#calledAtMs = this.#options.clock.nowMs();
   }
 
   get progress(): HandOverProgress | undefined {

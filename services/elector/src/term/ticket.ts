@@ -6,7 +6,7 @@
  *         └─────────────────────────┴───────────────────────┴──▶ ended
  */
 import { assert } from '@herald/core';
-import type { Version } from '@herald/core';
+import type { FencingToken, Version } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import type { Cause } from './cause.ts';
@@ -28,6 +28,7 @@ export class Ticket {
   #cause: Cause | undefined;
   #version: Version = { lineage: 0, epoch: 0n, sequence: 0n, renewal: 0 };
   #leadsSinceMs = Infinity;
+  #calledAtMs = -Infinity;
 
   constructor(lease: Lease, onEnd: OnEnd) {
     this.lease = lease;
@@ -79,6 +80,20 @@ export class Ticket {
   /** How long this ticket has led, in milliseconds; 0 if it has not begun to lead. */
   ledForMs(): number {
     return Math.max(0, this.lease.clock.nowMs() - this.#leadsSinceMs);
+  }
+
+  /**
+   * The last time that a caller named this ticket as the newest leadership it knows. That can be
+   * before the ticket leads, and after it has ended.
+   */
+  get calledAtMs(): number {
+    return this.#calledAtMs;
+  }
+
+  /** @param known The newest leadership that the caller knows. */
+  noteCaller({ epoch, lineage }: FencingToken): void {
+    if (epoch === this.epoch && lineage === this.lineage)
+      this.#calledAtMs = this.lease.clock.nowMs();
   }
 
   /** Records that this ticket's key now exists in etcd, and the lineage that it was created in. */
