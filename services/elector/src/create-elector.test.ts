@@ -150,6 +150,23 @@ describe('with etcd', () => {
     assert.ok(monotonicNowMs() - sinceMs >= newsMs - 5);
   });
 
+  test('a hand-over of many elections does not make Node warn of a leak', async (t) => {
+    const emitWarning = t.mock.method(process, 'emitWarning');
+    const elections = Array.from({ length: 30 }, (_, index) => `shard-${index}`);
+    const options = { cluster: 'many', elections, ttlSeconds: 60 };
+    await using a = await start('a', options);
+    await eventually('a leads', () => elections.every((each) => a.election(each).isLeader()));
+    await using b = await start('b', options);
+    await eventually('a knows of b', () =>
+      elections.every((each) => a.election(each).line.includes(b.id)),
+    );
+    await a.close({ graceful: true });
+    assert.deepEqual(
+      emitWarning.mock.calls.map((call) => String(call.arguments[0])),
+      [],
+    );
+  });
+
   test('P1: clusters that share an etcd each elect their own leader', async () => {
     await using prod = await start('p', { cluster: 'prod' });
     await using dev = await start('d', { cluster: 'dev' });

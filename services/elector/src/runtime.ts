@@ -2,6 +2,7 @@
  * An elector without its member: connects to etcd, and campaigns in all its elections until it is closed. `herald once` needs
  * no more than this, and `elector.ts` adds the member.
  */
+import { setMaxListeners } from 'node:events';
 import type { Address, ElectionName } from '@herald/core';
 import type {
   History,
@@ -56,6 +57,8 @@ export class ElectorRuntime implements AsyncDisposable {
     this.lastWill = parts.lastWill;
     this.#parts = parts;
     this.#context = context;
+    // A shutdown waits for the successors of all elections at once.
+    setMaxListeners(0, this.#hurry.signal);
   }
 
   start(): void {
