@@ -21,6 +21,8 @@ const heraldScript = 'node_modules/.bin/herald';
 const balancerAwayMs = 2_000;
 /** Longer than the default lease, so that calls cannot get through on a record from before the event. */
 const restMs = 4_000;
+/** The default lease, which is the distance that docs/ETCD.md asks for between two restarts of members. */
+const advisedRestartGapMs = 3_000;
 
 const etcdUser = { username: 'herald', password: 'not-a-secret' };
 /** An unused token ends within the rest between two events. A sign-in costs as much as by etcd's default. */
@@ -209,10 +211,18 @@ export class DayFleet implements AsyncDisposable {
     await this.#balancer.start();
   }
 
+  /**
+   * Without a gap, all three members stop within about a second. A busy service needs that long to
+   * connect to one of them, and then has too little of its lease left to sign in.
+   */
   async #restartEtcd(): Promise<void> {
+    const { hasPassword, turnMs } = this.#setting;
+    const gapMs = hasPassword && turnMs > 0 ? advisedRestartGapMs : 0;
     for (const member of this.#etcd!.members) {
+      const gap = pause(gapMs);
       await member.stop();
       await member.start({ pollMs: 250 });
+      await gap;
     }
   }
 
