@@ -26,7 +26,7 @@ import { HistoryReaders, HistoryWriter, readHistory } from './history/index.ts';
 import { ElectorJobs } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
 import { noMeter } from './report/meter.ts';
-import type { ElectorExtras, ElectorSettings } from './options/settings.ts';
+import type { ElectorExtras, RuntimeSettings } from './options/settings.ts';
 import type { Gossip } from './gossip.ts';
 import { applyPause, leave } from './hand-over/hand-over.ts';
 import { planned } from './term/hand-over-mode.ts';
@@ -168,7 +168,7 @@ export class ElectorRuntime implements AsyncDisposable {
  *   only after a delay, because the records of those members may show that etcd was wiped.
  */
 export async function startRuntime(
-  settings: ElectorSettings,
+  settings: RuntimeSettings,
   gossip: Gossip,
   electorAddress: Address,
   extras: ElectorExtras = {},

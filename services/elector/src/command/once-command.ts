@@ -39,8 +39,8 @@ import {
 import type { HeldJob, Order, Run } from '../jobs/index.ts';
 import { launcherProblem, programProblem, Runner } from '../run/index.ts';
 import type { RunningElector } from '../run/index.ts';
-import { takeSettings } from '../options/settings.ts';
-import type { ElectorSettings } from '../options/settings.ts';
+import { takeCampaignSettings, takeEtcd } from '../options/settings.ts';
+import type { RuntimeSettings } from '../options/settings.ts';
 import { waitForEtcd } from '../etcd/wait-for-etcd.ts';
 import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import { campaignOptions } from './elector-options.ts';
@@ -165,7 +165,6 @@ export const onceCommand = defineCommand({
         ({ leader }) => leader.electorAddress ?? [],
       );
       // It joins no gossip and listens nowhere: other electors vouch for it while it leads.
-      // This process is not a member. Other electors vouch for it, as for every silent leader.
       const gossip = new LoneGossip(settings.cluster, settings.id, processClock);
       await using runtime = await startRuntime(settings, gossip, electorAddress, {
         isMember: false,
@@ -214,30 +213,18 @@ function settingsOf(
   { logger, options, signal }: OnceContext,
   election: ElectionName,
   keys: ReturnType<typeof openEtcdKeys>,
-): ElectorSettings {
+): RuntimeSettings {
   const identity = keys.tls?.identity;
   const { cluster, etcd: endpoints, etcdWaitMs: waitMs, prefix, ttlMs } = options;
-  const settings = takeSettings(
-    {
-      cluster,
-      logger,
-      prefix,
-      signal,
-      insecure: true,
-      lastWill: true,
-      id: options.id ?? identity?.name ?? defaultNodeId(),
-      elections: [election],
-      etcd: { endpoints, waitMs },
-      ttlSeconds: ttlMs / 1_000,
-      stopTimeoutMs: options.stopTimeoutMs,
-    },
-    identity,
-  );
+  const id = options.id ?? identity?.name ?? defaultNodeId();
+  const times = { stopTimeoutMs: options.stopTimeoutMs, ttlSeconds: ttlMs / 1_000 };
+  const given = { cluster, logger, prefix, signal, lastWill: true, ...times };
   return {
-    ...settings,
+    ...takeCampaignSettings(given, id, identity),
     // This process does not listen, so it has no address.
     elections: new Map([[election, { address: '', metadata: {} }]]),
-    etcd: { ...settings.etcd, access: etcdAccess(options, keys) },
+    etcd: { ...takeEtcd({ endpoints, waitMs }), access: etcdAccess(options, keys) },
+    join: [],
   };
 }
 
@@ -254,7 +241,7 @@ interface FirstLook {
 }
 
 async function lookAtEtcd(
-  { cluster, etcd: { access, callTimeoutMs, endpoints, waitMs }, logger, ...more }: ElectorSettings,
+  { cluster, etcd: { access, callTimeoutMs, endpoints, waitMs }, logger, ...more }: RuntimeSettings,
   election: ElectionName,
 ): Promise<FirstLook> {
   const { prefix, signal = new AbortController().signal } = more;

@@ -59,8 +59,8 @@ export type GivenOptions = {
 type Defaulted =
   'allowForeign' | 'handleSignals' | 'lastWill' | 'logger' | 'prefix' | keyof typeof ranges;
 
-/** `ElectorOptions` after validation, with all defaults filled in. */
-export interface ElectorSettings
+/** The settings of an elector without its member, which is all that `herald once` is. */
+export interface RuntimeSettings
   extends
     Required<Pick<ElectorOptions, Defaulted>>,
     Pick<GivenOptions, 'health' | 'metrics' | 'observer' | 'signal' | 'state'> {
@@ -77,9 +77,13 @@ export interface ElectorSettings
     readonly callTimeoutMs: number | undefined;
     readonly waitMs: number;
   };
+  readonly join: readonly Address[];
+}
+
+/** `ElectorOptions` after validation, with all defaults filled in. */
+export interface ElectorSettings extends RuntimeSettings {
   readonly listen: ListenAddress;
   readonly advertise: Address | undefined;
-  readonly join: readonly Address[];
 }
 
 /** Extra settings for Herald's own commands and tests. */
@@ -127,7 +131,6 @@ export function takeSettings(
   warn: Warn = () => undefined,
   port: number = defaults.port,
 ): ElectorSettings {
-  const { cluster, elections, health, logger, observer, prefix, signal, state } = options;
   const insecure = takeYesNo(options.insecure, 'insecure');
   const defaultListen = `${insecure ? '127.0.0.1' : '[::]'}:${port}`;
   const listen = takeName(options.listen ?? defaultListen, 'listen', parseListenAddress);
@@ -150,6 +153,28 @@ export function takeSettings(
     etcd,
     join,
     listen,
+    ...takeCampaignSettings(options, id, identity),
+    elections: takeElections(options.elections, (address, field) =>
+      takeServiceAddress(address, field, around, warn),
+    ),
+  };
+  checkSizes(settings);
+  checkOptionNames(options, warn);
+  return settings;
+}
+
+/**
+ * The settings that do not depend on where a process listens.
+ *
+ * @throws InvalidValueError with the option's name
+ */
+export function takeCampaignSettings(
+  options: GivenOptions,
+  id: string,
+  identity: PeerIdentity | undefined,
+): Omit<RuntimeSettings, 'elections' | 'etcd' | 'join'> {
+  const { cluster, health, logger, observer, prefix, signal, state } = options;
+  return {
     id: takeName(id, 'id', parseNodeId),
     cluster: takeName(
       cluster ?? identity?.cluster ?? defaults.cluster,
@@ -158,9 +183,6 @@ export function takeSettings(
     ),
     prefix: takeName(prefix ?? defaults.prefix, 'prefix', (text, field) =>
       refusedAs(field, () => parsePrefix(text)),
-    ),
-    elections: takeElections(elections, (address, field) =>
-      takeServiceAddress(address, field, around, warn),
     ),
     ttlSeconds: takeInRange(options, 'ttlSeconds'),
     priority: takeInRange(options, 'priority'),
@@ -183,9 +205,6 @@ export function takeSettings(
     ),
     observer: ifAny(observer, 'observer', takeObject),
   };
-  checkSizes(settings);
-  checkOptionNames(options, warn);
-  return settings;
 }
 
 const loggerMethods = ['child', 'debug', 'error', 'info', 'warn'];

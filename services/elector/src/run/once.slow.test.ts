@@ -106,6 +106,20 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     assert.deepEqual([await early.ended(), early.stdout], [0, '2031-01-01T00:00:00Z']);
   });
 
+  test("needs no address of its own for an etcd elsewhere, and ignores a member's variables", async () => {
+    const names = `import { promises } from 'node:dns';
+      promises.lookup = async () => [{ address: '127.0.0.1', family: 4 }];`;
+    const elsewhere = `http://etcd.test:${new URL(etcd.endpoint).port}`;
+    const words = ['once', 'nightly', '--schedule', yearly, '--cluster', 'remote', '--insecure'];
+    await using once = startHerald([...words, '--etcd', elsewhere, '--', 'echo', 'ran'], {
+      NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(names)}`,
+      HERALD_ADVERTISE: '0.0.0.0:7400',
+      HERALD_JOIN: 'member.test:7400',
+      HERALD_LISTEN: '127.0.0.1:7400',
+    });
+    assert.deepEqual([await once.ended(), once.stdout, once.stderr], [0, 'ran', '']);
+  });
+
   test('warns of an abbreviated time zone, on the machine that runs it', async () => {
     const { file, once } = newJob('abbreviated');
     await writeFile(file, '0');
