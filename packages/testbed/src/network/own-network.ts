@@ -81,12 +81,16 @@ function runInside(program: readonly string[]): number {
   return status ?? 1;
 }
 
+type Names = ReadonlyMap<string, readonly string[]>;
+
 export class OwnNetwork {
   /** The address at which the machines reach the test. */
   readonly address = `${networks[4]}1`;
   readonly address6 = `${networks[6]}1`;
   readonly #names = new Map<string, readonly string[]>();
   readonly #machines: Machine[] = [];
+  /** Each hosts file, and the names that mean something else in it. */
+  readonly #hostsFiles = new Map<string, Names>([[hostsFile, new Map()]]);
 
   /**
    * Adds a machine that can be looked up by its name.
@@ -111,8 +115,19 @@ export class OwnNetwork {
   /** Sets the addresses of a name. Without any, its look-up fails. */
   name(name: string, ...addresses: readonly string[]): void {
     this.#names.set(name, addresses);
-    const lines = [...this.#names].flatMap(([each, all]) => all.map((to) => `${to} ${each}\n`));
-    writeFileSync(hostsFile, lines.join('').padEnd(hostsFileBytes, '\n'), { flag: 'r+' });
+    for (const [file, own] of this.#hostsFiles) this.#writeNames(file, own);
+  }
+
+  /** Keeps a further hosts file up to date, in which the names in `own` take precedence. */
+  addHostsFile(file: string, own: Names): void {
+    writeFileSync(file, '');
+    this.#hostsFiles.set(file, own);
+    this.#writeNames(file, own);
+  }
+
+  /** Lets the test reach a further range of addresses, such as `10.0.0.0/8`. */
+  async addRoute(range: string): Promise<void> {
+    await ip('route', 'add', range, 'dev', bridge);
   }
 
   /**
@@ -137,5 +152,11 @@ export class OwnNetwork {
     const balancer = new Balancer(await this.machine(name), port, targets);
     await balancer.forgetFlows();
     return balancer;
+  }
+
+  #writeNames(file: string, own: Names): void {
+    const names = new Map([...this.#names, ...own]);
+    const lines = [...names].flatMap(([name, all]) => all.map((to) => `${to} ${name}\n`));
+    writeFileSync(file, lines.join('').padEnd(hostsFileBytes, '\n'), { flag: 'r+' });
   }
 }
