@@ -25,7 +25,7 @@ const { subtle } = webcrypto;
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 
 /** Certificates are backdated, so that a machine whose clock is behind accepts them at once. */
-const backdatedMs = 60 * 60_000;
+export const backdatedMs = 60 * 60_000;
 const defaultLifetimeMs = 7 * 24 * 3_600_000;
 
 /** A certificate and its private key, PEM. */

@@ -51,6 +51,17 @@ describe('the keys of a cluster', () => {
     assert.ok(trusted.some((key) => key.keyId === keyId));
   });
 
+  it('are valid at once on a machine whose clock is behind, also after the CA was renewed', async () => {
+    for (const afterMs of [0, 9 * validForMs + dayMs]) {
+      const written = (await write(afterMs)).filter((path) => /(ca|cert|etcd)\.pem$/.test(path));
+      assert.ok(written.includes('etcd-1/ca.pem') && written.includes('node/cert.pem'));
+      for (const path of written) {
+        const { validFrom } = await certificate(path);
+        assert.equal(Date.parse(validFrom), startMs + afterMs - 3_600_000, path);
+      }
+    }
+  });
+
   it('have a shared folder if no elector is named, which stays when electors are named later', async () => {
     await write(0, { electors: [] });
     const signingKey = await read('elector', 'signing.key');

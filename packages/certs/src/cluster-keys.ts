@@ -21,8 +21,8 @@ import {
   WireError,
 } from '@herald/wire';
 import type { PeerRole } from '@herald/wire';
-import { CertificateAuthority, isNamedAs } from './authority.ts';
-import type { CertificateRequest, IssuedCertificate } from './authority.ts';
+import { backdatedMs, CertificateAuthority, isNamedAs } from './authority.ts';
+import type { CertificateRequest, IssuedCertificate, Lifetime } from './authority.ts';
 
 export interface ClusterKeysOptions {
   readonly folder: string;
@@ -224,7 +224,7 @@ class KeyFolder {
     const { cluster, folder, nowMs, validForMs } = this.#options;
     const path = join(authorityFolder, `${name}.key`);
     const text = await this.#read(path);
-    const lifetime = { validFromMs: nowMs, expiresAtMs: nowMs + authorityLifetimes * validForMs };
+    const lifetime = lifetimeOf(nowMs, nowMs + authorityLifetimes * validForMs);
     if (text !== '') {
       const found = await restoreAuthority(text).catch((error: unknown) => {
         const problem = `${join(folder, path)} is damaged (${describeError(error)})`;
@@ -263,7 +263,7 @@ class KeyFolder {
     if (isGood(found, issuer, request, nowMs)) return;
     // A certificate is useless after its CA has expired.
     const expiresAtMs = Math.min(nowMs + validForMs, Date.parse(issuer.validTo));
-    const { cert, key } = await authority.issue({ ...request, validFromMs: nowMs, expiresAtMs });
+    const { cert, key } = await authority.issue({ ...request, ...lifetimeOf(nowMs, expiresAtMs) });
     await this.write(keyFile, key);
     await this.write(certFile, cert);
   }
@@ -341,6 +341,10 @@ function isGood(
   } catch {
     return false; // The key is missing or truncated.
   }
+}
+
+function lifetimeOf(nowMs: number, expiresAtMs: number): Required<Lifetime> {
+  return { validFromMs: nowMs - backdatedMs, expiresAtMs };
 }
 
 /** Whether less than `share` of the certificate's lifetime is left. */
