@@ -8,6 +8,10 @@ import { isIP } from 'node:net';
 import { experimental, Metadata, status } from '@grpc/grpc-js';
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { lookUpHost } from './look-up-host.ts';
+import type { FindAddresses } from './look-up-host.ts';
+
+/** The channel option for a `FindAddresses` that takes the place of `lookUpHost`. */
+export const findAddressesOption = 'herald.find_addresses';
 
 const scheme = 'shared-dns';
 /** The default of grpc-js. */
@@ -28,6 +32,7 @@ export function withSharedLookUps(target: string): string {
 class HostResolver implements experimental.Resolver {
   readonly #address: string;
   readonly #listener: experimental.ResolverListener;
+  readonly #find: FindAddresses;
   readonly #pauseMs: number;
   readonly #backoff: experimental.BackoffTimeout;
   /** Identifies the newest look-up. Answers to any other are ignored. */
@@ -42,6 +47,7 @@ class HostResolver implements experimental.Resolver {
   ) {
     this.#address = path;
     this.#listener = listener;
+    this.#find = (options[findAddressesOption] as FindAddresses | undefined) ?? lookUpHost;
     this.#pauseMs = options['grpc.dns_min_time_between_resolutions_ms'] ?? betweenLookUpsMs;
     this.#backoff = new experimental.BackoffTimeout(this.#endPause, {
       initialDelay: options['grpc.initial_reconnect_backoff_ms'] ?? 1_000,
@@ -76,7 +82,7 @@ class HostResolver implements experimental.Resolver {
       const value = addresses.map((address) => ({ addresses: [{ host: address, port }] }));
       this.#listener({ ok: true, value }, {}, null, '');
     };
-    lookUpHost(host, report).then(
+    this.#find(host, report).then(
       (addresses) => {
         if (turn !== this.#turn) return;
         this.#state = 'pausing';

@@ -15,7 +15,13 @@ import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** IP addresses, in the order that the system prefers. */
-type Addresses = readonly string[];
+export type Addresses = readonly string[];
+
+/** @param onMoved Called if the last addresses were returned, and the late answer differs from them. */
+export type FindAddresses = (
+  host: string,
+  onMoved?: (addresses: Addresses) => void,
+) => Promise<Addresses>;
 
 interface LookUp {
   readonly startedAtMs: number;
@@ -38,20 +44,30 @@ export const slowLookUpAdvice =
   'check that every name server of this machine answers (/etc/resolv.conf)';
 const slowListeners = new Set<(host: string) => void>();
 
-/**
- * Finds the IP addresses of a host as this machine does. Rejects if there are none.
- *
- * @param onMoved Called if the last addresses were returned, and the late answer differs from them.
- */
-export async function lookUpHost(
+/** Finds the IP addresses of a host as this machine does. Rejects if there are none. */
+export const lookUpHost: FindAddresses = async (host, onMoved) => {
+  if (isIP(host) !== 0) return [host];
+  const [before, answer] = [lastAddresses.get(host), lookUpPatiently(host)];
+  return before === undefined ? answer : unlessLate(host, answer, before, onMoved);
+};
+
+/** Like `lookUpHost`, but falls back on `kept`, also if the answer is that there is no such name. */
+export function lookUpOrKeep(
   host: string,
+  kept: Addresses,
   onMoved?: (addresses: Addresses) => void,
 ): Promise<Addresses> {
-  if (isIP(host) !== 0) return [host];
-  const { answer, late } = lookUpOf(host);
-  const before = lastAddresses.get(host);
-  if (before === undefined) return answer;
-  const inTime = await Promise.race([answer, late]);
+  const answer = lookUpAfresh(host).catch(() => kept);
+  return unlessLate(host, answer, kept, onMoved);
+}
+
+async function unlessLate(
+  host: string,
+  answer: Promise<Addresses>,
+  before: Addresses,
+  onMoved: ((addresses: Addresses) => void) | undefined,
+): Promise<Addresses> {
+  const inTime = await Promise.race([answer, lookUpOf(host).late]);
   if (inTime !== undefined) return inTime;
   if (onMoved !== undefined) {
     answer.then(
@@ -65,7 +81,18 @@ export async function lookUpHost(
 }
 
 /** Like `lookUpHost`, but waits for the name server however long it takes. */
-export function lookUpPatiently(host: string): Promise<Addresses> {
+export async function lookUpPatiently(host: string): Promise<Addresses> {
+  try {
+    return await lookUpAfresh(host);
+  } catch (error) {
+    const before = lastAddresses.get(host);
+    if (before === undefined) throw error;
+    return before;
+  }
+}
+
+/** The name server's own answer, or its error. */
+export function lookUpAfresh(host: string): Promise<Addresses> {
   return lookUpOf(host).answer;
 }
 
@@ -114,8 +141,15 @@ export function ofOwnFamilies(addresses: Addresses): Addresses {
   }
 }
 
-export function lastAddressesOf(host: string): Addresses | undefined {
-  return lastAddresses.get(host);
+/** How many machines the addresses stand for, if each machine has at most one in each IP family. */
+export function countMachines(addresses: Addresses): number {
+  const countOfSix = addresses.filter((address) => isIP(address) === 6).length;
+  return Math.max(countOfSix, addresses.length - countOfSix);
+}
+
+/** The addresses that are in `order`, in that order, and then the others. */
+export function sortedLike(addresses: Addresses, order: Addresses): Addresses {
+  return [...new Set([...order.filter((address) => addresses.includes(address)), ...addresses])];
 }
 
 export function rememberAddresses(host: string, addresses: Addresses): void {
@@ -185,8 +219,6 @@ async function askSystem(host: string): Promise<Addresses> {
     return addresses;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOTFOUND') lastAddresses.delete(host);
-    const before = lastAddresses.get(host);
-    if (before === undefined) throw error;
-    return before;
+    throw error;
   }
 }

@@ -238,6 +238,8 @@ export async function startRuntime(
     throw error;
   }
   const { changeLevel, isMember } = extras;
+  // A look-up cannot be cancelled, so it could outlast `herald once`. A simulated etcd has no addresses.
+  if (isMember !== false && extras.openChannel === undefined) void etcd.lookUpSpares();
   const renewal = (): Promise<unknown> | undefined => loop.renewal;
   const shared = {
     changeLevel,

@@ -21,6 +21,7 @@ import type {
   IWatchCreateRequest,
   IWatchResponse,
 } from 'etcd3';
+import type { FindAddresses } from '@herald/wire/look-up-host';
 
 /** Certificates for the connection to etcd, as PEM text. */
 export interface EtcdTls {
@@ -69,6 +70,13 @@ export interface EtcdChannel {
   close(): void;
 }
 
+/** Chooses the IP addresses of an endpoint that has a host name, and learns which one was taken. */
+export interface Dialling {
+  readonly find: FindAddresses;
+  /** Called when a call has ended at this address. */
+  reached(address: string): void;
+}
+
 /**
  * Makes a channel, which connects when it is first used.
  *
@@ -78,4 +86,5 @@ export type OpenChannel = (
   endpoint: string,
   tls: EtcdTls | undefined,
   token: (() => string) | undefined,
+  dialling?: Dialling,
 ) => EtcdChannel;

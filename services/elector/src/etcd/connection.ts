@@ -8,6 +8,7 @@ import type { Clock } from '../time/clock.ts';
 import { defaults } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import { untilAborted } from '../time/wait.ts';
+import type { Dial } from './addresses.ts';
 import type {
   EtcdChannel,
   EtcdTls,
@@ -43,6 +44,7 @@ export interface RaftLog {
 
 export interface ConnectionOptions {
   readonly endpoint: string;
+  readonly dial: Dial;
   readonly tls: EtcdTls | undefined;
   /** Undefined if no user is configured. */
   readonly signIn: SignIn | undefined;
@@ -58,6 +60,7 @@ const openingMsMax = 4_000;
 
 export class EtcdConnection {
   readonly endpoint: string;
+  readonly dial: Dial;
   readonly #channel: EtcdChannel;
   readonly #clock: Clock;
   readonly #tls: EtcdTls | undefined;
@@ -70,13 +73,14 @@ export class EtcdConnection {
   #isStatusRefused = false;
   #isProxy: boolean | undefined;
 
-  constructor({ clock, endpoint, openChannel, signIn, tls }: ConnectionOptions) {
+  constructor({ clock, dial, endpoint, openChannel, signIn, tls }: ConnectionOptions) {
+    this.dial = dial;
     this.endpoint = endpoint;
     this.#clock = clock;
     this.#openedAtMs = clock.nowMs();
     this.#tls = tls;
     this.#signIn = signIn;
-    this.#channel = openChannel(endpoint, tls, signIn && (() => this.token));
+    this.#channel = openChannel(endpoint, tls, signIn && (() => this.token), dial);
   }
 
   /** @param untilMs The call's deadline, on the clock. */

@@ -10,6 +10,7 @@
 import { assert } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Clock } from '../time/clock.ts';
+import type { EtcdAddresses } from './addresses.ts';
 import type { EtcdConnection } from './connection.ts';
 
 /** An etcd of five members works with two of them down, so one of three endpoints answers. */
@@ -19,9 +20,10 @@ const spareMs = 3_000;
 
 export class Connections implements Disposable {
   readonly #endpoints: readonly string[];
+  readonly #addresses: Pick<EtcdAddresses, 'countMembers'>;
   readonly #clock: Clock;
   readonly #dial: (endpoint: string) => EtcdConnection;
-  /** Indexed like the endpoints. */
+  /** Indexed like the endpoints, repeated as often as one of them has members. */
   readonly #open: (EtcdConnection | undefined)[] = [];
   #index: number;
   #isClosed = false;
@@ -30,12 +32,13 @@ export class Connections implements Disposable {
   /** @param first The index of the endpoint to begin with. */
   constructor(
     endpoints: readonly string[],
+    addresses: Pick<EtcdAddresses, 'countMembers'>,
     first: number,
     clock: Clock,
     dial: (endpoint: string) => EtcdConnection,
   ) {
-    // A single address may be a balancer, where a second connection reaches another member.
-    this.#endpoints = endpoints.length === 1 ? [...endpoints, ...endpoints] : endpoints;
+    this.#endpoints = endpoints;
+    this.#addresses = addresses;
     this.#index = first;
     this.#clock = clock;
     this.#dial = dial;
@@ -48,14 +51,18 @@ export class Connections implements Disposable {
 
   /** The present connection and its spares. Each is opened when its function is called. */
   inTurn(): readonly (() => EtcdConnection)[] {
-    const [first, { length }] = [this.#index, this.#endpoints];
-    const count = Math.min(length, endpointsPerCallMax);
-    return Array.from({ length: count }, (_, n) => () => this.#at((first + n) % length));
+    const indexes = this.#indexes().slice(0, endpointsPerCallMax);
+    return indexes.map((index) => () => this.#at(index));
   }
 
-  /** A connection to each endpoint. All but the present one are spares. */
+  /** A connection to each member. All but the present one are spares. */
   all(): readonly EtcdConnection[] {
-    return this.#endpoints.map((_, index) => this.#at(index));
+    return this.#indexes().map((index) => this.#at(index));
+  }
+
+  /** False if all connections go to one address, and so cannot choose their member. */
+  get hasSeveralMembers(): boolean {
+    return this.#members().length > 1;
   }
 
   isOpen(connection: EtcdConnection): boolean {
@@ -80,7 +87,7 @@ export class Connections implements Disposable {
     const index = this.#open.indexOf(connection);
     this.#close(index);
     if (index !== this.#index) return;
-    this.#index = (index + 1) % this.#endpoints.length;
+    this.#index = this.#indexes()[1] ?? index;
     this.#open[this.#index]?.askRaftLogAgain();
   }
 
@@ -90,9 +97,25 @@ export class Connections implements Disposable {
     for (const index of this.#open.keys()) this.#close(index);
   }
 
+  /** The index of each member that the endpoints stand for. */
+  #members(): readonly number[] {
+    const { length } = this.#endpoints;
+    const indexesOf = (endpoint: string, first: number): number[] =>
+      Array.from({ length: this.#addresses.countMembers(endpoint) }, (_, n) => first + n * length);
+    return this.#endpoints.flatMap(indexesOf).sort((one, other) => one - other);
+  }
+
+  /** The index of the present connection, and then those of the spares in their turn. */
+  #indexes(): readonly number[] {
+    const [members, present] = [this.#members(), this.#index];
+    // A single address may be a balancer, where a second connection reaches another member.
+    const all = members.length > 1 ? members : [0, 1];
+    return [present, ...all.filter((n) => n > present), ...all.filter((n) => n < present)];
+  }
+
   #at(index: number): EtcdConnection {
     if (this.#isClosed) throw new ElectorError('CLOSED', 'the etcd session is closed');
-    const endpoint = this.#endpoints[index];
+    const endpoint = this.#endpoints[index % this.#endpoints.length];
     assert(endpoint !== undefined, 'the endpoint index is within the list');
     const connection = (this.#open[index] ??= this.#dial(endpoint));
     if (index === this.#index) return connection;

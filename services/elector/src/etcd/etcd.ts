@@ -79,6 +79,10 @@ export interface LeaseLife {
 export interface LeaseRoute {
   readonly endpoint: string;
   readonly token: string;
+  /** The id of the accepted etcd. */
+  readonly clusterId?: string | undefined;
+  /** The last IP addresses of each endpoint that has a host name. The one in use is first. */
+  readonly addresses?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 export class Etcd implements Disposable {
@@ -380,8 +384,14 @@ export class Etcd implements Disposable {
 
   /** The endpoint and token with which a last will reaches etcd. */
   get leaseRoute(): LeaseRoute {
-    const { endpoint, token } = this.#session.connect();
-    return { endpoint, token };
+    const { addresses, clusterId } = this.#session;
+    const { dial, endpoint, token } = this.#session.connect();
+    return { addresses: addresses.byEndpoint(dial.peer), clusterId, endpoint, token };
+  }
+
+  /** Looks up the endpoints that are not in use, so that they have addresses if the name server fails. */
+  lookUpSpares(): Promise<void> {
+    return this.#session.addresses.lookUpSpares();
   }
 
   /**

@@ -5,14 +5,22 @@
  */
 import { on } from 'node:events';
 import type { EventEmitter } from 'node:events';
+import { isIP } from 'node:net';
 import { ChannelCredentials, InterceptingCall, status } from '@grpc/grpc-js';
 import type { CallOptions, Channel, ClientOptions, Interceptor } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import type { IOptions, IWatchCreateRequest, IWatchResponse } from 'etcd3';
-import { dialTarget, openOwnedChannel, withoutAddressAsServerName } from '@herald/wire';
+import { splitAddress } from '@herald/core';
+import {
+  dialTarget,
+  findAddressesOption,
+  openOwnedChannel,
+  withoutAddressAsServerName,
+} from '@herald/wire';
 import { defaults, electorLimits } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type {
+  Dialling,
   EtcdChannel,
   EtcdTls,
   Method,
@@ -173,8 +181,8 @@ function showing(token: () => string): Interceptor {
     });
 }
 
-/** Keeps each call in `open` until it has ended. */
-function tracking(open: Set<InterceptingCall>): Interceptor {
+/** Keeps each call in `open` until it has ended, and then reports its peer. */
+function tracking(open: Set<InterceptingCall>, dialling: Dialling | undefined): Interceptor {
   return (options, nextCall) => {
     const call: InterceptingCall = new InterceptingCall(nextCall(options), {
       start: (metadata, _, next) => {
@@ -182,6 +190,9 @@ function tracking(open: Set<InterceptingCall>): Interceptor {
         next(metadata, {
           onReceiveStatus: (ended, pass) => {
             open.delete(call);
+            // A call that never got a connection has the channel's target as its peer.
+            const { host } = splitAddress(call.getPeer());
+            if (isIP(host) !== 0) dialling?.reached(host);
             pass(ended);
           },
         });
@@ -199,7 +210,7 @@ class GrpcChannel implements EtcdChannel {
   readonly #calls = new Set<InterceptingCall>();
   #isClosed = false;
 
-  constructor(endpoint: string, tls: EtcdTls | undefined, token: (() => string) | undefined) {
+  constructor(...[endpoint, tls, token, dialling]: Parameters<OpenChannel>) {
     this.#etcd = new EtcdClient({
       hosts: hostOf(endpoint),
       faultHandling: { global: noPolicy, host: () => noPolicy },
@@ -207,7 +218,8 @@ class GrpcChannel implements EtcdChannel {
       grpcOptions: {
         ...channelOptions,
         // This is a client option, which etcd3 passes on together with the channel options.
-        interceptors: [tracking(this.#calls), ...(token ? [showing(token)] : [])],
+        interceptors: [tracking(this.#calls, dialling), ...(token ? [showing(token)] : [])],
+        [findAddressesOption]: dialling?.find,
         // grpc-js shares a TCP connection between channels with equal options. This made-up option
         // differs for each connection, so only this connection's KV and Watch channels share a TCP
         // connection.
@@ -262,5 +274,4 @@ class GrpcChannel implements EtcdChannel {
   }
 }
 
-export const openGrpcChannel: OpenChannel = (endpoint, tls, token) =>
-  new GrpcChannel(endpoint, tls, token);
+export const openGrpcChannel: OpenChannel = (...options) => new GrpcChannel(...options);

@@ -9,6 +9,25 @@ const etcdTests = [
 
 export const lists = [
   {
+    file: 'addresses.ts',
+    tests: ['./addresses'],
+    edits: [
+      [
+        'P2.4',
+        'an etcd at an unconfirmed address may replace the accepted one',
+        'this.#confirmed.has(peer)) return',
+        'true) return',
+      ],
+      [
+        'P2.4',
+        'a restored etcd at a confirmed address is passed over',
+        ' || this.#confirmed.has(peer)',
+        '',
+      ],
+      ['P2.4', 'a start dials the address of a name that is gone', ' && this.#isAccepted()', ''],
+    ],
+  },
+  {
     file: 'edits.ts',
     tests: ['./edits', './etcd'],
     edits: [

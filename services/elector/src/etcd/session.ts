@@ -4,16 +4,16 @@
  *
  * Rule P15.2: A call that is safe to repeat also goes to the next two endpoints: in turn if it is
  * late, and at once if it fails or the connection has just broken. The first answer counts, and the
- * session stays with that endpoint. A single endpoint gets a second connection instead. Any other
+ * session stays with that endpoint. A single address gets a second connection instead. Any other
  * call is sent once. A `callTimeoutMs` that the program sets limits every call.
  */
-import { assert, hostOf } from '@herald/core';
+import { assert } from '@herald/core';
 import type { Random } from '@herald/core';
-import { whyNoAddress } from '@herald/wire/look-up-host';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
+import { EtcdAddresses } from './addresses.ts';
 import type { OpenChannel } from './channel.ts';
 import { EtcdConnection } from './connection.ts';
 import type { EtcdAccess } from './connection.ts';
@@ -101,8 +101,26 @@ function signInOf(options: EtcdSessionOptions): SignIn | undefined {
   return user && new SignIn({ user, refresh, clock, random, onUnneeded });
 }
 
+/** Adds the name server to an error that it may have caused. */
+function namingLookUp(
+  error: ElectorError,
+  what: string,
+  { dial, endpoint }: EtcdConnection,
+): ElectorError {
+  const noAddress = error.code === 'ETCD_TIMEOUT' ? dial.whyNoAddress() : undefined;
+  if (noAddress !== undefined) {
+    // The request has not left this process, so etcd is not to blame.
+    const cause = new Error(noAddress, { cause: error.cause });
+    return new ElectorError(error.code, `etcd at ${endpoint}: ${what}: ${noAddress}`, { cause });
+  }
+  const failure = isConnectionTrouble(error) ? dial.failedLookUp() : undefined;
+  if (failure === undefined) return error;
+  return new ElectorError(error.code, `${error.message}; ${failure}`, { cause: error.cause });
+}
+
 export class EtcdSession implements Disposable {
   readonly clock: Clock;
+  readonly addresses: EtcdAddresses;
   readonly #options: EtcdSessionOptions;
   readonly #signIn: SignIn | undefined;
   readonly #connections: Connections;
@@ -128,10 +146,17 @@ export class EtcdSession implements Disposable {
     const { endpoints, openChannel = openGrpcChannel } = options;
     // Start at a random endpoint, so that electors do not all load the same etcd member.
     const first = Math.floor(random() * endpoints.length);
-    this.#connections = new Connections(endpoints, first, clock, (endpoint) => {
-      const tls = access?.tls?.();
-      return new EtcdConnection({ clock, endpoint, openChannel, signIn, tls });
+    const addresses = new EtcdAddresses(endpoints, () => this.clusterId !== undefined);
+    this.addresses = addresses;
+    this.#connections = new Connections(endpoints, addresses, first, clock, (endpoint) => {
+      const [dial, tls] = [addresses.dial(endpoint), access?.tls?.()];
+      return new EtcdConnection({ clock, dial, endpoint, openChannel, signIn, tls });
     });
+  }
+
+  /** See `EtcdSessionOptions.clusterId`. */
+  get clusterId(): string | undefined {
+    return this.#options.clusterId?.();
   }
 
   get callTimeoutMs(): number {
@@ -204,8 +229,8 @@ export class EtcdSession implements Disposable {
     this.#hasBroken = false;
     this.#last[subject].latencyMs = clock.nowMs() - sentAtMs;
     if (subject === 'data') this.#connections.prefer(connection, startMs);
-    if (this.#options.endpoints.length > 1 && this.isOpen(connection)) {
-      this.#signIn?.keepAlive(connection, () => this.#connections.all());
+    if (this.#signIn && this.#connections.hasSeveralMembers && this.isOpen(connection)) {
+      this.#signIn.keepAlive(connection, () => this.#connections.all());
     }
     return response;
   }
@@ -241,7 +266,7 @@ export class EtcdSession implements Disposable {
       if (subject === 'data') connection.noteAnswer();
       this.#last[subject].hasTimedOut = false;
       if (token !== undefined) this.#signIn?.prove(token);
-      if (!anyCluster) this.#checkCluster(response.header, connection);
+      this.#checkCluster(response.header, connection, anyCluster);
       this.#options.onCall?.(subject, 'ok');
       return response;
     } catch (thrown) {
@@ -284,13 +309,7 @@ export class EtcdSession implements Disposable {
     this.#hasBroken ||= isUnreachable(error) && this.#connections.isPresent(connection);
     if (isTimeout ? connection.isSilentSince(sentAtMs) : isToBlame)
       this.#connections.drop(connection);
-    const cause = isTimeout ? whyNoAddress(hostOf(connection.endpoint)) : undefined;
-    if (cause === undefined) return error;
-    // The request has not left this process, so etcd is not to blame.
-    const message = `etcd at ${connection.endpoint}: ${what}: ${cause}`;
-    return new ElectorError('ETCD_TIMEOUT', message, {
-      cause: new Error(cause, { cause: thrown }),
-    });
+    return namingLookUp(error, what, connection);
   }
 
   /**
@@ -311,9 +330,20 @@ export class EtcdSession implements Disposable {
    * `server/proxy/grpcproxy/watch_broadcast.go`). Such an answer does not count as another
    * cluster's.
    */
-  #checkCluster({ cluster_id: id }: RawHeader, { endpoint }: EtcdConnection): void {
-    const known = this.#options.clusterId?.() ?? id;
+  #checkCluster(
+    { cluster_id: id }: RawHeader,
+    { dial, endpoint }: EtcdConnection,
+    anyCluster = false,
+  ): void {
+    const known = this.clusterId ?? id;
     if (id === known || id === '0') return;
+    // P15.8: this says nothing about the etcd that the name stands for.
+    const former = dial.forgetIfUnconfirmed();
+    if (former !== undefined) {
+      const message = `etcd at ${endpoint}: another cluster answers at its last address, ${former}`;
+      throw new ElectorError('ETCD_UNREACHABLE', message);
+    }
+    if (anyCluster) return;
     throw new ElectorError(
       'HISTORY_LOST',
       `etcd at ${endpoint} belongs to cluster ${id}, but this elector has been using cluster ${known}: etcd was wiped or ` +
@@ -322,6 +352,7 @@ export class EtcdSession implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.addresses.close();
     this.#connections[Symbol.dispose]();
   }
 }

@@ -149,6 +149,21 @@ describe('a guardian', { skip, concurrency: true }, () => {
     assert.ok(!(await isHeld()));
   });
 
+  test('P15.8: passes over another etcd, and ends where its own says that the lease is gone', async (context) => {
+    await using other = await startEtcd();
+    const { will, isHeld } = await grant(context, etcd);
+    using reader = new Etcd({
+      endpoints: etcd.endpoints,
+      callTimeoutMs: patienceMs,
+      random: () => 0,
+    });
+    const { clusterId } = await reader.readLineage('mark');
+    const both = { ...will, clusterId, endpoints: [other.endpoint, etcd.endpoint] };
+    await startGuardian(context, both).endPipe();
+    assert.ok(!(await isHeld()));
+    await startGuardian(context, both).endPipe();
+  });
+
   for (const kind of ['simple', 'jwt']) {
     test(`signs in if etcd refuses its token (${kind}), but not for ever`, async (context) => {
       await using folder = await temporaryFolder('herald-jwt');

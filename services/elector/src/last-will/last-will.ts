@@ -17,7 +17,6 @@ import { systemClock } from '@herald/member';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import type { Lapses } from '@herald/wire';
-import { lastAddressesOf } from '@herald/wire/look-up-host';
 import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
@@ -30,11 +29,9 @@ import { whyNoGuardian } from './obstacle.ts';
 import type { KillMode, SessionIdentity } from './process-session.ts';
 
 /** How the guardian connects to etcd, which is the same way as its elector. */
-interface Access {
+interface Access extends Pick<LeaseRoute, 'addresses' | 'clusterId'> {
   /** In the order in which they are tried. */
   readonly endpoints: readonly string[];
-  /** The last addresses of the endpoints' host names, in case the name server is slow. */
-  readonly addresses?: Readonly<Record<string, readonly string[] | undefined>>;
   readonly tls: EtcdTls;
   /** Empty if etcd needs no user. */
   readonly token: string;
@@ -133,15 +130,12 @@ export class LastWill implements AsyncDisposable {
    * @param reached The endpoint that is tried first, and the token for it.
    */
   keep(leaseId: bigint, untilMs: number, reached: LeaseRoute): void {
-    const { endpoint, token } = reached;
+    const { endpoint, ...route } = reached;
     // The guardian counts only suspensions from now on.
     this.#deadline = { since: systemClock.leads, untilMs: untilMs - systemClock.suspendedMs };
     const others = this.#options.endpoints.filter((each) => each !== endpoint);
     const tls = this.#options.tls?.() ?? {};
-    const endpoints = [endpoint, ...others];
-    const hosts = endpoints.map((each) => new URL(each).hostname);
-    const addresses = Object.fromEntries(hosts.map((host) => [host, lastAddressesOf(host)]));
-    const access: Access = { endpoints, addresses, tls, token, user: this.#user() };
+    const access: Access = { ...route, endpoints: [endpoint, ...others], tls, user: this.#user() };
     const isKnown = this.#leaseIds.has(leaseId) && isDeepStrictEqual(access, this.#access);
     if (isKnown && this.#group === undefined) return;
     this.#leaseIds.add(leaseId);

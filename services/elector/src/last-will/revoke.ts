@@ -1,12 +1,15 @@
 /**
- * Revokes the leases of a will, for the guardian. The two gRPC calls are written by hand over
+ * Revokes the leases of a will, for the guardian. The gRPC calls are written by hand over
  * Node's HTTP/2, because the etcd library takes far more memory, and etcd's JSON gateway can be
  * off. HTTP/2 is loaded at the start, because loading it on demand would delay the revocation.
  */
 import { connect } from 'node:http2';
 import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';
+import { isIP } from 'node:net';
+import type { LookupFunction } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { rememberAddresses, socketLookup } from '@herald/wire/look-up-host';
+import { lookUpOrKeep, ofOwnFamilies, socketLookup, sortedLike } from '@herald/wire/look-up-host';
+import type { Addresses } from '@herald/wire/look-up-host';
 import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Will } from './last-will.ts';
 
@@ -14,7 +17,7 @@ import type { Will } from './last-will.ts';
 const revokeMsMax = 1_000;
 /** A sign-in gets longer, because the member has just answered, and bcrypt is slow on purpose. */
 const signInMsMax = 5_000;
-/** Each sign-in costs etcd a bcrypt comparison, and a wrong password stays wrong. */
+/** Each sign-in costs etcd a bcrypt comparison, and a wrong password stays wrong. For each member. */
 const signInsMax = 3;
 const retryMs = 100;
 
@@ -26,36 +29,34 @@ interface Answer {
   readonly message: Buffer;
 }
 
+/**
+ * One member of etcd. It has its own token, because an address that has passed to another etcd must
+ * not cost the sign-ins that the right members need.
+ */
+interface Member {
+  readonly endpoint: string;
+  readonly lookup: LookupFunction;
+  token: string;
+  signInCount: number;
+}
+
 /** Tries one member after the other, until the leases are gone or must have expired. */
 export async function revokeLeases(will: Will): Promise<void> {
-  const { endpoints, leaseIds, tls, ttlMs, user } = will;
-  if (leaseIds.length === 0) return;
-  for (const [host, addresses] of Object.entries(will.addresses ?? {})) {
-    if (addresses !== undefined) rememberAddresses(host, addresses);
-  }
-  // Try the elector's token first, because a sign-in costs 50 to 100 ms. But tokens expire, and
-  // etcd forgets them at a restart or when the password changes.
-  let { token } = will;
-  let signInCount = 0;
-
-  const revokeAt = async (session: ClientHttp2Session): Promise<boolean> => {
-    for (;;) {
-      const answers = await Promise.all(leaseIds.map((id) => revoke(session, id, token)));
-      if (answers.every(isGone)) return true;
-      // Releases and proxies differ in the status by which they refuse a token.
-      if (user === undefined || signInCount === signInsMax) return false;
-      token = await signIn(session, user);
-      signInCount++;
-    }
-  };
-
-  const untilMs = performance.now() + ttlMs;
+  if (will.leaseIds.length === 0) return;
+  const members = will.endpoints.flatMap((endpoint) =>
+    lookupsFor(will.addresses?.[endpoint]).map((lookup): Member => {
+      // Try the elector's token first, because a sign-in costs 50 to 100 ms. But tokens expire, and
+      // etcd forgets them at a restart or when the password changes.
+      return { endpoint, lookup, token: will.token, signInCount: 0 };
+    }),
+  );
+  const untilMs = performance.now() + will.ttlMs;
   while (performance.now() < untilMs) {
-    for (const endpoint of endpoints) {
-      const session = connect(endpoint, { ...tls, lookup: socketLookup() });
+    for (const member of members) {
+      const session = connect(member.endpoint, { ...will.tls, lookup: member.lookup });
       session.on('error', () => undefined); // each call fails with it
       // After a failure another etcd member may succeed, or this one a moment later.
-      const isDone = await revokeAt(session).catch(() => false);
+      const isDone = await revokeAt(session, member, will).catch(() => false);
       session.destroy();
       if (isDone) return;
     }
@@ -63,14 +64,49 @@ export async function revokeLeases(will: Will): Promise<void> {
   }
 }
 
-function isGone(answer: Answer): boolean {
-  return answer.status === status.ok || answer.status === status.notFound;
+/** One for each member behind an endpoint, as in `etcd/addresses.ts`. Each begins with another address. */
+function lookupsFor(kept: Addresses | undefined): readonly LookupFunction[] {
+  if (kept === undefined) return [socketLookup()];
+  const usable = ofOwnFamilies(kept);
+  const firsts = usable.filter((address) => isIP(address) === isIP(usable[0] ?? ''));
+  return firsts.map((first) =>
+    socketLookup(async (host) =>
+      sortedLike(ofOwnFamilies(await lookUpOrKeep(host, kept)), [first]),
+    ),
+  );
 }
 
-function revoke(session: ClientHttp2Session, leaseId: string, token: string): Promise<Answer> {
-  // The request's only field is the lease id: protobuf field 1, a varint.
-  const request = [0x08, ...varint(BigInt(leaseId))];
-  return call(session, 'Lease/LeaseRevoke', request, token, revokeMsMax);
+async function revokeAt(session: ClientHttp2Session, member: Member, will: Will): Promise<boolean> {
+  const { clusterId, leaseIds, user } = will;
+  for (;;) {
+    const ends = leaseIds.map((id) => revoke(session, id, member.token, clusterId));
+    if ((await Promise.all(ends)).every(Boolean)) return true;
+    // Releases and proxies differ in the status by which they refuse a token.
+    if (user === undefined || member.signInCount === signInsMax) return false;
+    member.token = await signIn(session, user);
+    member.signInCount++;
+  }
+}
+
+/** @returns whether the lease is gone */
+async function revoke(
+  session: ClientHttp2Session,
+  leaseId: string,
+  token: string,
+  clusterId: string | undefined,
+): Promise<boolean> {
+  const ask = (method: string) => call(session, method, firstField(leaseId), token, revokeMsMax);
+  const revoked = await ask('Lease/LeaseRevoke');
+  if (revoked.status !== status.notFound) return revoked.status === status.ok;
+  if (clusterId === undefined) return true;
+  // Another etcd does not know the lease either. An error names no cluster, but this answer's header does.
+  const { message } = await ask('Lease/LeaseTimeToLive');
+  return message.includes(Buffer.from(firstField(clusterId)));
+}
+
+/** Protobuf's field 1 as a varint: the lease id in a request, and the cluster id in a header. */
+function firstField(id: string): readonly number[] {
+  return [0x08, ...varint(BigInt(id))];
 }
 
 /** @returns the token; empty if etcd gives none, as when its authentication was switched off */

@@ -1,0 +1,180 @@
+/** Which IP addresses a session dials for etcd's host names. The name server and the members are stand-ins. */
+import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
+import { isIP } from 'node:net';
+import { test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { hostOf } from '@herald/core';
+import { forgetAddresses, lookUpHost } from '@herald/wire/look-up-host';
+import { processClock } from '../time/clock.ts';
+import type { EtcdChannel, OpenChannel } from './channel.ts';
+import { EtcdSession } from './session.ts';
+
+const [a, b, c] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const refused = new Error('14 UNAVAILABLE: connect ECONNREFUSED 10.0.0.0:1');
+
+/** An address reaches cluster 1, unless `members` has another cluster id or a fault for it. */
+function start(t: TestContext, given: Record<string, readonly string[]>, isAccepted = true) {
+  const names = new Map<string, readonly string[] | 'ENOTFOUND'>(Object.entries(given));
+  const members = new Map<string, 'refuses' | 'cut off' | '2'>();
+  const lookUps = t.mock.method(dns, 'lookup', async (host: string) => {
+    await nextTurn();
+    const found = names.get(host) ?? 'ENOTFOUND';
+    if (found === 'ENOTFOUND') throw Object.assign(new Error('no such name'), { code: found });
+    return found.map((address) => ({ address, family: isIP(address) }));
+  });
+  /** The addresses that each connection was given. */
+  const dials: (readonly string[])[] = [];
+  const openChannel: OpenChannel = (endpoint, _tls, _token, dialling) => {
+    const connected = dialling!.find(hostOf(endpoint)).then((addresses) => {
+      dials.push(addresses);
+      return addresses.find((address) => members.get(address) !== 'refuses');
+    });
+    const call = async () => {
+      const address = await connected.catch(() => {
+        throw new Error(
+          `14 UNAVAILABLE: Name resolution failed for target dns:${hostOf(endpoint)}:1`,
+        );
+      });
+      if (address === undefined || members.get(address) === 'refuses') throw refused;
+      dialling!.reached(address);
+      if (members.get(address) === 'cut off') throw new Error('14 UNAVAILABLE: no leader');
+      return { address, header: { cluster_id: members.get(address) ?? '1' } };
+    };
+    return { call, close: () => undefined } as unknown as EtcdChannel;
+  };
+  const session = new EtcdSession({
+    endpoints: [...names.keys()].map((host) => `http://${host}:1`),
+    clusterId: () => (isAccepted ? '1' : undefined),
+    clock: Object.assign(Object.create(processClock) as typeof processClock, {
+      nowMs: () => 0,
+      after: () => () => undefined,
+    }),
+    random: () => 0,
+    openChannel,
+  });
+  t.after(async () => {
+    session[Symbol.dispose]();
+    // The next test would share a look-up that is still in progress.
+    await nextTurn();
+    for (const host of names.keys()) forgetAddresses(host);
+  });
+  /** Reads as an elector does, and resolves with the address that answered. */
+  const read = async (): Promise<string> => {
+    const answer = await session.call('reading', (connection) => connection.call('txn', {}, 1), {
+      isRepeatable: true,
+      anyCluster: true,
+    });
+    return (answer as unknown as { address: string }).address;
+  };
+  const reconnect = (): void => session.distrust();
+  return { session, names, members, dials, lookUps: lookUps.mock, read, reconnect };
+}
+
+test('P15.7: if the member behind a name is cut off, the same call reaches the two others', async (t) => {
+  const f = start(t, { 'all.test': [a, b, c] });
+  assert.equal(await f.read(), a);
+  assert.deepEqual(f.dials, [[a, b, c]]);
+  f.members.set(a, 'cut off');
+  assert.equal(await f.read(), b);
+  assert.deepEqual(f.dials.slice(1), [
+    [b, c, a],
+    [c, a, b],
+  ]);
+});
+
+test('P15.7: the spares avoid the member that was reached, which need not be the first that was dialled', async (t) => {
+  const f = start(t, { 'all.test': [a, b, c] });
+  f.members.set(a, 'refuses');
+  assert.equal(await f.read(), b);
+  f.members.delete(a);
+  f.members.set(b, 'cut off');
+  await f.read();
+  assert.deepEqual(f.dials.map(([first]) => first).slice(1), [c, a]);
+});
+
+for (const [kind, addresses] of [
+  ['a balancer', [a]],
+  ['a dual-stack member', ['fd00::1', a]],
+] as const) {
+  test(`P15.7: ${kind} gets two connections, both with the system's order`, async (t) => {
+    const f = start(t, { 'one.test': addresses });
+    await f.read();
+    f.members.set(addresses[0], 'cut off');
+    await assert.rejects(f.read(), /no leader/);
+    assert.deepEqual(f.dials, [addresses, addresses]);
+  });
+}
+
+test('P15.7: dual-stack members take turns in each family, and the preferred family stays first', async (t) => {
+  const f = start(t, { 'all.test': ['fd00::1', 'fd00::2', a, b] });
+  await f.read();
+  f.reconnect();
+  await f.read();
+  assert.deepEqual(f.dials[1], ['fd00::2', 'fd00::1', b, a]);
+});
+
+test('P15.8: an accepted etcd keeps its address after "no such name", and a failure names the look-up', async (t) => {
+  const f = start(t, { 'one.test': [a] });
+  await f.read();
+  f.names.set('one.test', 'ENOTFOUND');
+  for (let count = 0; count < 2; count++) {
+    f.reconnect();
+    assert.equal(await f.read(), a);
+  }
+  await assert.rejects(
+    lookUpHost('one.test'),
+    { code: 'ENOTFOUND' },
+    'a member of that name is gone',
+  );
+  f.members.set(a, 'refuses');
+  await assert.rejects(
+    f.read(),
+    /connection refused; the look-up of one.test has failed \(ENOTFOUND\)/,
+  );
+});
+
+test('P15.8: an etcd that was not accepted loses its address with its name', async (t) => {
+  const f = start(t, { 'one.test': [a] }, false);
+  await f.read();
+  f.names.set('one.test', 'ENOTFOUND');
+  f.reconnect();
+  await assert.rejects(f.read(), /host one.test is unknown/);
+});
+
+test("P15.8: another etcd at a spare's last address is not taken for a replaced etcd", async (t) => {
+  const f = start(t, { 'a.test': [a], 'b.test': [b], 'c.test': [c] });
+  await f.read();
+  await f.session.addresses.lookUpSpares();
+  for (const host of f.names.keys()) f.names.set(host, 'ENOTFOUND');
+  f.members.set(a, 'refuses').set(b, '2');
+  f.reconnect();
+  assert.equal(await f.read(), c);
+  assert.deepEqual(f.session.addresses.byEndpoint(c), {
+    'http://a.test:1': [a],
+    'http://c.test:1': [c],
+  });
+});
+
+test('P15.8: another etcd at an address that the name server confirms is shown to the reader', async (t) => {
+  const f = start(t, { 'a.test': [a], 'b.test': [b], 'c.test': [c] });
+  await f.read();
+  await f.session.addresses.lookUpSpares();
+  f.members.set(b, '2');
+  f.reconnect();
+  assert.equal(await f.read(), b);
+});
+
+test('the spares are looked up one at a time, past an unknown name, until the session ends', async (t) => {
+  const f = start(t, { 'a.test': [a], 'dead.test': [], 'b.test': [b], 'c.test': [c] });
+  f.names.set('dead.test', 'ENOTFOUND');
+  await f.read();
+  const asked = () => f.lookUps.calls.map((call) => call.arguments[0]);
+  const done = f.session.addresses.lookUpSpares();
+  assert.deepEqual(asked(), ['a.test', 'dead.test']);
+  while (asked().length === 2) await nextTurn();
+  f.session[Symbol.dispose]();
+  await done;
+  assert.deepEqual(asked(), ['a.test', 'dead.test', 'b.test']);
+});

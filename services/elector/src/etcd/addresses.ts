@@ -1,0 +1,184 @@
+/**
+ * The IP addresses behind etcd's host names, for one session.
+ *
+ * Rule P15.7: A name with several addresses in one IP family counts as several members, as a headless Service does.
+ * The system sorts them alike at each look-up, so each new connection begins with the one that was used least recently.
+ * It falls back on the others, because they may also be further addresses of one machine.
+ *
+ * Rule P15.8: Once an etcd is accepted, its last addresses are dialled if the name server is late or fails in any way.
+ * If a source follows `dns` in nsswitch.conf, as RHEL's `myhostname` does, glibc reports a failed server as "no such
+ * name". Such an address may have passed to another etcd, so its answers count only if they name the accepted cluster.
+ */
+import { isIP } from 'node:net';
+import { assert, bareHost, hostOf, messageOf } from '@herald/core';
+import {
+  countMachines,
+  forgetAddresses,
+  lookUpAfresh,
+  lookUpHost,
+  lookUpOrKeep,
+  sortedLike,
+  whyNoAddress,
+} from '@herald/wire/look-up-host';
+import type { Addresses } from '@herald/wire/look-up-host';
+import type { Dialling } from './channel.ts';
+
+/** etcd recommends at most seven members, and one more exists while one of them is replaced. */
+const membersPerNameMax = 8;
+
+/** What a session knows of one host name. */
+interface Name {
+  readonly host: string;
+  /** The last answer of the name server; empty before the first. */
+  kept: Addresses;
+  /** The addresses that connections have used, the most recent last. */
+  used: Addresses;
+  /** The error code of the last look-up, if that failed. */
+  failure: string | undefined;
+}
+
+export class EtcdAddresses {
+  /** By endpoint. */
+  readonly #names = new Map<string, Name>();
+  readonly #isAccepted: () => boolean;
+  #isClosed = false;
+
+  /** @param isAccepted Whether answers are checked against a known cluster id. */
+  constructor(endpoints: readonly string[], isAccepted: () => boolean) {
+    this.#isAccepted = isAccepted;
+    for (const endpoint of endpoints) {
+      const host = bareHost(hostOf(endpoint)).toLowerCase();
+      this.#names.set(endpoint, { host, kept: [], used: [], failure: undefined });
+    }
+  }
+
+  /** How many members of etcd the endpoint stands for, as far as is known. */
+  countMembers(endpoint: string): number {
+    return Math.min(countMachines(this.#names.get(endpoint)?.kept ?? []), membersPerNameMax) || 1;
+  }
+
+  /** The choice of addresses for a new connection. */
+  dial(endpoint: string): Dial {
+    const name = this.#names.get(endpoint);
+    assert(name !== undefined, 'a session dials only its own endpoints');
+    return new Dial(name, this.#isAccepted);
+  }
+
+  /** The last addresses of each endpoint that has a host name, with `first` in front. */
+  byEndpoint(first: string | undefined): Readonly<Record<string, Addresses>> {
+    const known = [...this.#names].filter(([, { kept }]) => kept.length > 0);
+    const order = first === undefined ? [] : [first];
+    return Object.fromEntries(known.map(([url, { kept }]) => [url, sortedLike(kept, order)]));
+  }
+
+  /** Ends `lookUpSpares`, whose look-ups would keep the process alive. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /**
+   * Looks up the names that no connection has needed yet. It takes one at a time, because the
+   * process can run only two look-ups at once, and a dial must not have to wait for these.
+   */
+  async lookUpSpares(): Promise<void> {
+    for (const name of this.#names.values()) {
+      if (this.#isClosed) return;
+      if (isIP(name.host) === 0 && name.kept.length === 0) await refresh(name);
+    }
+  }
+}
+
+/** The addresses of one connection. Each of its gRPC channels asks for them, and all get the same order. */
+export class Dial implements Dialling {
+  readonly #name: Name;
+  readonly #isAccepted: () => boolean;
+  /** The addresses that the name server has given since this connection was opened. */
+  readonly #confirmed = new Set<string>();
+  #order: Addresses | undefined;
+  #peer: string | undefined;
+
+  constructor(name: Name, isAccepted: () => boolean) {
+    this.#name = name;
+    this.#isAccepted = isAccepted;
+  }
+
+  readonly find: Dialling['find'] = async (host, onMoved) => {
+    const { kept } = this.#name;
+    void refresh(this.#name).then((fresh) => {
+      for (const address of fresh) this.#confirmed.add(address);
+    });
+    const moved = (addresses: Addresses): void => onMoved?.(this.#arrange(addresses));
+    const isKept = kept.length > 0 && this.#isAccepted();
+    return this.#arrange(
+      await (isKept ? lookUpOrKeep(host, kept, moved) : lookUpHost(host, moved)),
+    );
+  };
+
+  reached(address: string): void {
+    this.#peer = address;
+    this.#use([address]);
+  }
+
+  /** The address at which the last call ended. */
+  get peer(): string | undefined {
+    return this.#peer;
+  }
+
+  /**
+   * Forgets the address in use, unless the name server has confirmed it. Call this if another etcd has answered.
+   *
+   * @returns the address that was forgotten
+   */
+  forgetIfUnconfirmed(): string | undefined {
+    const [name, peer = ''] = [this.#name, this.#peer];
+    if (this.#order?.includes(peer) !== true || this.#confirmed.has(peer)) return undefined;
+    name.kept = name.kept.filter((address) => address !== peer);
+    forgetAddresses(name.host);
+    return peer;
+  }
+
+  /** Why nothing can be dialled yet, if the name server is the cause. */
+  whyNoAddress(): string | undefined {
+    return this.#order === undefined ? whyNoAddress(this.#name.host) : undefined;
+  }
+
+  /** Describes the failed look-up, if the last addresses were dialled instead. */
+  failedLookUp(): string | undefined {
+    const { failure, host } = this.#name;
+    if (failure === undefined || this.#order === undefined) return undefined;
+    return `the look-up of ${host} has failed (${failure}), so its last address was dialled`;
+  }
+
+  #arrange(addresses: Addresses): Addresses {
+    if (this.#order === undefined) {
+      const { used } = this.#name;
+      // The system's preference among the IP families stays.
+      const families = [...new Set(addresses.map((address) => isIP(address)))].map((family) =>
+        addresses
+          .filter((address) => isIP(address) === family)
+          .toSorted((one, other) => used.indexOf(one) - used.indexOf(other)),
+      );
+      this.#order = families.flat();
+      this.#use(families.flatMap((family) => family.slice(0, 1)));
+    }
+    return sortedLike(addresses, this.#order);
+  }
+
+  #use(addresses: Addresses): void {
+    const name = this.#name;
+    const earlier = name.used.filter((each) => name.kept.includes(each));
+    name.used = [...earlier.filter((each) => !addresses.includes(each)), ...addresses];
+  }
+}
+
+/** Asks the name server, and records its answer. Resolves with no address if it fails. */
+async function refresh(name: Name): Promise<Addresses> {
+  try {
+    name.kept = await lookUpAfresh(name.host);
+    name.failure = undefined;
+    return name.kept;
+  } catch (error) {
+    name.failure = (error as NodeJS.ErrnoException).code ?? messageOf(error);
+    return [];
+  }
+}
