@@ -7,7 +7,12 @@ import type { Warn } from '@herald/core';
 import { register } from '@herald/member/metrics';
 import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
 import type { Member } from '@herald/member';
-import { followOwnAddress, heraldVersion, whyNotWritable } from '@herald/program/embedding';
+import {
+  followOwnAddress,
+  heraldVersion,
+  warnOfLoopbackNames,
+  whyNotWritable,
+} from '@herald/program/embedding';
 import type { MovableMember } from '@herald/program/embedding';
 import { addNodeService, harmlessLogger, Lapses, refuseMisnamed } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
@@ -71,12 +76,11 @@ export async function startElector(
   };
   try {
     const { identity } = credentials.tls ?? {};
-    const {
-      handleSignals,
-      listen,
-      metrics: registry,
-    } = checked(() => takeSettings(options, identity, warn));
+    const taken = checked(() => takeSettings(options, identity, warn));
+    const { advertise, handleSignals, join, listen, metrics: registry } = taken;
     warnOfWeakEtcd(options, warn);
+    const others = [...endpoints, ...join, ...(advertise ? [advertise] : [])];
+    void warnOfLoopbackNames({ listen }, { insecure: credentials.tls === undefined, others }, warn);
     const isNamed = (options.id ?? identity?.name) !== undefined;
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     if (lapses) warnOfStateFolder(options, lapses);

@@ -6,6 +6,7 @@ import { InvalidValueError, joinAddress } from '@herald/core';
 import {
   listenOf,
   openSecurity,
+  checkListeners,
   serveDns,
   serveHttp,
   startError,
@@ -121,6 +122,7 @@ export async function serveElector(
       logger.warn(`${flagOf(field, options)}: ${text}`);
     },
   };
+  checkListeners(context, {}, options.etcd);
   const elector = await startElector(all, extras).catch((error: unknown) => {
     throw asProcessError(error, options);
   });

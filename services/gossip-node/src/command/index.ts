@@ -9,4 +9,4 @@ export {
 } from './member-options.ts';
 export { openSecurity } from './security.ts';
 export type { MemberSecurity } from './security.ts';
-export { serveDns, serveHttp, startError } from './serve.ts';
+export { checkListeners, serveDns, serveHttp, startError } from './serve.ts';

@@ -30,7 +30,7 @@ import {
   takeMemberAddresses,
 } from './member-options.ts';
 import { openSecurity } from './security.ts';
-import { serveDns, serveHttp, startError } from './serve.ts';
+import { checkListeners, serveDns, serveHttp, startError } from './serve.ts';
 import { countXdsAnswers, servePlainXds, xdsListenOption } from './serve-xds.ts';
 
 const defaultPort = 7410;
@@ -101,6 +101,7 @@ export const nodeCommand = defineCommand({
     const { advertise, join } = takeMemberAddresses(options, defaultPort, (flag, text) => {
       logger.warn(`${flag}: ${text}`);
     });
+    checkListeners(context, { '--listen': listen });
     const metrics = new Metrics();
     const meter = new LeaderMeter(metrics);
     const endpointsSent = countXdsAnswers(registry);

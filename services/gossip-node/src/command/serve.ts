@@ -1,7 +1,7 @@
 /** Shared by the processes of electors and nodes: HTTP, DNS, and errors that name the command's options. */
 import { MemberError } from '@herald/member';
 import { exposeCounts, startOperationsServer } from '@herald/program/http';
-import { ProcessError } from '@herald/program';
+import { ProcessError, warnOfLoopbackNames } from '@herald/program';
 import type { CommandContext, ListenAddress } from '@herald/program';
 import type { OperationsServerOptions, Readiness } from '@herald/program/http';
 import type { Registry } from 'prom-client';
@@ -9,6 +9,25 @@ import { joinAddress } from '@herald/core';
 import { startDnsServer } from '../dns/index.ts';
 import type { DnsSource } from '../dns/index.ts';
 import type { memberOptions } from './member-options.ts';
+
+/**
+ * See `warnOfLoopbackNames`. An elector checks `--listen` by itself.
+ *
+ * @param more Further addresses to listen on, by their flags.
+ * @param etcd An elector's endpoints.
+ */
+export function checkListeners(
+  { logger, options }: CommandContext<typeof memberOptions>,
+  more: Readonly<Record<string, ListenAddress>>,
+  etcd: readonly string[] = [],
+): void {
+  const { advertise, dnsListen, httpListen, insecure, join } = options;
+  const listeners = { ...more, '--http-listen': httpListen, '--dns-listen': dnsListen };
+  const others = [...etcd, ...join, ...(advertise ? [advertise] : [])];
+  void warnOfLoopbackNames(listeners, { insecure, others }, (flag, text) => {
+    logger.warn(`${flag}: ${text}`);
+  });
+}
 
 /** Serves HTTP at the address of `--http-listen` until the process ends. */
 export async function serveHttp(

@@ -6,8 +6,8 @@ import type { AddressInfo, Socket } from 'node:net';
 import { joinAddress, TokenBucket } from '@herald/core';
 import { dropOldest, systemClock } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
-import { listenError, ProcessError } from '@herald/program';
-import type { ListenAddress } from '@herald/program';
+import { addressesFor, listenError, ProcessError } from '@herald/program';
+import type { Asker, ListenAddress } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import { lookUpIPv4First } from '@herald/wire/look-up-host';
 import { answerQuestion, zoneOf } from './answer.ts';
@@ -71,14 +71,20 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   }
   const limiter = new QuestionLimiter(clock);
   const answers = { NOERROR: 0, FORMERR: 0, SERVFAIL: 0, NXDOMAIN: 0, NOTIMP: 0, REFUSED: 0 };
-  const respond = async (bytes: Buffer, overUdp: boolean): Promise<Buffer | undefined> => {
+  const respond = async (
+    bytes: Buffer,
+    asker: Asker,
+    overUdp: boolean,
+  ): Promise<Buffer | undefined> => {
     const query = readQuery(bytes);
     if (query === undefined) return undefined;
     const { question } = query;
+    const resolveForAsker: ResolveHost = async (host) =>
+      addressesFor(asker, host, await resolveHost(host));
     const reply =
       typeof question === 'number'
         ? { rcode: question }
-        : await answerQuestion(source, zone, question, resolveHost);
+        : await answerQuestion(source, zone, question, resolveForAsker);
     answers[rcodeNames[reply.rcode]]++;
     return writeReply(query, reply, overUdp);
   };
@@ -87,10 +93,10 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   };
 
   let pending = 0;
-  const { tcp, udp } = await bind(listen, (bytes, sender, answer) => {
-    if (pending >= dnsLimits.pendingMax || !limiter.admits(sender)) return;
+  const { tcp, udp } = await bind(listen, (bytes, asker, answer) => {
+    if (pending >= dnsLimits.pendingMax || !limiter.admits(asker)) return;
     pending++;
-    respond(bytes, true)
+    respond(bytes, asker, true)
       .then((reply) => {
         if (reply !== undefined) answer(reply);
       })
@@ -109,7 +115,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
     answerStream(socket, async (bytes) => {
-      return limiter.admits(socket.remoteAddress ?? '') ? respond(bytes, false) : undefined;
+      return limiter.admits(socket) ? respond(bytes, socket, false) : undefined;
     }).catch((error: unknown) => {
       if (!socket.destroyed) failed(error);
       socket.destroy();
@@ -155,7 +161,7 @@ class QuestionLimiter {
     this.#all = new TokenBucket(dnsLimits.questions, clock.nowMs());
   }
 
-  admits(address: string): boolean {
+  admits({ remoteAddress: address = '' }: Asker): boolean {
     const nowMs = this.#clock.nowMs();
     const own =
       this.#byAddress.get(address) ?? new TokenBucket(dnsLimits.questionsPerAddress, nowMs);

@@ -9,12 +9,13 @@ import type { Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import type { Asker } from '@herald/program';
 
 /** How soon new addresses of the machine are served. */
 const refreshMs = 5_000;
 
 /** @param answer Sends one datagram back. It is no error if the client is gone. */
-export type Receive = (bytes: Buffer, sender: string, answer: (bytes: Buffer) => void) => void;
+export type Receive = (bytes: Buffer, asker: Asker, answer: (bytes: Buffer) => void) => void;
 
 /** @param address An IP address. */
 export async function openUdpPort(
@@ -37,7 +38,7 @@ export async function openUdpPort(
       if (isClosed) return void socket.close();
       sockets.set(each, socket);
       socket.on('message', (bytes, { address: sender, port: senderPort }) => {
-        receive(bytes, sender, (answer) => {
+        receive(bytes, { remoteAddress: sender, localAddress: each }, (answer) => {
           if (sockets.get(each) === socket)
             socket.send(answer, senderPort, sender, () => undefined);
         });

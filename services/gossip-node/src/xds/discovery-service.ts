@@ -2,9 +2,10 @@
  * Sends the addresses of leaders to any gRPC client by xDS, gRPC's discovery protocol. One stream serves all
  * elections that a client follows.
  */
-import type { Server } from '@grpc/grpc-js';
+import type { Server, ServerInterceptingCall } from '@grpc/grpc-js';
 import { nodeWatchesMax, stoppingError, tooManyError } from '@herald/member';
 import type { Member } from '@herald/member';
+import type { Asker } from '@herald/program';
 import { addDiscoveryService, toServiceError } from '@herald/wire';
 import type { DiscoveryCall, IncomingDiscoveryRequest, ResourceKind } from '@herald/wire';
 import { LeaderEndpoints } from './leader-endpoints.ts';
@@ -43,6 +44,12 @@ export function addDiscovery(
   });
 }
 
+/** grpc-js shows the local address only to interceptors, whose call is a private field of this one. */
+function askerOf(call: DiscoveryCall): Asker {
+  const inner = (call as unknown as { readonly call?: Partial<ServerInterceptingCall> }).call;
+  return inner?.getConnectionInfo?.() ?? {};
+}
+
 /** The number of watches, shared by all streams. */
 interface WatchQuota {
   taken: number;
@@ -51,6 +58,7 @@ interface WatchQuota {
 
 class DiscoveryStream {
   readonly #call: DiscoveryCall;
+  readonly #asker: Asker;
   readonly #endpoints: LeaderEndpoints;
   readonly #quota: WatchQuota;
   readonly #endpointsSent: (() => void) | undefined;
@@ -72,6 +80,7 @@ class DiscoveryStream {
     endpointsSent?: () => void,
   ) {
     this.#call = call;
+    this.#asker = askerOf(call);
     this.#endpoints = endpoints;
     this.#quota = quota;
     this.#endpointsSent = endpointsSent;
@@ -140,7 +149,9 @@ class DiscoveryStream {
     if (this.#isWriting || this.#call.writableEnded) return;
     for (const kind of this.#due) {
       this.#due.delete(kind);
-      const answer = this.#subscriptions.answer(kind, (name) => this.#endpoints.of(name));
+      const answer = this.#subscriptions.answer(kind, (name) =>
+        this.#endpoints.of(name, this.#asker),
+      );
       if (answer === undefined) continue;
       this.#isWriting = true;
       if (kind === 'endpoints') this.#endpointsSent?.();

@@ -1,11 +1,21 @@
 /** Addresses of leaders for xDS. The node resolves host names, because most clients take only IP addresses. */
 import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { InvalidValueError, parseAddress, parseElectionName, splitAddress } from '@herald/core';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  hostKind,
+  InvalidValueError,
+  parseAddress,
+  parseElectionName,
+  splitAddress,
+} from '@herald/core';
 import type { Address, ElectionName } from '@herald/core';
 import type { Member } from '@herald/member';
+import { addressesFor } from '@herald/program';
+import type { Asker } from '@herald/program';
 import type { Endpoint, LeaderAnswer } from '@herald/wire';
 import { lookUpIPv4First } from '@herald/wire/look-up-host';
+import type { Addresses } from '@herald/wire/look-up-host';
 
 /**
  * Sent while nobody leads. Nothing listens there, so calls fail at once. An empty list of endpoints would be clearer,
@@ -21,12 +31,19 @@ const lookUpEveryMs = 1_000;
 /** How long a slow look-up may delay further news. */
 const lookUpTimeoutMs = 1_000;
 
+/** The address of a leader, with the IP addresses that its host has on this machine. */
+interface Resolved extends Endpoint {
+  readonly addresses: Addresses;
+}
+
+const nowhere: Resolved = { ...noLeader, addresses: [noLeader.host] };
+
 interface ElectionSubscription {
   readonly ended: AbortController;
   readonly followers: Set<() => void>;
   /** The leader's address as published, maybe with a host name. */
   address: Address | undefined;
-  endpoint: Endpoint | undefined;
+  endpoint: Resolved | undefined;
 }
 
 /** Watches each election once, however many streams follow it. */
@@ -52,8 +69,11 @@ export class LeaderEndpoints {
   }
 
   /** Undefined for a moment after the first `follow`. */
-  of(name: string): Endpoint | undefined {
-    return this.#followed.get(name)?.endpoint;
+  of(name: string, asker: Asker): Endpoint | undefined {
+    const endpoint = this.#followed.get(name)?.endpoint;
+    if (endpoint === undefined) return undefined;
+    const [host] = addressesFor(asker, endpoint.host, endpoint.addresses);
+    return host === undefined ? noLeader : { host, port: endpoint.port };
   }
 
   #begin(name: string): ElectionSubscription {
@@ -65,7 +85,7 @@ export class LeaderEndpoints {
     };
     this.#followed.set(name, followed);
     const election = parseOrUndefined(parseElectionName, name);
-    if (election === undefined) followed.endpoint = noLeader;
+    if (election === undefined) followed.endpoint = nowhere;
     else void this.#watch(election, followed);
     return followed;
   }
@@ -75,11 +95,11 @@ export class LeaderEndpoints {
     for await (const answer of this.#member.watch(election, options)) {
       const { address: addressBefore, endpoint: before } = followed;
       const address = addressOf(answer);
-      const found = address === undefined ? noLeader : await endpointAt(address);
+      const found = address === undefined ? nowhere : await endpointAt(address);
       // While the name cannot be resolved, the leader keeps its last address.
-      const endpoint = found ?? (address === addressBefore ? before : undefined) ?? noLeader;
+      const endpoint = found ?? (address === addressBefore ? before : undefined) ?? nowhere;
       Object.assign(followed, { address, endpoint });
-      if (endpoint.host === before?.host && endpoint.port === before.port) continue;
+      if (isDeepStrictEqual(endpoint, before)) continue;
       for (const changed of followed.followers) changed();
     }
   }
@@ -93,16 +113,15 @@ function addressOf({ carried, status }: LeaderAnswer): Address | undefined {
 }
 
 /** Undefined if the host is not found within `lookUpTimeoutMs`. */
-async function endpointAt(address: Address): Promise<Endpoint | undefined> {
+async function endpointAt(address: Address): Promise<Resolved | undefined> {
   const { host, port } = splitAddress(address);
-  if (isIP(host) !== 0) return { host, port };
-  const found = await Promise.race([ipOf(host), delay(lookUpTimeoutMs, undefined, { ref: false })]);
-  return found === undefined ? undefined : { host: found, port };
-}
-
-async function ipOf(host: string): Promise<string | undefined> {
-  const [first] = await lookUpIPv4First(host).catch(() => []);
-  return first;
+  if (isIP(host) !== 0) return { host, port, addresses: [host] };
+  const found = lookUpIPv4First(host).catch(() => undefined);
+  const addresses = await Promise.race([found, delay(lookUpTimeoutMs, undefined, { ref: false })]);
+  if (addresses === undefined) return undefined;
+  // Only these two are ever sent, so a new order of the others is no change.
+  const outer = addresses.find((each) => hostKind(each) !== 'loopback');
+  return { host, port, addresses: addresses.filter((each, n) => n === 0 || each === outer) };
 }
 
 function parseOrUndefined<Value>(parse: (text: string) => Value, text: string): Value | undefined {

@@ -1,0 +1,79 @@
+/**
+ * Host names that mean a loopback address on this machine only. Debian and Ubuntu put `127.0.1.1 NAME` into
+ * /etc/hosts, so a machine's own name is such a name, while other machines know its real address by it.
+ */
+import { isIP } from 'node:net';
+import { bareHost, hostKind, hostOf, joinAddress, plainPeer } from '@herald/core';
+import type { Warn } from '@herald/core';
+import { lookUpHost } from '@herald/wire/look-up-host';
+import type { Addresses } from '@herald/wire/look-up-host';
+import type { ListenAddress } from './listen-address.ts';
+import type { NetworkOptions } from './reachable.ts';
+
+/** The IP addresses at the two ends of a question. */
+export interface Asker {
+  readonly remoteAddress?: string | undefined;
+  readonly localAddress?: string | undefined;
+}
+
+/**
+ * Warns of each address to listen on that looks reachable, but binds a loopback address. A trial on
+ * one machine gets no warning. Never rejects.
+ *
+ * @param listeners The addresses, by the name of their option.
+ */
+export async function warnOfLoopbackNames(
+  listeners: Readonly<Record<string, ListenAddress | undefined>>,
+  network: Omit<NetworkOptions, 'listen'>,
+  warn: Warn,
+): Promise<void> {
+  for (const [field, listen] of Object.entries(listeners)) {
+    if (listen === undefined || isExplicit(listen.host)) continue;
+    const bound = await firstAddressOf(listen.host);
+    if (hostKind(bound) !== 'loopback' || (await isTrial(network))) continue;
+    warn(
+      field,
+      `no other machine can reach ${joinAddress(listen)}, because this machine resolves ${listen.host} to the ` +
+        `loopback address ${bound} (see /etc/hosts); listen on the machine's IP address, or on 0.0.0.0`,
+    );
+  }
+}
+
+/**
+ * The addresses of `host` that the asker can use. If the name means this machine, another machine
+ * gets the address at which its question arrived.
+ *
+ * @param addresses What the name means on this machine.
+ */
+export function addressesFor(asker: Asker, host: string, addresses: Addresses): Addresses {
+  const [remote, local] = [
+    plainPeer(asker.remoteAddress ?? ''),
+    plainPeer(asker.localAddress ?? ''),
+  ];
+  if (isExplicit(host) || remote === local || hostKind(remote) === 'loopback') return addresses;
+  const others = addresses.filter((address) => hostKind(address) !== 'loopback');
+  if (others.length > 0 || addresses.length === 0) return others;
+  // The zone of a link-local address has no meaning on another machine.
+  return hostKind(local) === 'other' && !local.includes('%') ? [local] : [];
+}
+
+/** Whether the text itself shows what is meant: an IP address, or a name for loopback such as `db.localhost`. */
+function isExplicit(host: string): boolean {
+  return (
+    hostKind(host) !== 'other' || isIP(host) !== 0 || /(?:^|[.-])localhost\d?(?:\.|$)/i.test(host)
+  );
+}
+
+/** Whether all known parties are on this machine. If none is known, only `insecure` indicates a trial. */
+async function isTrial({ insecure, others }: Omit<NetworkOptions, 'listen'>): Promise<boolean> {
+  for (const address of others) {
+    if (hostKind(await firstAddressOf(bareHost(hostOf(address)))) === 'other') return false;
+  }
+  return insecure || others.length > 0;
+}
+
+/** The address that Node binds or dials first. A name without addresses stays as it is. */
+async function firstAddressOf(host: string): Promise<string> {
+  const [first = host] = await lookUpHost(host).catch(() => []);
+  return first;
+}
