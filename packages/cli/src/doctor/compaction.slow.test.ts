@@ -1,13 +1,17 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { startEtcd } from '@herald/testbed';
+import { patienceMs, startEtcd } from '@herald/testbed';
 import { checkEtcd } from './etcd.ts';
 
-test('an etcd with many revisions gets a note until it has compacted', async () => {
+test('an etcd with many revisions gets a note until it has compacted', async (t) => {
   await using etcd = await startEtcd();
   const notes = async () => {
-    const findings = await checkEtcd([etcd.endpoint], {}, new AbortController().signal);
+    const findings = await checkEtcd([etcd.endpoint], {
+      access: {},
+      signal: t.signal,
+      timeoutMs: patienceMs,
+    });
     return findings.filter(({ found }) => found.includes('never compacted'));
   };
   assert.deepEqual(await notes(), []);

@@ -2,25 +2,21 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
-import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { TestContext } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { listenOnLoopback, portOf, temporaryFolder } from '@herald/testbed';
 import { checkEnd, checkFiles } from './certificates.ts';
-import { checkEtcd, checkLocalEtcd, judgeEtcd } from './etcd.ts';
-import type { EtcdFacts } from './etcd.ts';
+import { judgeAnswers, judgeEtcd } from './etcd.ts';
+import type { EtcdAnswers, EtcdFacts } from './etcd.ts';
 import { compareClocks } from './members.ts';
 import { checkPort } from './system.ts';
 
 const url = 'http://127.0.0.1:2379';
 const healthy: EtcdFacts = {
-  isHealthy: true,
-  reason: '',
+  trouble: undefined,
   version: '3.6.9',
-  clusterId: '1',
   alarms: [],
   sizeBytes: 20_480,
   quotaBytes: 2_147_483_648,
@@ -33,8 +29,8 @@ test('each problem of etcd is reported once, with its remedy', () => {
   for (const [changed, found, remedy] of [
     [{ version: '3.3.27' }, /version 3\.3\.27/, /upgrade/],
     [{ sizeBytes: 2e9 }, /almost full: 1907 MB of 2048 MB/, /defrag/],
-    [{ isHealthy: false, reason: 'RAFT NO LEADER' }, /RAFT NO LEADER/, /endpoint status/],
-    [{ isHealthy: false, sizeBytes: 2.2e9, alarms: ['NOSPACE'] }, /NOSPACE/, /alarm disarm/],
+    [{ trouble: 'no leader' }, /no leader/, /endpoint status/],
+    [{ trouble: 'alarm', sizeBytes: 2.2e9, alarms: ['NOSPACE'] }, /NOSPACE/, /alarm disarm/],
   ] as const) {
     const findings = judgeEtcd(url, { ...healthy, ...changed });
     assert.equal(findings.length, 1);
@@ -95,60 +91,31 @@ test('a member that holds a port is found at any loopback address in --join', as
   assert.equal(await through(`192.0.2.7:${port}`), 'wrong', 'a member on another machine');
 });
 
-/** Answers as etcd does over HTTP, with one JSON document for each path. */
-async function serveEtcd(
-  t: TestContext,
-  answers: Readonly<Record<string, object>>,
-): Promise<string> {
-  const server = createHttpServer((request, response) => {
-    response.end(JSON.stringify(answers[request.url ?? ''] ?? { health: 'true', reason: '' }));
-  });
-  t.after(() => server.close());
-  return `http://127.0.0.1:${await listenOnLoopback(server)}`;
-}
-
-/** The answers of etcd 3.6 if authentication is on. */
-const refusing = (version: string) => ({
-  '/v3/maintenance/status': { code: 3, message: 'etcdserver: user name is empty', details: [] },
-  '/version': { etcdserver: version },
+/** The answers of a member that withholds its status from this user. */
+const withheld = (version: string | undefined): EtcdAnswers => ({
+  readError: undefined,
+  status: { error: new Error('7 PERMISSION_DENIED: etcdserver: permission denied') },
+  ids: undefined,
+  members: undefined,
+  metrics: { version, quotaBytes: undefined, uncompacted: undefined },
 });
 
-test('an etcd that requires authentication is skipped, and is not reported as missing', async (t) => {
-  const url = await serveEtcd(t, refusing('3.6.12'));
-  const findings = [await checkEtcd([url], {}, t.signal), await checkLocalEtcd(url, t.signal)];
-  for (const [found, ...more] of findings) {
-    assert.equal(found?.state, 'skipped');
-    assert.match(
-      found.found,
-      /reports its status only to signed-in users: etcdserver: user name is empty/,
-    );
-    assert.deepEqual(more, []);
-  }
+test('what etcd withholds is reported as not checked, and what it shows is judged', () => {
+  const [found, ...more] = judgeAnswers(url, withheld(undefined));
+  assert.deepEqual([found?.state, more], ['skipped', []]);
+  assert.match(found?.found ?? '', /permission denied\), so its version, size and alarms are not/);
+  assert.match(judgeAnswers(url, withheld('3.5.0'))[0]?.remedy ?? '', /^upgrade it/);
+  const readError = new Error('14 UNAVAILABLE: etcdserver: no leader');
+  const [ill] = judgeAnswers(url, { ...withheld(undefined), readError });
+  assert.equal(ill?.found, 'is not healthy: etcdserver: no leader');
 });
 
-test('P2.4: etcd that refuses Status to electors gets a warning about restores', async (t) => {
-  const warns = async (version: string): Promise<boolean> => {
-    const findings = await checkEtcd([await serveEtcd(t, refusing(version))], {}, t.signal);
-    return findings.some(({ found }) =>
+test('P2.4: etcd that refuses Status to electors gets a warning about restores', () => {
+  const warns = (version: string): boolean =>
+    judgeAnswers(url, withheld(version)).some(({ found }) =>
       found.includes('a restore under the same flags can go unnoticed'),
     );
-  };
   for (const version of ['3.4.42', '3.5.28', '3.5.31', '3.6.0', '3.6.11'])
-    assert.equal(await warns(version), true, version);
-  for (const version of ['3.5.32', '3.6.12', '3.7.0'])
-    assert.equal(await warns(version), false, version);
-});
-
-test("etcd's list of members is compared with --etcd", async (t) => {
-  const members = [1, 2].map((n) => ({
-    ID: `${n}`,
-    name: `m${n}`,
-    clientURLs: [`http://m${n}:2379`],
-  }));
-  const url = await serveEtcd(t, {
-    '/v3/maintenance/status': { header: { cluster_id: '7', member_id: '1' }, version: '3.6.12' },
-    '/v3/cluster/member/list': { members },
-  });
-  const [, missing] = await checkEtcd([url], {}, t.signal);
-  assert.equal(missing?.found, '--etcd leaves out member m2 (http://m2:2379)');
+    assert.equal(warns(version), true, version);
+  for (const version of ['3.5.32', '3.6.12', '3.7.0']) assert.equal(warns(version), false, version);
 });

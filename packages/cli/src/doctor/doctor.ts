@@ -1,7 +1,9 @@
 /** `herald doctor` looks for problems that keep members from working, as seen from the machine that it runs on. */
+import { setMaxListeners } from 'node:events';
 import { HeraldClientError } from '@herald/client';
 import { counted, hostOf, parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
+import { etcdAccess, etcdOptions, etcdPathsOf, etcdProblems } from '@herald/elector/command';
 import {
   describeError,
   etcdTlsOptions,
@@ -66,6 +68,8 @@ const doctorOptions = {
   json,
   ...security,
   ...etcdTlsOptions,
+  etcdUsername: etcdOptions.etcdUsername,
+  etcdPasswordFile: etcdOptions.etcdPasswordFile,
 } as const;
 
 type DoctorOptions = ParsedOptions<typeof doctorOptions>;
@@ -100,6 +104,8 @@ export const doctorCommand = (asking: Asking) =>
       'herald doctor --keys keys/elector-1 --join 10.0.0.2:7400 --etcd https://10.0.0.5:2379',
     ],
     run: async ({ options, print, signal }) => {
+      // All addresses are checked at the same time, and each check listens to this signal.
+      setMaxListeners(0, signal);
       const opened = open(asking, options);
       const connection = opened.kind === 'open' ? opened.connection : undefined;
       const context = { asking, options, connection, signal };
@@ -142,10 +148,10 @@ async function certificates({
   const inFiles = checkFiles(keyPathsOf(options), Date.now());
   const material = connection?.tls?.material;
   if (material === undefined) return inFiles;
-  using limit = timeLimit(options.timeoutMs, signal);
-  const ofPeers = options.join.map((address) =>
-    checkPeerCertificate(address, material, limit.signal),
-  );
+  const ofPeers = options.join.map(async (address) => {
+    using limit = timeLimit(options.timeoutMs, signal);
+    return await checkPeerCertificate(address, material, limit.signal);
+  });
   return [...inFiles, ...(await Promise.all(ofPeers)).flat()];
 }
 
@@ -206,19 +212,22 @@ async function checkCluster(
 }
 
 async function etcd({ options, signal }: CheckContext): Promise<readonly Finding[]> {
-  using limit = timeLimit(options.timeoutMs, signal);
-  if (options.etcd.length === 0) {
-    // The etcd on this machine may not belong to the cluster that `--join` names.
-    if (options.join.length > 0)
-      return [skipped('etcd', 'name the etcd of the cluster with --etcd')];
-    return await checkLocalEtcd(localEtcd, limit.signal);
-  }
-  const usesTls = options.etcd.some((url) => url.startsWith('https:'));
-  const { etcdCa: ca, etcdCert: cert, etcdKey: key } = usesTls ? keyPathsOf(options) : {};
+  const { etcd: urls, etcdUsername, join, timeoutMs } = options;
+  // The etcd on this machine may not belong to the cluster that `--join` names.
+  if (urls.length === 0 && join.length > 0)
+    return [skipped('etcd', 'name the etcd of the cluster with --etcd')];
+  // The password goes only to an etcd to which an elector would send it.
+  const objections = etcdUsername === undefined ? [] : etcdProblems(options);
+  const user = objections.length > 0 ? undefined : etcdUsername;
+  const notes = objections.map(({ field, message }) =>
+    skipped('etcd', `the password is not checked, because ${field} ${message}`),
+  );
   try {
-    using files = new KeyFiles({ etcd: { ca, cert, key } });
-    const { etcd: tls } = files;
-    return await checkEtcd(options.etcd, tls, limit.signal);
+    const { password, ...certificates } = etcdPathsOf(options);
+    using files = new KeyFiles({ etcd: { ...certificates, ...(user && { password }) } });
+    const asked = { access: etcdAccess({ etcdUsername: user }, files), signal, timeoutMs };
+    const found = urls.length > 0 ? checkEtcd(urls, asked) : checkLocalEtcd(localEtcd, asked);
+    return [...(await found), ...notes];
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
     return [refusedKeys(options, error, 'fix this first: without it etcd cannot be asked')];

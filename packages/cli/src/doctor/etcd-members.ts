@@ -2,17 +2,10 @@
  * Checks that `--etcd` names every member of etcd. Electors use only the named members, so they
  * lose etcd if those members are replaced.
  */
+import type { EtcdMember } from '@herald/elector/inspect-etcd';
 import { isLoopback } from '@herald/program';
 import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
-
-/** A member as etcd lists it in JSON. One that was added but never started has no name and no client URLs. */
-export interface EtcdMember {
-  readonly ID: string;
-  readonly name?: string;
-  readonly clientURLs?: readonly string[];
-  readonly isLearner?: boolean;
-}
 
 /** The member that answered at a URL, and all members that it knows. */
 export interface MemberView {

@@ -1,36 +1,38 @@
-/** Checks etcd over HTTP, where each member serves its health, its version and its metrics. */
-import { once } from 'node:events';
-import { request as requestHttp } from 'node:http';
-import type { IncomingMessage } from 'node:http';
-import { request as requestHttps } from 'node:https';
-import { text } from 'node:stream/consumers';
-import { describeError } from '@herald/program';
-import { slowLookUpAdvice, socketLookup, whyNoAddress } from '@herald/wire/look-up-host';
+/**
+ * Checks etcd, which is asked as an elector asks it. Anything that etcd does not tell this user is
+ * reported as not checked.
+ */
+import { messageOf } from '@herald/core';
+import { inspectEndpoint } from '@herald/elector/inspect-etcd';
+import type { EtcdAccess, Inspection } from '@herald/elector/inspect-etcd';
+import { timeLimit } from '@herald/program/clock';
+import { readableReason } from '@herald/wire';
+import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
 import { checkMembersNamed } from './etcd-members.ts';
-import type { EtcdMember, MemberView } from './etcd-members.ts';
+import type { MemberView } from './etcd-members.ts';
+import { downloadMetrics, readMetrics } from './etcd-metrics.ts';
+import type { EtcdMetrics } from './etcd-metrics.ts';
 import { isStatusForRootOnly, judgeVersion } from './etcd-versions.ts';
 import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 
-export interface EtcdTls {
-  readonly ca?: string | undefined;
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
+export interface EtcdQuestions {
+  readonly access: EtcdAccess;
+  readonly signal: AbortSignal;
+  /** The time limit for each endpoint. */
+  readonly timeoutMs: number;
 }
 
-/** The state that one member of etcd reports. */
+/** The state that one member of etcd reports. A field is undefined if the member does not tell it. */
 export interface EtcdFacts {
-  readonly isHealthy: boolean;
-  /** Why the member is unhealthy. Empty if it gives no reason. */
-  readonly reason: string;
-  readonly version: string;
-  readonly clusterId: string;
+  /** Why the member does not serve reads; undefined if it does. */
+  readonly trouble: string | undefined;
+  readonly version: string | undefined;
   /** Alarms that are raised, such as `NOSPACE`. */
   readonly alarms: readonly string[];
-  readonly sizeBytes: number;
-  /** Undefined if the member's metrics do not include the quota. */
+  readonly sizeBytes: number | undefined;
   readonly quotaBytes: number | undefined;
-  /** The number of revisions, if the member's metrics show that it has never compacted. */
+  /** The number of revisions, if the member has never compacted. */
   readonly uncompacted?: number | undefined;
 }
 
@@ -60,15 +62,15 @@ const judges: readonly EtcdCheck[] = [
           "replace this member, or restore a backup: see etcd's guide to disaster recovery",
         ]
       : undefined,
-  ({ alarms, isHealthy, reason }) =>
-    isHealthy || alarms.length > 0
+  ({ alarms, trouble }) =>
+    trouble === undefined || alarms.length > 0
       ? undefined
       : [
-          `is not healthy${reason === '' ? '' : `: ${reason}`}`,
+          `is not healthy: ${trouble}`,
           'check that most of its members run and reach each other: "etcdctl endpoint status --cluster"',
         ],
-  ({ version }) => judgeVersion(version),
-  ({ alarms, quotaBytes, sizeBytes }) =>
+  ({ version }) => (version === undefined ? undefined : judgeVersion(version)),
+  ({ alarms, quotaBytes, sizeBytes = 0 }) =>
     quotaBytes === undefined || alarms.length > 0 || sizeBytes < quotaBytes * fullAt
       ? undefined
       : [
@@ -83,8 +85,9 @@ export function judgeEtcd(url: string, facts: EtcdFacts): Finding[] {
     return problem === undefined ? [] : finding('etcd', url, ...problem);
   });
   const notes = noteOnCompaction(url, facts.uncompacted);
-  if (problems.length > 0) return [...problems, ...notes];
   const { quotaBytes, sizeBytes, version } = facts;
+  // Without its status, an alarm would go unnoticed, so it is not called healthy.
+  if (problems.length > 0 || sizeBytes === undefined) return [...problems, ...notes];
   const quota = quotaBytes === undefined ? '' : ` of ${megabytes(quotaBytes)}`;
   return [
     finding('etcd', url, `healthy, version ${version}, ${megabytes(sizeBytes)}${quota} in use`),
@@ -104,24 +107,23 @@ function noteOnCompaction(url: string, revisions = 0): Finding[] {
 /** All members are asked at the same time. */
 export async function checkEtcd(
   urls: readonly string[],
-  tls: EtcdTls,
-  signal: AbortSignal,
+  questions: EtcdQuestions,
 ): Promise<Finding[]> {
   const clusters = new Set<string>();
   const views = new Map<string, MemberView>();
   const findings = await Promise.all(
     urls.map(async (url) => {
       try {
-        const facts = await readFacts(url, tls, signal);
-        clusters.add(facts.clusterId);
-        views.set(url, facts);
-        return judgeEtcd(url, facts);
+        const answers = await ask(url, questions);
+        const { ids, members = [] } = answers;
+        if (ids !== undefined) {
+          clusters.add(ids.clusterId);
+          views.set(url, { memberId: ids.memberId, members });
+        }
+        return judgeAnswers(url, answers);
       } catch (error) {
-        if (!signal.aborted) return explain(url, error);
-        const cause = whyNoAddress(new URL(url).hostname);
-        if (cause !== undefined) return [finding('etcd', url, cause, slowLookUpAdvice)];
-        const remedy = 'check whether it hangs, or a firewall drops packets to it';
-        return [finding('etcd', url, 'did not answer in time', remedy)];
+        questions.signal.throwIfAborted();
+        return [explain(url, error)];
       }
     }),
   );
@@ -132,19 +134,110 @@ export async function checkEtcd(
 }
 
 /** Checks the etcd at the default address. If none answers there, the check is skipped instead of failed. */
-export async function checkLocalEtcd(url: string, signal: AbortSignal): Promise<Finding[]> {
-  try {
-    return judgeEtcd(url, await readFacts(url, {}, signal));
-  } catch (error) {
-    if (error instanceof UserWanted) return explain(url, error);
-    return [skipped('etcd', `none answers at ${url}; name yours with --etcd`)];
-  }
+export async function checkLocalEtcd(url: string, questions: EtcdQuestions): Promise<Finding[]> {
+  const answers = await ask(url, questions).catch(() => undefined);
+  if (answers !== undefined) return judgeAnswers(url, answers);
+  return [skipped('etcd', `none answers at ${url}; name yours with --etcd`)];
 }
 
-/** Translates the connection errors of Node and OpenSSL into a cause and a remedy. */
+export interface EtcdAnswers extends Inspection {
+  readonly metrics: EtcdMetrics;
+}
+
+/** @throws the error of the connection if no etcd answers there */
+async function ask(url: string, questions: EtcdQuestions): Promise<EtcdAnswers> {
+  const { signal, timeoutMs } = questions;
+  // With certificates, the channel would use TLS even for an http:// URL, and so hide that mistake.
+  const access = url.startsWith('https:')
+    ? questions.access
+    : { ...questions.access, tls: () => ({}) };
+  using limit = timeLimit(timeoutMs, signal);
+  const [inspection, page] = await Promise.allSettled([
+    inspectEndpoint(url, access, questions),
+    downloadMetrics(url, { ...access.tls?.(), signal: limit.signal }),
+  ]);
+  if (inspection.status === 'fulfilled') {
+    const metrics = readMetrics(page.status === 'fulfilled' ? page.value : '');
+    return { ...inspection.value, metrics };
+  }
+  // grpc-js does not tell why a connection was ended. The request for the metrics may show that.
+  if (!endedAtOnce.test(messageOf(inspection.reason))) throw inspection.reason;
+  const overHttp = page.status === 'fulfilled' ? 'it speaks only HTTP' : messageOf(page.reason);
+  throw new Error(`ended the connection (${overHttp})`);
+}
+
+const endedAtOnce = /Failed to connect|ECONNRESET|EPIPE|socket hang up/;
+
+const wrongPort = [
+  'answers, but not as the client port of etcd does',
+  'use the port of its --listen-client-urls (2379 by default), or check the proxy in front of it',
+] as const;
+
+/** The peer port of etcd 3.4 answers some calls of clients too. */
+function isPeerPort(url: string, { ids, members = [], metrics }: EtcdAnswers): boolean {
+  const { peerURLs = [] } = members.find(({ ID }) => ID === ids?.memberId) ?? {};
+  const { port } = new URL(url);
+  return metrics.quotaBytes === undefined && peerURLs.some((each) => each.endsWith(`:${port}`));
+}
+
+export function judgeAnswers(url: string, answers: EtcdAnswers): Finding[] {
+  const { metrics, readError, signInError, status } = answers;
+  if (isPeerPort(url, answers)) return [finding('etcd', url, ...wrongPort)];
+  const known = 'error' in status ? undefined : status;
+  const errors = [...(known?.errors ?? []), ...(readError === undefined ? [] : [readError])];
+  const [trouble] = errors.map(reasonOf);
+  // Electors skip a learner, and it is wise to name a new member before it is promoted.
+  if (trouble?.includes('not supported for learner')) {
+    return [skipped('etcd', `${url} is a learner, which serves no elector until it is promoted`)];
+  }
+  const facts: EtcdFacts = {
+    ...metrics,
+    trouble,
+    version: known?.version ?? metrics.version,
+    sizeBytes: known?.sizeBytes,
+    alarms: ['NOSPACE', 'CORRUPT'].filter((alarm) => known?.errors.join().includes(alarm)),
+  };
+  const refusedUser =
+    signInError === undefined
+      ? []
+      : finding(
+          'etcd',
+          url,
+          `refuses the user: ${reasonOf(signInError)}`,
+          'correct --etcd-username, or the password in --etcd-password-file',
+        );
+  return [refusedUser, judgeEtcd(url, facts), listUnchecked(url, answers, facts)].flat();
+}
+
+function listUnchecked(url: string, answers: EtcdAnswers, facts: EtcdFacts): Finding[] {
+  const { members, status } = answers;
+  const { quotaBytes, trouble, version } = facts;
+  const texts: string[] = [];
+  if ('error' in status) {
+    const what = `${version === undefined ? 'version, ' : ''}size and alarms`;
+    const state = trouble === undefined ? 'serves reads, but' : 'also';
+    texts.push(
+      `${url} ${state} withholds its status (${reasonOf(status.error)}), so its ${what} are not checked`,
+    );
+    if (version !== undefined && isStatusForRootOnly(version)) {
+      texts.push(
+        `${url} has version ${version}, which refuses Status to all users but root, so a restore under the same flags ` +
+          'can go unnoticed. Always raise the lineage after a restore: see "Restore a backup" in docs/ETCD.md',
+      );
+    }
+  } else if (trouble === undefined) {
+    if (quotaBytes === undefined)
+      texts.push(`${url} serves no metrics of etcd, so its quota and compaction are not checked`);
+    if (members === undefined)
+      texts.push(`${url} withholds its members, so it is not checked that --etcd names them all`);
+  }
+  return texts.map((text) => skipped('etcd', text));
+}
+
+/** Translates the connection errors of grpc-js and OpenSSL into a cause and a remedy. */
 const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = [
   [
-    /alert (?:bad certificate|certificate required|handshake failure)/,
+    /alert (?:bad certificate|certificate required|handshake failure|unknown ca)/,
     'requires a client certificate, but none was given or accepted',
     'give --etcd-cert and --etcd-key, or with --keys the folder of an elector',
   ],
@@ -159,139 +252,47 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
     'write the URL with a name that the certificate has, or issue one for this name',
   ],
   [
-    /wrong version number|packet length too long/,
+    /wrong version number|packet length too long|before secure TLS connection/,
     'does not speak TLS',
     'write http:// in place of https://',
   ],
   [
-    /socket hang up|ECONNRESET/,
+    /Protocol error|only HTTP|HTTP status code|UNIMPLEMENTED|no application protocol|larger than max/,
+    ...wrongPort,
+  ],
+  [
+    /^http:\S+ ended the connection/,
     'ended the connection, as an etcd with TLS does',
     'write https:// in place of http://',
   ],
-  [
-    /SyntaxError/,
-    'answers, but not as the client port of etcd does',
-    'use the port of its --listen-client-urls (2379 by default), or check the proxy in front of it',
-  ],
   [/ECONNREFUSED/, 'connection refused', 'start it, or correct the URL'],
-  [/ENOTFOUND|EAI_AGAIN/, 'its host is unknown', 'correct the name, or repair DNS on this machine'],
+  [
+    /E(?:HOST|NET)UNREACH/,
+    'no way to that host',
+    'correct the URL, or check the routes and firewalls between this machine and that one',
+  ],
+  [
+    /ENOTFOUND|EAI_AGAIN|Name resolution failed/,
+    'its host is unknown',
+    'correct the name, or repair DNS on this machine',
+  ],
+  [
+    /DEADLINE_EXCEEDED/,
+    'did not answer in time',
+    'check whether it hangs, or a firewall drops packets to it',
+  ],
 ];
 
-/**
- * With authentication on, recent releases report their state only to a user who has logged in. `herald doctor` takes no
- * password.
- */
-class UserWanted extends Error {
-  /** Every release reports its version without authentication. */
-  readonly version: string;
-  /** The metrics need no authentication either. */
-  readonly uncompacted: number | undefined;
-
-  constructor(message: string | undefined, version: string, uncompacted: number | undefined) {
-    super(message);
-    this.version = version;
-    this.uncompacted = uncompacted;
-  }
-}
-
-function judgeWithoutStatus(url: string, { message, uncompacted, version }: UserWanted): Finding[] {
-  const problem = judgeVersion(version);
-  const noHint =
-    `${url} has version ${version}, which refuses Status to all users but root, so a restore under the same flags ` +
-    'can go unnoticed. Always raise the lineage after a restore: see "Restore a backup" in docs/ETCD.md';
-  return [
-    skipped('etcd', `${url} answers, but reports its status only to signed-in users: ${message}`),
-    ...(isStatusForRootOnly(version) ? [skipped('etcd', noHint)] : []),
-    ...(problem === undefined ? [] : [finding('etcd', url, ...problem)]),
-    ...noteOnCompaction(url, uncompacted),
-  ];
-}
-
-function explain(url: string, error: unknown): Finding[] {
-  if (error instanceof UserWanted) return judgeWithoutStatus(url, error);
-  const text = describeError(error);
+function explain(url: string, error: unknown): Finding {
+  const text = `${url} ${messageOf(error)}`;
+  const cause = text.includes('DEADLINE_EXCEEDED') && whyNoAddress(new URL(url).hostname);
+  if (cause) return finding('etcd', url, cause, slowLookUpAdvice);
   const [, found, remedy] = silences.find(([pattern]) => pattern.test(text)) ?? [];
-  return [finding('etcd', url, found ?? text, remedy ?? 'check its log')];
+  return finding('etcd', url, found ?? reasonOf(error), remedy ?? 'check its log');
 }
 
-interface StatusInJson {
-  /** Set if etcd answers with an error. */
-  readonly message?: string;
-  readonly header?: { readonly cluster_id: string; readonly member_id: string };
-  readonly version: string;
-  readonly dbSize?: string;
-  readonly errors?: readonly string[];
-}
-
-async function readFacts(
-  url: string,
-  tls: EtcdTls,
-  signal: AbortSignal,
-): Promise<EtcdFacts & MemberView> {
-  const ask = (path: string, body?: object): Promise<string> =>
-    askHttp(url, path, tls, signal, body);
-  const [health, status, metrics, memberList] = await Promise.all([
-    ask('/health'),
-    ask('/v3/maintenance/status', {}),
-    ask('/metrics'),
-    ask('/v3/cluster/member/list', {}),
-  ]);
-  const { health: isHealthy, reason = '' } = JSON.parse(health) as {
-    health: string;
-    reason?: string;
-  };
-  const {
-    dbSize = '0',
-    errors = [],
-    header,
-    message,
-    version,
-  } = JSON.parse(status) as StatusInJson;
-  const metric = (name: string): number | undefined => {
-    const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(metrics)?.[1];
-    return value === undefined ? undefined : Number(value);
-  };
-  const hasCompacted = (metric('etcd_debugging_mvcc_compact_revision') ?? 1) > 0;
-  const uncompacted = hasCompacted ? undefined : metric('etcd_debugging_mvcc_current_revision');
-  if (header === undefined) {
-    const { etcdserver } = JSON.parse(await ask('/version')) as { etcdserver: string };
-    throw new UserWanted(message, etcdserver, uncompacted);
-  }
-  const { members = [] } = JSON.parse(memberList) as { members?: readonly EtcdMember[] };
-  return {
-    isHealthy: isHealthy === 'true',
-    reason,
-    version,
-    clusterId: header.cluster_id,
-    memberId: header.member_id,
-    members,
-    alarms: ['NOSPACE', 'CORRUPT'].filter((alarm) => `${errors.join()} ${reason}`.includes(alarm)),
-    sizeBytes: Number(dbSize),
-    quotaBytes: metric('etcd_server_quota_backend_bytes'),
-    uncompacted,
-  };
-}
-
-/** Returns the body for any HTTP status, because an etcd without a quorum reports that with 503. */
-async function askHttp(
-  url: string,
-  path: string,
-  tls: EtcdTls,
-  signal: AbortSignal,
-  body?: object,
-): Promise<string> {
-  const request = url.startsWith('https:') ? requestHttps : requestHttp;
-  const method = body === undefined ? 'GET' : 'POST';
-  const asked = request(new URL(path, url), {
-    ...tls,
-    method,
-    signal,
-    agent: false,
-    lookup: socketLookup(),
-  });
-  asked.end(body === undefined ? undefined : JSON.stringify(body));
-  const [response] = (await once(asked, 'response')) as [IncomingMessage];
-  return await text(response);
+function reasonOf(error: unknown): string {
+  return readableReason(messageOf(error));
 }
 
 function megabytes(bytes: number): string {

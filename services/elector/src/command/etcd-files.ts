@@ -16,7 +16,7 @@ const readMsMax = 200;
  * Certificates are loaded only for `https://` endpoints, because the `--keys` folder may hold
  * certificates for an etcd that is not in use.
  */
-export function etcdPathsOf(options: EtcdCommandOptions): EtcdPaths {
+export function etcdPathsOf(options: Omit<EtcdCommandOptions, 'prefix'>): EtcdPaths {
   const usesTls = options.etcd.some((url) => url.startsWith('https://'));
   const { etcdCa: ca, etcdCert: cert, etcdKey: key } = usesTls ? keyPathsOf(options) : {};
   return { ca, cert, key, password: options.etcdPasswordFile };
@@ -40,7 +40,7 @@ export function openEtcdKeys(options: EtcdCommandOptions): KeyFiles {
 }
 
 export function etcdAccess(
-  { etcdUsername: username }: EtcdCommandOptions,
+  { etcdUsername: username }: Pick<EtcdCommandOptions, 'etcdUsername'>,
   keys: KeyFiles,
 ): EtcdAccess {
   let reading: Promise<void> | undefined;

@@ -59,7 +59,9 @@ export type EtcdCommandOptions = ParsedOptions<typeof etcdOptions> &
  * Checks that credentials for etcd come in pairs, and that no secret crosses the network in plain
  * text.
  */
-export function etcdProblems(options: EtcdCommandOptions): readonly OptionProblem[] {
+export function etcdProblems(
+  options: Omit<EtcdCommandOptions, 'prefix'>,
+): readonly OptionProblem[] {
   const { etcd, etcdPasswordFile, etcdUsername, insecure } = options;
   const { etcdCa, etcdCert, etcdKey } = keyPathsOf(options);
   const problems: OptionProblem[] = [];

@@ -4,6 +4,7 @@
  */
 export { electorLimits } from '../config.ts';
 export { electorCommand } from './elector-command.ts';
+export { etcdAccess, etcdPathsOf } from './etcd-files.ts';
 export { etcdOptions, etcdProblems } from './etcd-options.ts';
 export { onceCommand } from './once-command.ts';
 export { runCommand } from './run-command.ts';
