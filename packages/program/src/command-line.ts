@@ -19,6 +19,7 @@ export type CommandLine<Table extends OptionTable> =
       readonly kind: 'options';
       readonly options: ParsedOptions<Table>;
       readonly operands: readonly string[];
+      readonly flags: ReadonlySet<string>;
       /** Misspelt variables that were probably meant for this command. */
       readonly warnings: readonly string[];
     }
@@ -54,7 +55,7 @@ export function readCommandLine<const Table extends OptionTable>(
   if (problems.length === 0) problems.push(...(command.check?.(options) ?? []));
   if (problems.length > 0) return { kind: 'refused', problems };
   const warnings = misspeltVariables(table, env, programVariables);
-  return { kind: 'options', options, operands, warnings };
+  return { kind: 'options', options, operands, flags: new Set(given.keys()), warnings };
 }
 
 interface SplitArguments {

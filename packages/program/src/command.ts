@@ -129,6 +129,8 @@ export interface Command<Table extends OptionTable = OptionTable> {
 export interface CommandContext<Table extends OptionTable> {
   readonly options: ParsedOptions<Table>;
   readonly operands: readonly string[];
+  /** The flags on the command line, such as `--etcd`. Other options come from variables or defaults. */
+  readonly flags: ReadonlySet<string>;
   /** Herald's version. */
   readonly version: string;
   /** Writes an answer to standard output. */

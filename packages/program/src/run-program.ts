@@ -174,7 +174,7 @@ async function runCommand(
   command: Command,
   name: string,
   version: string,
-  { options, operands, warnings }: ParsedCommandLine,
+  { flags, options, operands, warnings }: ParsedCommandLine,
   io: ProgramIo,
 ): Promise<number> {
   const { note, noteError = note, onSecondSignal = () => undefined } = io;
@@ -215,6 +215,7 @@ async function runCommand(
       const context = {
         options,
         operands,
+        flags,
         version,
         print,
         note,

@@ -211,9 +211,12 @@ export async function startRuntime(
     },
   });
   const clusterPath = formatClusterPath(prefix, cluster);
+  // Only a cluster in plain text has no signatures.
+  const ownRaiseFlags = (): string =>
+    `--elector ${electorAddress} ${gossip.signingKeyId === '' ? '--insecure' : '--keys keys/operator'}`;
   const lineageTracker: LineageTracker = new LineageTracker({
     clusterPath,
-    electorAddress,
+    raiseFlags: extras.raiseFlags ?? ownRaiseFlags,
     elections: [...elections.keys()],
     etcd,
     id,

@@ -36,6 +36,7 @@ import type {
   Command,
   CommandContext,
   Environment,
+  OptionProblem,
   OptionTable,
   ParsedOptions,
   ProcessErrorCode,
@@ -271,15 +272,21 @@ const processErrors: Readonly<Record<ClientErrorCode, ProcessErrorCode>> = {
 
 /** Defines a command that queries a cluster. It validates the security options, and maps client errors to exit codes. */
 export function askCommand<const Table extends OptionTable & typeof security>(
-  command: Command<Table>,
+  command: Command<Table> & {
+    /** Whether it talks to no member, and so needs no more keys than `herald once` does. */
+    asksOnlyEtcd?(options: ParsedOptions<Table>): boolean;
+  },
 ): Command<Table> {
+  const keyProblems = (options: ParsedOptions<Table>): readonly OptionProblem[] => {
+    const choice = options as SecurityChoice;
+    const isKeyless = choice.keys === undefined && choice.tlsCert === undefined;
+    if (isKeyless && command.asksOnlyEtcd?.(options) === true) return [];
+    return securityProblems(choice, ['ca', 'cert', 'key', 'trustedKeys']);
+  };
   return {
     ...command,
     variables: (env, argv) => withRemembered(command.variables?.(env, argv) ?? env, argv),
-    check: (options) => [
-      ...securityProblems(options as SecurityChoice, ['ca', 'cert', 'key', 'trustedKeys']),
-      ...(command.check?.(options) ?? []),
-    ],
+    check: (options) => [...keyProblems(options), ...(command.check?.(options) ?? [])],
     run: async (context: CommandContext<Table>) => {
       try {
         return (await command.run(context)) ?? exitCodes.ok;

@@ -10,7 +10,7 @@ import type { Screen } from '../output.ts';
 import { askCommand, electionFilter, electionToRead } from './asking.ts';
 import type { Asking } from './asking.ts';
 import { onlyElection } from './known-elections.ts';
-import { askStored, hintFor, storedOptions, storedVariables } from './stored.ts';
+import { askStored, hintFor, namesEtcd, storedOptions, storedVariables } from './stored.ts';
 
 export const historyCommand = (asking: Asking) =>
   askCommand({
@@ -30,6 +30,7 @@ export const historyCommand = (asking: Asking) =>
     operands: '[election]',
     examples: ['herald history payments --insecure'],
     check: etcdProblems,
+    asksOnlyEtcd: namesEtcd,
     run: async (context) => {
       const { note, operands, options, print } = context;
       const [name = options.election, ...more] = operands;

@@ -9,11 +9,14 @@ import type { Transport } from '@herald/client';
 import { assertNever, parseAddress } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
+import { etcdOptions, etcdProblems } from '@herald/elector/command';
+import { raiseInEtcd } from '@herald/elector/raise-in-etcd';
 import { exitCodes, onOff, ProcessError, wholeNumber } from '@herald/program';
 import type { CommandContext, ParsedOptions } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { MemberList, RaiseLineageResponse } from '@herald/wire';
 import { formatFacts, toLine } from '../output.ts';
+import { hasFlag } from '../remembered.ts';
 import {
   askCommand,
   connect,
@@ -30,6 +33,8 @@ import type { Asking } from './asking.ts';
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 import { formatRoute, throughElector } from './route.ts';
+import type { Route } from './route.ts';
+import { namesEtcd, storedOptions } from './stored.ts';
 
 /** Added to the remaining validity of a leader's record, so that the record has certainly expired after the wait. */
 const waitMarginMs = 50;
@@ -60,7 +65,8 @@ const raiseOptions = {
   alone: {
     flag: '--alone',
     schema: onOff(),
-    description: 'Raise even if the elector knows no other member',
+    description:
+      'Raise even if the elector knows no other member, or with --etcd even if electors have led',
   },
   yes: {
     flag: '--yes',
@@ -71,9 +77,21 @@ const raiseOptions = {
   timeoutMs: timeout('60s'),
   json,
   ...security,
+  ...etcdOptions,
+  etcd: {
+    ...storedOptions.etcd,
+    description:
+      'Ask this member of etcd instead of an elector, as for a cluster that has only crontabs. The variable counts only if no member is named, and no elector listens on this machine',
+  },
+  cluster: storedOptions.cluster,
 } as const;
 
+const etcdVariables = new Set<string>(
+  [...Object.values(etcdOptions), storedOptions.cluster].map(({ env }) => env),
+);
+
 type RaiseOptions = ParsedOptions<typeof raiseOptions>;
+type RaiseContext = CommandContext<typeof raiseOptions>;
 
 export const raiseLineageCommand = (asking: Asking) =>
   askCommand({
@@ -82,60 +100,104 @@ export const raiseLineageCommand = (asking: Asking) =>
       'After etcd was restored, wiped or replaced: explains why electors refuse it, and with --yes lets all of them ' +
       'continue in a new lineage.',
     options: raiseOptions,
-    variables: joinOverrides('--elector', elector.env),
-    examples: ['herald lineage raise --elector 10.0.0.7:7400 --keys keys/operator --yes'],
-    run: async ({ note, options, print, signal: stopped }) => {
-      const { alone, atLeast, json: isJson, timeoutMs, yes } = options;
-      using limit = timeLimit(timeoutMs, stopped);
-      const { signal } = limit;
-      const asked = options.elector ?? (await chooseElector(asking, options, signal));
-      const endpoints = [asked, ...options.join];
-      const lists = await Promise.all(
-        endpoints.map((endpoint) => membersAt(endpoint, asking, options, signal)),
-      );
-      const [cluster, ...witnessed] = lists.map((list) => list.cluster);
-      const other = witnessed.find((each) => each !== cluster);
-      if (other !== undefined) {
-        const message = `the elector at ${asked} belongs to cluster ${cluster}, but --join names cluster ${other}: nothing was changed`;
-        throw new ProcessError('FAILED', message);
-      }
-      if (yes && !alone && options.join.length === 0 && lists.every(isAlone)) {
-        throw new ProcessError(
-          'FAILED',
-          `the elector at ${asked} knows of no other live member, so the newest leaders cannot be ` +
-            'checked: name a member with --join, or give --alone if none is left',
-        );
-      }
-      const { transport, trustedKeys } = connect(asking, options);
-      await using operator = createOperator({ elector: asked, transport, trustedKeys });
-      const status = await operator.status({ signal, timeoutMs });
-      const elections = status.elections.map((each) => each.election);
-      const call = {
-        signal,
-        timeoutMs,
-        dryRun: !yes,
-        knownLineage: await highestLineage(transport, endpoints, elections, signal),
-        ...(atLeast !== undefined && { atLeast }),
-      };
-      const found = await raiseWhenFree(note, () => operator.raiseLineage(call), yes, signal);
-      const route = throughElector(cluster, asked);
-      if (!isJson) note(formatRoute(route));
-      print(isJson ? toLine({ ...found, ...route }) : formatRaise(found));
-      if (!yes || found.outcome !== 'leader-lives') return exitCodes.ok;
-      throw new ProcessError(
-        'FAILED',
-        `after ${formatSpan(timeoutMs)} ${found.waitFor}: somebody renews that record. ` +
-          'Stop the elector that still uses the old etcd, and try again',
-      );
+    variables: (env, argv) => {
+      // An elector is asked whatever the variables for etcd hold.
+      const isNamed = hasFlag(argv, '--elector') || hasFlag(argv, '--join');
+      const kept = Object.entries(env).filter(([name]) => !isNamed || !etcdVariables.has(name));
+      return joinOverrides('--elector', elector.env)(Object.fromEntries(kept), argv);
     },
+    examples: [
+      'herald lineage raise --elector 10.0.0.7:7400 --keys keys/operator --yes',
+      'herald lineage raise --etcd https://10.0.0.5:2379 --keys keys/elector-1 --yes',
+    ],
+    asksOnlyEtcd: namesEtcd,
+    run: async (context) =>
+      (await isForEtcd(asking, context)) ? raiseDirectly(context) : raiseAtElector(asking, context),
   });
+
+/**
+ * `HERALD_ETCD` is also set for the electors of a machine, and they know more than etcd does. So
+ * the variable counts only if no member is named, and no elector's port is open here.
+ */
+async function isForEtcd(asking: Asking, { flags, options }: RaiseContext): Promise<boolean> {
+  if (flags.has('--etcd')) {
+    const other = ['--elector', '--join'].find((flag) => flags.has(flag));
+    if (other === undefined) return true;
+    throw new ProcessError('BAD_CONFIGURATION', `--etcd: cannot be combined with ${other}`);
+  }
+  if (!namesEtcd(options) || options.elector !== undefined || options.join.length > 0) return false;
+  return ((await asking.openPorts?.()) ?? []).length === 0;
+}
+
+async function raiseDirectly({ note, options, print }: RaiseContext): Promise<number> {
+  const [problem] = etcdProblems(options);
+  if (problem !== undefined) {
+    throw new ProcessError('BAD_CONFIGURATION', `${problem.field}: ${problem.message}`);
+  }
+  const { cluster, endpoint: address, found: answer } = await raiseInEtcd(options, options);
+  const found = { electorId: undefined, ...answer };
+  const route: Route = { cluster, via: { kind: 'etcd', address } };
+  if (!options.json) note(formatRoute(route));
+  print(options.json ? toLine({ ...found, ...route }) : formatRaise(found));
+  return exitCodes.ok;
+}
+
+async function raiseAtElector(asking: Asking, context: RaiseContext): Promise<number> {
+  const { flags, note, options, print, signal: stopped } = context;
+  const { alone, atLeast, json: isJson, timeoutMs, yes } = options;
+  using limit = timeLimit(timeoutMs, stopped);
+  const { signal } = limit;
+  const asked = options.elector ?? (await chooseElector(asking, options, signal));
+  const endpoints = [asked, ...options.join];
+  const lists = await Promise.all(
+    endpoints.map((endpoint) => membersAt(endpoint, asking, options, signal)),
+  );
+  const [cluster, ...witnessed] = lists.map((list) => list.cluster);
+  const other = witnessed.find((each) => each !== cluster);
+  if (other !== undefined) {
+    const message = `the elector at ${asked} belongs to cluster ${cluster}, but --join names cluster ${other}: nothing was changed`;
+    throw new ProcessError('FAILED', message);
+  }
+  if (flags.has('--cluster') && options.cluster !== cluster) {
+    const message = `the elector at ${asked} belongs to cluster ${cluster}, but --cluster names ${options.cluster}: nothing was changed`;
+    throw new ProcessError('FAILED', message);
+  }
+  if (yes && !alone && options.join.length === 0 && lists.every(isAlone)) {
+    throw new ProcessError(
+      'FAILED',
+      `the elector at ${asked} knows of no other live member, so the newest leaders cannot be ` +
+        'checked: name a member with --join, or give --alone if none is left',
+    );
+  }
+  const { transport, trustedKeys } = connect(asking, options);
+  await using operator = createOperator({ elector: asked, transport, trustedKeys });
+  const status = await operator.status({ signal, timeoutMs });
+  const elections = status.elections.map((each) => each.election);
+  const call = {
+    signal,
+    timeoutMs,
+    dryRun: !yes,
+    knownLineage: await highestLineage(transport, endpoints, elections, signal),
+    ...(atLeast !== undefined && { atLeast }),
+  };
+  const found = await raiseWhenFree(note, () => operator.raiseLineage(call), yes, signal);
+  const route = throughElector(cluster, asked);
+  if (!isJson) note(formatRoute(route));
+  print(isJson ? toLine({ ...found, ...route }) : formatRaise(found));
+  if (!yes || found.outcome !== 'leader-lives') return exitCodes.ok;
+  throw new ProcessError(
+    'FAILED',
+    `after ${formatSpan(timeoutMs)} ${found.waitFor}: somebody renews that record. ` +
+      'Stop the elector that still uses the old etcd, and try again',
+  );
+}
 
 /**
  * Repeats the request to raise the lineage for as long as an old leader may still be alive, or
  * until `signal` aborts. A dry run asks only once.
  */
 async function raiseWhenFree(
-  note: CommandContext<typeof raiseOptions>['note'],
+  note: RaiseContext['note'],
   raise: () => Promise<RaiseLineageResponse>,
   yes: boolean,
   signal: AbortSignal,
@@ -215,12 +277,16 @@ async function highestLineage(
 }
 
 /** Formats the elector's findings about etcd's history, and what the command did or would do. */
-function formatRaise(found: RaiseLineageResponse): string {
+function formatRaise(
+  found: Omit<RaiseLineageResponse, 'electorId'> & { readonly electorId: string | undefined },
+): string {
   const { clusterId, electorId, lineageBefore, outcome, raisedTo, revision, tierLineage } = found;
-  const head = `elector ${electorId}, etcd cluster ${clusterId} at revision ${revision}\n`;
+  const isDirect = electorId === undefined;
+  const inTier = isDirect ? '' : `, ${tierLineage} in the tier`;
+  const head = `${isDirect ? '' : `elector ${electorId}, `}etcd cluster ${clusterId} at revision ${revision}\n`;
   const rows: (readonly [string, string])[] = [
     ['found', found.trouble === '' ? 'nothing wrong' : found.trouble],
-    ['lineage', `${lineageBefore ?? 'none'} in etcd, ${tierLineage} in the tier`],
+    ['lineage', `${lineageBefore ?? 'none'} in etcd${inTier}`],
   ];
   if (found.waitMs > 0) {
     rows.push(['waits', `${found.waitFor}, for another ${formatSpan(found.waitMs, 'up')} at most`]);

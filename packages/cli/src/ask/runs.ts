@@ -13,7 +13,7 @@ import type { Asking } from './asking.ts';
 import { isOverdue } from './job-result.ts';
 import { formatJob, formatJobList } from './job-tables.ts';
 import { formatRoute } from './route.ts';
-import { askStored, hintFor, storedOptions, storedVariables } from './stored.ts';
+import { askStored, hintFor, namesEtcd, storedOptions, storedVariables } from './stored.ts';
 
 const runsOptions = {
   now: {
@@ -62,6 +62,7 @@ export const runsCommand = (asking: Asking) =>
       'herald runs nightly --keys keys/operator --now',
     ],
     check: etcdProblems,
+    asksOnlyEtcd: namesEtcd,
     run: async (context) => {
       const { note, operands, options, print } = context;
       const [name, ...more] = operands;

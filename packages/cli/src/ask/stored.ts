@@ -62,6 +62,10 @@ export const storedVariables = joinOverrides(
   storedOptions.cluster.env,
 );
 
+export function namesEtcd({ etcd }: { readonly etcd: readonly string[] }): boolean {
+  return etcd.length > 0;
+}
+
 type StoredContext = Pick<CommandContext<typeof storedOptions>, 'options' | 'signal'>;
 
 type Question<Answer> = (stored: StoredInEtcd) => Promise<Answer>;
@@ -81,7 +85,7 @@ export async function askStored<Answer>(
   question: Question<Answer>,
 ): Promise<Answered<Answer>> {
   const { options } = context;
-  if (options.etcd.length > 0) return askEtcd(options, question);
+  if (namesEtcd(options)) return askEtcd(options, question);
   if (options.join.length > 0) return askElectors(asking, context, question);
   try {
     return await askElectors(asking, context, question);

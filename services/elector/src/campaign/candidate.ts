@@ -45,7 +45,7 @@ export function candidatesPrefix(clusterPath: string, election: ElectionName): s
 
 /** The keys directly below an election's prefix. Deeper keys belong to other users. */
 export function directlyBelow(prefix: string, keys: readonly KeyHead[]): readonly KeyHead[] {
-  return keys.filter(({ key }) => !key.includes('/', prefix.length));
+  return keys.filter(({ key }) => key.startsWith(prefix) && !key.includes('/', prefix.length));
 }
 
 /** The key of the candidate that holds the lease. */

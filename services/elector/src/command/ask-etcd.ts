@@ -26,40 +26,60 @@ export interface StoredInEtcd {
   orderJob(request: JobOrderRequest): Promise<JobInfo>;
 }
 
-export async function askEtcdDirectly<Answer>(
-  options: EtcdCommandOptions & { readonly cluster: ClusterName | undefined },
+export type AskedEtcdOptions = EtcdCommandOptions & { readonly cluster: ClusterName | undefined };
+
+export function askEtcdDirectly<Answer>(
+  options: AskedEtcdOptions,
   ask: (etcd: StoredInEtcd, cluster: ClusterName) => Promise<Answer>,
+): Promise<Answer> {
+  return withEtcd(options, (open, cluster, by) => {
+    const etcd = open(options.etcd);
+    const asked = { clusterPath: formatClusterPath(options.prefix, cluster), etcd };
+    const stored: StoredInEtcd = {
+      elections: () => listElections(asked),
+      history: (election) => readHistory({ ...asked, election }, processClock.dayMs()),
+      jobs: () => listJobs(asked),
+      job: (election) => readJobInfo({ ...asked, election }),
+      forgetRuns: (election) => forgetRuns({ ...asked, election }, processClock.dayMs()),
+      orderJob: ({ election, order }) =>
+        giveOrder({ ...asked, election }, order, { by, atMs: processClock.dayMs() }),
+    };
+    return ask(stored, cluster);
+  });
+}
+
+/**
+ * Lets `use` open clients of etcd with a command's keys, and closes them afterwards.
+ *
+ * @throws ProcessError in place of an `ElectorError`
+ */
+export async function withEtcd<Answer>(
+  options: AskedEtcdOptions,
+  use: (
+    open: (endpoints: readonly string[]) => Etcd,
+    cluster: ClusterName,
+    operator: string,
+  ) => Promise<Answer>,
 ): Promise<Answer> {
   using keys = openEtcdKeys(options);
   const { cluster } = identityOf({ ...options, id: undefined }, keys.tls?.identity, 0);
   const { etcdCallTimeoutMs: callTimeoutMs } = defaults;
   const access = etcdAccess(options, keys);
-  using etcd = new Etcd({
-    endpoints: options.etcd,
-    access,
-    callTimeoutMs,
-    random: Math.random,
-  });
-  const asked = { clusterPath: formatClusterPath(options.prefix, cluster), etcd };
-  const by = operatorName(keys.tls?.identity.name);
+  const opened: Etcd[] = [];
+  const open = (endpoints: readonly string[]): Etcd => {
+    const etcd = new Etcd({ endpoints, access, callTimeoutMs, random: Math.random });
+    opened.push(etcd);
+    return etcd;
+  };
   try {
-    return await ask(
-      {
-        elections: () => listElections(asked),
-        history: (election) => readHistory({ ...asked, election }, processClock.dayMs()),
-        jobs: () => listJobs(asked),
-        job: (election) => readJobInfo({ ...asked, election }),
-        forgetRuns: (election) => forgetRuns({ ...asked, election }, processClock.dayMs()),
-        orderJob: ({ election, order }) =>
-          giveOrder({ ...asked, election }, order, { by, atMs: processClock.dayMs() }),
-      },
-      cluster,
-    );
+    return await use(open, cluster, operatorName(keys.tls?.identity.name));
   } catch (error) {
     if (!isElectorError(error)) throw error;
     const isAway = isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_TIMEOUT');
     const code = isAway ? 'DEPENDENCY_UNAVAILABLE' : 'FAILED';
     throw new ProcessError(code, `--etcd: ${error.message}`);
+  } finally {
+    for (const etcd of opened) etcd[Symbol.dispose]();
   }
 }
 

@@ -22,6 +22,7 @@ import {
 import type { Proposal } from '../campaign/candidate.ts';
 import { processClock } from '../time/clock.ts';
 import { startRuntime } from '../runtime.ts';
+import type { ElectorRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import { Etcd } from '../etcd/etcd.ts';
@@ -44,6 +45,7 @@ import type { RuntimeSettings } from '../options/settings.ts';
 import { waitForEtcd } from '../etcd/wait-for-etcd.ts';
 import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import { campaignOptions } from './elector-options.ts';
+import { formatEtcdFlags } from './etcd-flags.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { checkTimezone, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
@@ -139,9 +141,12 @@ export const onceCommand = defineCommand({
       const why = hold === undefined ? text : `it is ${describeHold(hold)}`;
       note(`herald once: ${election} was not run: ${why}\n`);
     };
+    const keys = context.own('keys', openEtcdKeys(options));
+    const settings = settingsOf(context, election, keys);
+    // The reader of cron's mail may have no elector, so a remedy has to go to etcd.
+    const etcdFlags = formatEtcdFlags(options, settings.cluster);
+    let lineage: ElectorRuntime['lineageTracker'] | undefined;
     try {
-      const keys = context.own('keys', openEtcdKeys(options));
-      const settings = settingsOf(context, election, keys);
       if (startedMs > calledMs) {
         logger.info({ due: new Date(startedMs) }, 'waiting for the next run');
         await processClock.sleep(startedMs - calledMs, signal);
@@ -168,7 +173,14 @@ export const onceCommand = defineCommand({
       const gossip = new LoneGossip(settings.cluster, settings.id, processClock);
       await using runtime = await startRuntime(settings, gossip, electorAddress, {
         isMember: false,
+        // The backup may be older than the last raise, and no member remembers that lineage.
+        raiseFlags: () => `${etcdFlags} --at-least ${Math.floor(calledMs / 60_000)}`,
       });
+      lineage = runtime.lineageTracker;
+      // Only an operator can end this refusal. A later one may be due to a single wrong endpoint.
+      if (lineage.refusal !== undefined) {
+        throw new ProcessError('FAILED', `${election} was not run: ${lineage.refusal}`);
+      }
       void aborted(signal).then(() => runtime.leave(planned));
       const [candidacy] = runtime.candidacies.values();
       assert(candidacy !== undefined, 'it takes part in one election');
@@ -203,7 +215,9 @@ export const onceCommand = defineCommand({
       if (!isElectorError(error)) throw error;
       const isAway = isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_REFUSED');
       const code = isAway ? 'DEPENDENCY_UNAVAILABLE' : 'FAILED';
-      throw new ProcessError(code, `${isAway ? '--etcd' : election}: ${error.message}`);
+      const text = error.message.replace(/herald runs \S+ --\w+$/, (it) => `${it} ${etcdFlags}`);
+      const cause = lineage?.refusal === undefined ? '' : `. ${lineage.refusal}`;
+      throw new ProcessError(code, `${isAway ? '--etcd' : election}: ${text}${cause}`);
     }
     return runner.exitCode ?? exitCodes.ok;
   },

@@ -3,8 +3,8 @@
  * raised the lineage. This module verifies the campaign's reads. The campaign writes only while the
  * mark (the key that identifies etcd's history) is unchanged.
  */
-export { LineageTracker } from './tracker.ts';
-export { lineageMax, markKey, readMark } from './judge.ts';
+export { LineageTracker, replaceMark } from './tracker.ts';
+export { judgeLineage, lineageMax, markKey, readMark } from './judge.ts';
 export { raiseLineage } from './raise.ts';
 export type { RaiseAnswer } from './raise.ts';
 export type { StateDisk } from './state-disk.ts';

@@ -11,7 +11,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
-import type { Address, ElectionName, NodeId, Version } from '@herald/core';
+import type { ElectionName, NodeId, Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Lapses } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
@@ -27,11 +27,11 @@ import { StateFile } from './state-file.ts';
 export interface LineageTrackerOptions {
   /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
-  /** Shown in the command that the refusal suggests. */
-  readonly electorAddress: Address;
+  /** The flags of the `herald lineage raise` that the refusal suggests. */
+  readonly raiseFlags: () => string;
   readonly elections: readonly ElectionName[];
   readonly etcd: Etcd;
-  readonly gossip: Pick<Gossip, 'leader' | 'signingKeyId'>;
+  readonly gossip: Pick<Gossip, 'leader'>;
   readonly id: NodeId;
   /**
    * The folder that stores etcd's latest revision for the next start. If undefined, a restart
@@ -72,7 +72,7 @@ export class LineageTracker {
    * earlier point never contains this write again.
    */
   #witness: Pick<EtcdKey, 'key' | 'modRevision'> | undefined;
-  #isMarking = false;
+  #marking: Promise<void> | undefined;
   #hasWarnedOfStatus = false;
 
   constructor(options: LineageTrackerOptions) {
@@ -130,12 +130,9 @@ export class LineageTracker {
   /** Tells operators why this elector neither campaigns nor publishes, and how to recover. */
   get refusal(): string | undefined {
     if (this.#refusal === undefined) return undefined;
-    const { electorAddress, gossip } = this.#options;
-    // Only a cluster in plain text has no signatures.
-    const access = gossip.signingKeyId === '' ? '--insecure' : '--keys keys/operator';
     return (
       `etcd's history was lost: ${this.#refusal.detail}. This elector neither campaigns nor publishes. ` +
-      `To continue with this etcd, run: herald lineage raise --elector ${electorAddress} ${access} --yes`
+      `To continue with this etcd, run: herald lineage raise ${this.#options.raiseFlags()} --yes`
     );
   }
 
@@ -245,19 +242,9 @@ export class LineageTracker {
     });
   }
 
-  /**
-   * Replaces the mark that was read with a new mark for `lineage`.
-   *
-   * @returns false if the mark has changed since the read, so nothing was written
-   */
-  async replaceMark({ clusterId, markKey }: LineageRead, lineage: number): Promise<boolean> {
-    const { etcd } = this.#options;
-    const log = await etcd.readRaftLog().catch(() => undefined);
-    // Read the revision after the log index, with a read that cannot be stale. An older revision
-    // would overstate the surplus (index minus revision), and all electors would refuse this etcd.
-    const { revision } = await etcd.readLineageThroughLog(this.markKey);
-    const mark = formatMark({ lineage, clusterId, surplus: log && log.index - revision });
-    return etcd.putMark(this.markKey, markKey?.modRevision ?? 0n, mark);
+  /** See the function `replaceMark`. */
+  replaceMark(read: LineageRead, lineage: number): Promise<boolean> {
+    return replaceMark(this.#options.etcd, this.markKey, read, lineage);
   }
 
   /**
@@ -284,8 +271,8 @@ export class LineageTracker {
     }
     const read = await this.#judge(first, before);
     // The start succeeds despite a refusal, so that an operator can send this elector the raise
-    // command.
-    if (this.#refusal !== undefined) return;
+    // command. `herald once` exits instead, and must first have told those that start later.
+    if (this.#refusal !== undefined) return this.#marking;
     // Write once at the start, to find out early whether the folder is usable.
     await this.remember(read.revision);
     // Earlier builds write the mark without the surplus (`judge.ts`). Add it, or a restore of etcd
@@ -358,8 +345,12 @@ export class LineageTracker {
     const read = await etcd.readLineageThroughLog(this.markKey, limits);
     let verdict = judgeLineage(read, before);
     // Also judge by the first read's raft log, because a restored etcd may have caught up in
-    // surplus and revision since then.
-    if (verdict.kind === 'accepted' && isDeepStrictEqual(read.markKey, doubt.read.markKey)) {
+    // surplus and revision since then. A restored copy at a wrong endpoint has the same mark, but
+    // its log says nothing about this etcd.
+    const isSameEtcd =
+      read.clusterId === doubt.read.clusterId &&
+      isDeepStrictEqual(read.markKey, doubt.read.markKey);
+    if (verdict.kind === 'accepted' && isSameEtcd) {
       verdict = judgeLineage({ ...read, raftLog: doubt.read.raftLog }, before);
     }
     if (verdict.kind === 'accepted' && verdict.accepted.lineage === this.lineage) {
@@ -399,7 +390,7 @@ export class LineageTracker {
     // An elector marks a new etcd when it starts, so a mark that is missing now has been removed.
     if (verdict.kind === 'unmarked') this.#refuse({ ...wiped, lineage: this.lineage });
     if (verdict.kind === 'lost') this.#refuse(verdict);
-    void this.#markAsLost(read);
+    this.#markAsLost(read);
   }
 
   /**
@@ -450,28 +441,48 @@ export class LineageTracker {
     for (const listener of this.#listeners) listener();
   }
 
-  async #markAsLost({ markKey }: LineageRead): Promise<void> {
+  #markAsLost({ markKey }: LineageRead): void {
     const refusal = this.#refusal;
     const mark = markKey && readMark(markKey.value);
     // Never write to another cluster, because it may belong to other users.
     const isToTell = refusal?.isElsewhere === false && mark?.lost === undefined;
-    if (!isToTell || this.#isMarking) return;
-    this.#isMarking = true;
+    if (!isToTell || this.#marking !== undefined) return;
     const { etcd, logger } = this.#options;
     const lineage = Math.max(refusal.lineage, mark?.lineage ?? 0);
     const value = formatLostMark(lineage, refusal.detail);
-    try {
-      await etcd.putMark(this.markKey, markKey?.modRevision ?? 0n, value);
-    } catch (error) {
-      // The write is tried again after the next read.
-      logger.debug({ err: error }, 'other electors were not told that the history was lost');
-    }
-    this.#isMarking = false;
+    this.#marking = etcd
+      .putMark(this.markKey, markKey?.modRevision ?? 0n, value)
+      .catch((error: unknown) => {
+        // The write is tried again after the next read.
+        logger.debug({ err: error }, 'other electors were not told that the history was lost');
+      })
+      .then(() => {
+        this.#marking = undefined;
+      });
   }
 
   #error(): ElectorError {
     return new ElectorError('HISTORY_LOST', this.#refusal?.detail ?? '');
   }
+}
+
+/**
+ * Replaces the mark that was read with a new mark for `lineage`.
+ *
+ * @returns false if the mark has changed since the read, so nothing was written
+ */
+export async function replaceMark(
+  etcd: Etcd,
+  key: string,
+  { clusterId, markKey }: LineageRead,
+  lineage: number,
+): Promise<boolean> {
+  const log = await etcd.readRaftLog().catch(() => undefined);
+  // Read the revision after the log index, with a read that cannot be stale. An older revision
+  // would overstate the surplus (index minus revision), and all electors would refuse this etcd.
+  const { revision } = await etcd.readLineageThroughLog(key);
+  const mark = formatMark({ lineage, clusterId, surplus: log && log.index - revision });
+  return etcd.putMark(key, markKey?.modRevision ?? 0n, mark);
 }
 
 const wiped = { detail: 'its marker key is gone, so it was wiped', isElsewhere: false };

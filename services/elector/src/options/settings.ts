@@ -95,6 +95,8 @@ export interface ElectorExtras {
   readonly changeLevel?: 'info' | 'warn';
   /** See `Profile.isMember`. */
   readonly isMember?: boolean;
+  /** See `LineageTrackerOptions.raiseFlags`. Default: those that name this elector. */
+  readonly raiseFlags?: () => string;
   /** See `StateFileOptions.waitMs`. */
   readonly stateWaitMs?: number | undefined;
   /**

@@ -136,7 +136,10 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     await etcdctl(etcd.endpoint, 'put', key, '{"herald":2}');
     await using a = once('a');
     assert.equal(await a.ended(), 1);
-    assert.match(a.stderr, /^herald once: nightly: \S+ holds no record of runs .* --forget$/);
+    assert.match(
+      a.stderr,
+      /^herald once: nightly: \S+ holds no record of runs .* --forget --etcd \S+ --cluster later --insecure$/,
+    );
   });
 
   test('reports a killed run in the next run, which begins anyway', async () => {
