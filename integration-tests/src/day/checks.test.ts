@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { judge, toSpans } from './checks.ts';
+import { judge, judgeCrontabs, toSpans } from './checks.ts';
 import type { Span } from './checks.ts';
 import type { Entry } from './programs/journal.ts';
 
@@ -78,4 +78,30 @@ describe('the checks of a day', () => {
       });
     }
   }
+});
+
+describe('the crontabs of a day', () => {
+  const line = (id: string, more?: Partial<Span>): Span => ({
+    kind: 'cron line',
+    id,
+    by: 'a',
+    startMs: 0,
+    endMs: 1,
+    ...more,
+  });
+  const run = (id: string): Span => line(id, { kind: 'run' });
+  const broken = (...spans: Span[]): string[] =>
+    judgeCrontabs(spans).flatMap(({ check, violations }) => (violations.length > 0 ? check : []));
+
+  it('pass if each due time from the first run on has one run', () => {
+    assert.deepEqual(broken(line('1'), line('2'), line('2'), run('2'), line('3'), run('3')), []);
+  });
+
+  it('fail if a line fails, or a due time has two runs or none', () => {
+    const failed = line('1', { reason: 'exit code 1' });
+    assert.deepEqual(broken(failed, run('1')), ['no cron line fails or sends mail']);
+    assert.deepEqual(broken(line('1'), run('1'), run('1')), ['no due time runs twice']);
+    assert.deepEqual(broken(line('1')), ['no due time is missed']);
+    assert.deepEqual(broken(run('1'), line('2'), run('3')), ['no due time is missed']);
+  });
 });

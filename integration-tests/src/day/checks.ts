@@ -58,6 +58,26 @@ export function judge(spans: readonly Span[], requests: readonly StopRequest[]):
   ];
 }
 
+/** The checks of a day with crontabs. */
+export function judgeCrontabs(spans: readonly Span[]): Verdict[] {
+  const lines = spans.filter(({ kind }) => kind === 'cron line');
+  const runs = spans.filter(({ kind }) => kind === 'run');
+  return [
+    { check: 'no cron line fails or sends mail', violations: cutWork(lines) },
+    { check: 'no due time runs twice', violations: repeatedWork(runs) },
+    { check: 'no due time is missed', violations: missedRuns(lines, runs) },
+  ];
+}
+
+/** At boot, a machine whose clock is behind may ask for the minute before the first run. That one is skipped. */
+function missedRuns(lines: readonly Span[], runs: readonly Span[]): Violation[] {
+  const ran = runs.map(({ id }) => id).sort();
+  const [first = ''] = ran;
+  return lines
+    .filter(({ id }) => id >= first && !ran.includes(id))
+    .flatMap((line) => violation(line, 'no machine ran it'));
+}
+
 function failedCalls(calls: readonly Span[], work: readonly Span[]): Violation[] {
   const ran = new Set(work.map(({ id }) => id));
   return calls.flatMap((call) => {

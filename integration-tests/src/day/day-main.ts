@@ -4,10 +4,12 @@
  * Three replicas of a service run with keys, the default lease and an etcd of three members, each in a network
  * namespace of its own. Long-lived clients POST to the leader with `client.fetch`, `withLeader` and a gRPC stub, some
  * rarely or in bursts. The seed draws a setting, the events and, for half of the days, one slow party (`plan.ts`). It
- * does not fix the timing. `--build COMMIT` tests a released build.
+ * does not fix the timing. A quarter of the days run in the production setting (`../production/`), with crontabs.
+ * `--build COMMIT` tests a released build.
  *
  * A day fails if a POST fails, runs twice or outlasts 10 s, if work is cut or overlaps that of another leadership, or
- * if a leadership ends although its replica is neither stopped nor asked to step down. Days with a busy service need
+ * if a leadership ends although its replica is neither stopped nor asked to step down, or if a crontab fails, or
+ * misses or repeats a run. Days with a busy service need
  * processor time to spare, because leases of 3 s are lost on an overloaded machine. So does a blue/green deployment
  * with slow callers and without nodes: it lies outside the conditions of docs/HANDOVER.md, and can lose a POST. Members of
  * etcd restart without the pause that docs/ETCD.md advises, unless the service is busy and has a password.
@@ -44,7 +46,7 @@ const [firstSeed, count] = [wholeNumber('seed', 0), wholeNumber('seeds', 1)];
 const parallel = Math.min(count, wholeNumber('parallel', 1));
 const { build } = values;
 if (build !== undefined && !(await hasCommit(build))) refuse(`this clone has no commit "${build}"`);
-for (const tool of ['unshare', 'ip', 'nft', 'python3']) {
+for (const tool of ['unshare', 'ip', 'nft', 'python3', 'faketime']) {
   if (spawnSync(tool, ['-V']).error)
     refuse(`a day needs Linux with "${tool}" on the PATH; see .ci/install-tools`);
 }

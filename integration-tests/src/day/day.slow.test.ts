@@ -12,6 +12,7 @@ const shortDay: DayPlan = {
     reach: 'all',
     turnMs: 0,
     hasPassword: false,
+    isProduction: true,
     ttlSeconds: 15,
     slowParty: { kind: 'pause', party: 'leader', afterMs: 0, ms: 1_000 },
   },
@@ -24,7 +25,7 @@ const shortDay: DayPlan = {
   ],
 };
 
-test('P12: on a short ordinary day, the packed packages fail no call and cut no work', async () => {
+test('P12: on a short ordinary day in the production setting, the packed packages fail no call and cut no work', async () => {
   await using project = await temporaryFolder('herald-day');
   await installProject(project.path);
   const lines: string[] = [];

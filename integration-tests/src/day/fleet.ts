@@ -1,32 +1,32 @@
 /** All processes of a day, and the events that happen to them. */
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { eventually, startEtcd, startProgram, TcpBalancer } from '@herald/testbed';
-import type { EtcdServer, Machine, OwnNetwork, Program } from '@herald/testbed';
+import { eventually, startProgram, TcpBalancer } from '@herald/testbed';
+import type { OwnNetwork, Program } from '@herald/testbed';
 import { isOk } from '../deploy/service.ts';
 import { toSpans } from './checks.ts';
 import type { Span, StopRequest } from './checks.ts';
 import { addRoundTrip } from './distance.ts';
-import { Keys } from './keys.ts';
+import type { Ground, Place } from './ground.ts';
 import type { DayEvent, Setting } from './plan.ts';
+import { untilPresented } from './presented.ts';
 import type { CallersOptions, Habit } from './programs/callers.ts';
 import type { CopyOptions } from './programs/copy.ts';
+import type { CrontabOptions } from './programs/crontab.ts';
 import { election, nowMs } from './programs/journal.ts';
 import type { Entry } from './programs/journal.ts';
 import { servicePorts } from './programs/service.ts';
 import { Replicas } from './replicas.ts';
 
 const ports = { elector: 7400, node: 7410, http: 9400 } as const;
-const heraldScript = 'node_modules/.bin/herald';
+export const heraldScript = 'node_modules/.bin/herald';
 const balancerAwayMs = 2_000;
 /** Longer than the default lease, so that calls cannot get through on a record from before the event. */
 const restMs = 4_000;
 /** The default lease, which is the distance that docs/ETCD.md asks for between two restarts of members. */
 const advisedRestartGapMs = 3_000;
 
-const etcdUser = { username: 'herald', password: 'not-a-secret' };
-/** An unused token ends within the rest between two events. A sign-in costs as much as by etcd's default. */
-const passwordFlags = ['--auth-token-ttl=3', '--bcrypt-cost=10'];
+const crontabs = ['cron-1', 'cron-2', 'cron-3'];
 
 const clients: readonly Habit[] = [
   { name: 'busy-1', way: 'fetch', pauseMs: 20, workMs: 30 },
@@ -53,37 +53,39 @@ export class DayFleet implements AsyncDisposable {
   readonly #network: OwnNetwork;
   readonly #project: string;
   readonly #setting: Setting;
-  readonly #keys: Keys;
+  readonly #ground: Ground;
   readonly #copies: Replicas;
   readonly #nodes: Replicas;
   readonly #balancer: TcpBalancer;
   readonly #entries: Entry[] = [];
   readonly #stepDowns: StopRequest[] = [];
-  #etcd: EtcdServer | undefined;
+  readonly #crontabs: Program[] = [];
+  #operator: Place | undefined;
   #callers: Program | undefined;
   #relay: Program | undefined;
   /** Whether the present event has not had its pause yet. */
   #isPauseDue = false;
   #pausing: Promise<void> | undefined;
 
-  /** @param folder An empty folder for the keys. */
-  constructor(network: OwnNetwork, project: string, folder: string, setting: Setting) {
+  constructor(network: OwnNetwork, ground: Ground, project: string, setting: Setting) {
     this.#network = network;
     this.#project = project;
     this.#setting = setting;
-    this.#keys = new Keys(folder, network.address, (...words) => this.#herald(...words));
+    this.#ground = ground;
     this.#copies = new Replicas(network, {
       name: 'copy',
       port: ports.elector,
       keepsFirstAddress: setting.seeds === 'list' && !setting.hasNodes,
-      start: (machine) => this.#startCopy(machine),
+      addPlace: (name) => ground.addPlace(name, 'elector'),
+      start: (place) => this.#startCopy(place),
       untilReady: (program) => program.logged('ready'),
     });
     this.#nodes = new Replicas(network, {
       name: 'node',
       port: ports.node,
       keepsFirstAddress: setting.seeds === 'list',
-      start: (machine) => this.#startNode(machine),
+      addPlace: (name) => ground.addPlace(name, 'node'),
+      start: (place) => this.#startNode(place),
       untilReady: (program, { name, address }) =>
         eventually(
           `${name} to be ready`,
@@ -111,18 +113,12 @@ export class DayFleet implements AsyncDisposable {
   }
 
   async start(): Promise<void> {
-    await this.#keys.issue();
-    this.#etcd = await startEtcd({
-      members: 3,
-      host: this.#network.address,
-      tls: this.#keys.etcdTls,
-      flags: this.#setting.hasPassword ? passwordFlags : [],
-    });
-    if (this.#setting.hasPassword) await this.#etcd.admitOnly(etcdUser, 'herald/');
     await this.#copies.start();
     if (this.#setting.hasNodes) await this.#nodes.start();
     await this.#balancer.start();
     this.#callers = await this.#startCallers();
+    this.#operator = await this.#ground.addPlace('operator', 'operator');
+    if (this.#setting.isProduction) for (const id of crontabs) await this.#startCrontab(id);
   }
 
   async cause(event: DayEvent): Promise<void> {
@@ -173,9 +169,12 @@ export class DayFleet implements AsyncDisposable {
 
   /** Lets calls and work end, so that the records are complete. */
   async stop(): Promise<void> {
-    await this.#callers?.stop();
+    const users = [...(this.#callers ? [this.#callers] : []), ...this.#crontabs];
+    // Only the crontab itself gets the signal, so that a line that has begun can end.
+    for (const crontab of this.#crontabs) crontab.signal('SIGTERM');
+    await Promise.all([this.#callers?.stop(), ...this.#crontabs.map((each) => each.ended())]);
     await Promise.all([this.#copies.stop(), this.#nodes.stop()]);
-    if (this.#callers && this.#callers.exit !== 0) throw new Error(this.#callers.describeEnd());
+    for (const program of users) if (program.exit !== 0) throw new Error(program.describeEnd());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -185,7 +184,7 @@ export class DayFleet implements AsyncDisposable {
       this.#balancer,
       this.#nodes,
       this.#copies,
-      this.#etcd,
+      ...this.#crontabs,
     ];
     for (const part of parts) await part?.[Symbol.asyncDispose]();
   }
@@ -198,7 +197,7 @@ export class DayFleet implements AsyncDisposable {
       callers: [this.#callers!],
       leader: [leader],
       standbys: this.#copies.programs.filter((each) => each !== leader),
-      etcd: this.#etcd!.members,
+      etcd: this.#ground.etcdMembers,
     }[slow.party];
     for (const each of paused) each.pause();
     await pause(slow.ms);
@@ -218,7 +217,7 @@ export class DayFleet implements AsyncDisposable {
   async #restartEtcd(): Promise<void> {
     const { hasPassword, turnMs } = this.#setting;
     const gapMs = hasPassword && turnMs > 0 ? advisedRestartGapMs : 0;
-    for (const member of this.#etcd!.members) {
+    for (const member of this.#ground.etcdMembers) {
       const gap = pause(gapMs);
       await member.stop();
       await member.start({ pollMs: 250 });
@@ -227,9 +226,9 @@ export class DayFleet implements AsyncDisposable {
   }
 
   async #renewCertificates(): Promise<void> {
-    await this.#keys.renew();
-    for (const place of this.#copies.places) await this.#keys.untilPresented('elector', place);
-    for (const place of this.#nodes.places) await this.#keys.untilPresented('node', place);
+    await this.#ground.renewKeys();
+    for (const place of this.#copies.places) await untilPresented(this.#ground, 'elector', place);
+    for (const place of this.#nodes.places) await untilPresented(this.#ground, 'node', place);
   }
 
   async #stepDown(): Promise<void> {
@@ -237,39 +236,42 @@ export class DayFleet implements AsyncDisposable {
       this.spans.findLast(({ kind, endMs }) => kind === 'leadership' && endMs === undefined),
     );
     const startMs = nowMs();
-    const access = ['--keys', this.#keys.of('operator'), '--join', this.#balancer.address];
-    await this.#herald('step-down', '--election', election, ...access).finally(() => {
+    const seeds = this.#ground.seedList(this.#balancer.address);
+    const access = ['--keys', this.#operator!.keys, '--join', seeds.join()];
+    await this.#asOperator('step-down', '--election', election, ...access).finally(() => {
       this.#stepDowns.push({ copy: leader.by, startMs, endMs: nowMs() });
     });
   }
 
-  #startCopy(machine: Machine): Program {
+  #startCopy(place: Place): Program {
+    const { machine, keys } = place;
     const options: CopyOptions = {
       id: machine.name,
       host: machine.address,
       electorPort: ports.elector,
-      etcd: this.#etcd!.endpoints,
-      etcdUser: this.#setting.hasPassword ? etcdUser : undefined,
-      keys: this.#keys.of('elector'),
+      etcd: this.#ground.etcd,
+      keys,
       turnMs: this.#setting.turnMs,
       ttlSeconds: this.#setting.ttlSeconds,
     };
-    return this.#startScript('copy.js', [JSON.stringify(options)], machine);
+    return this.#startScript('copy.js', [JSON.stringify(options)], place);
   }
 
-  #startNode(machine: Machine): Program {
-    const { name, address } = machine;
+  #startNode(place: Place): Program {
+    const { name, address } = place.machine;
+    const seeds = this.#ground.seedList(`copy:${ports.elector}`);
     const words = [
-      ...['node', '--id', name, '--keys', this.#keys.of('node'), '--join', `copy:${ports.elector}`],
+      ...['node', '--id', name, '--keys', place.keys, '--join', seeds.join()],
       ...['--listen', `${address}:${ports.node}`, '--http-listen', `${address}:${ports.http}`],
     ];
-    return this.#startScript(heraldScript, words, machine);
+    return this.#startScript(heraldScript, words, place);
   }
 
   async #startCallers(): Promise<Program> {
     const listed = this.#seedMembers.places.map(({ host, port }) => `${host}:${port}`);
     const seeds = this.#setting.seeds === 'list' ? listed : [this.#balancer.address];
-    const machine = await this.#network.machine('callers');
+    const place = await this.#ground.addPlace('callers', 'client');
+    const { machine, keys } = place;
     if (this.#setting.reach === 'seeds') {
       const hosts = seeds.map((seed) => seed.split(':')[0]).join(', ');
       await machine.dropOutgoing(
@@ -279,39 +281,45 @@ export class DayFleet implements AsyncDisposable {
     const slow = this.#setting.slowParty;
     if (slow?.kind === 'round trip') this.#relay = await addRoundTrip(machine, slow.ms);
     const options: CallersOptions = {
-      seeds,
-      keys: this.#keys.of('client'),
+      seeds: this.#ground.seedList(...seeds),
+      keys,
       clients,
       grpcAddresses: grpcAddresses(this.#network),
       turnMs: slow?.kind === 'turns' ? slow.ms : 0,
     };
-    return this.#startScript('callers.js', [JSON.stringify(options)], machine);
+    return this.#startScript('callers.js', [JSON.stringify(options)], place);
   }
 
-  async #herald(...words: readonly string[]): Promise<void> {
-    await using command = this.#startScript(heraldScript, words);
+  async #startCrontab(id: string): Promise<void> {
+    const place = await this.#ground.addPlace(id, 'elector');
+    const { endpoints, prefix = '' } = this.#ground.etcd;
+    const options: CrontabOptions = {
+      id,
+      variables: { HERALD_ETCD: endpoints.join(), HERALD_PREFIX: prefix, HERALD_KEYS: place.keys },
+    };
+    this.#crontabs.push(this.#startScript('crontab.js', [JSON.stringify(options)], place));
+  }
+
+  async #asOperator(...words: readonly string[]): Promise<void> {
+    await using command = this.#startScript(heraldScript, words, this.#operator!);
     if ((await command.ended()) !== 0) throw new Error(command.describeEnd());
   }
 
-  #startScript(script: string, words: readonly string[], on?: Machine): Program {
-    const program: Program = startProgram(
-      [process.execPath, join(this.#project, script), ...words],
-      {
-        name: on?.name ?? `herald ${words[0]}`,
-        on,
-        cwd: this.#project,
-        // The developer's own settings for Herald and Node must not reach the fleet.
-        env: { PATH: process.env['PATH'], XDG_CONFIG_HOME: this.#project },
-        onLog: (line) => {
-          if (line.msg !== 'began' && line.msg !== 'ended') return;
-          const entry = line as unknown as Entry;
-          this.#entries.push(entry);
-          if (!this.#isPauseDue || entry.kind !== 'leadership' || entry.msg !== 'ended') return;
-          this.#isPauseDue = false;
-          this.#pausing = this.#pauseSlowParty(program);
-        },
+  #startScript(script: string, words: readonly string[], { machine, node }: Place): Program {
+    const program: Program = startProgram([...node, join(this.#project, script), ...words], {
+      name: machine.name,
+      cwd: this.#project,
+      // The developer's own settings for Herald and Node must not reach the fleet.
+      env: { PATH: process.env['PATH'], XDG_CONFIG_HOME: this.#project },
+      onLog: (line) => {
+        if (line.msg !== 'began' && line.msg !== 'ended') return;
+        const entry = line as unknown as Entry;
+        this.#entries.push(entry);
+        if (!this.#isPauseDue || entry.kind !== 'leadership' || entry.msg !== 'ended') return;
+        this.#isPauseDue = false;
+        this.#pausing = this.#pauseSlowParty(program);
       },
-    );
+    });
     return program;
   }
 }

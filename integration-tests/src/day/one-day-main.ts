@@ -2,10 +2,12 @@
  * `node one-day-main.js PROJECT PLAN`: runs one day and prints its course. Exits with 1 if a check is broken or an event
  * fails. It is a program of its own because its network has no route to the registry from which the project is installed.
  */
-import { ownNetwork, temporaryFolder } from '@herald/testbed';
-import { judge } from './checks.ts';
+import { join } from 'node:path';
+import { ownNetwork } from '@herald/testbed';
+import { judge, judgeCrontabs } from './checks.ts';
 import type { Span, Verdict, Violation } from './checks.ts';
-import { DayFleet } from './fleet.ts';
+import { DayFleet, heraldScript } from './fleet.ts';
+import { plainGround, productionGround } from './ground.ts';
 import { describeEvent } from './plan.ts';
 import type { DayPlan } from './plan.ts';
 import { nowMs } from './programs/journal.ts';
@@ -46,8 +48,11 @@ function printVerdict({ check, violations }: Verdict): void {
   for (const { atMs, text } of violations.slice(0, violationsShownMax)) printAt(atMs, text);
 }
 
-await using folder = await temporaryFolder('herald-day-keys');
-await using fleet = new DayFleet(network, project, folder.path, setting);
+const herald = join(project, heraldScript);
+await using ground = await (setting.isProduction
+  ? productionGround(network, herald)
+  : plainGround(network, herald, setting.hasPassword));
+await using fleet = new DayFleet(network, ground, project, setting);
 
 async function step(title: string, act: () => Promise<void>): Promise<void> {
   const sinceMs = nowMs();
@@ -76,6 +81,7 @@ await fleet.stop().catch(addFailure);
 const verdicts = [
   { check: 'no event or process fails', violations: failures },
   ...judge(fleet.spans, fleet.stopRequests),
+  ...(setting.isProduction ? judgeCrontabs(fleet.spans) : []),
 ];
 for (const verdict of verdicts) printVerdict(verdict);
 if (verdicts.some(({ violations }) => violations.length > 0)) process.exitCode = 1;

@@ -9,7 +9,7 @@ test('a seed always draws the same day', () => {
 });
 
 test('the days have every setting and every event', () => {
-  assert.equal(new Set(days.map(({ setting }) => describeSetting(setting))).size, 32);
+  assert.equal(new Set(days.map(({ setting }) => describeSetting(setting))).size, 48);
   assert.equal(new Set(days.flatMap(({ events }) => events.map(describeEvent))).size, 10);
 });
 

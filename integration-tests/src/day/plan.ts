@@ -12,6 +12,8 @@ export interface Setting {
   readonly turnMs: number;
   /** etcd always has TLS. With a password, each of its members also forgets a token that is not used there. */
   readonly hasPassword: boolean;
+  /** The setting of `../production/`, with three crontabs. Its etcd knows users by their certificates. */
+  readonly isProduction: boolean;
   /** Default: that of Herald. */
   readonly ttlSeconds?: number;
   readonly slowParty?: SlowParty | undefined;
@@ -80,7 +82,8 @@ export function drawDay(seed: number, nodeMajor = parseInt(process.versions.node
   // A new setting is drawn last, so that a seed keeps its other settings and its events.
   const hasPassword = either(true, false);
   const slowParty = either(true, false) ? drawSlowParty(random, nodeMajor) : undefined;
-  return { setting: { ...setting, hasPassword, slowParty }, events: ordered };
+  const isProduction = !hasPassword && either(true, false);
+  return { setting: { ...setting, hasPassword, slowParty, isProduction }, events: ordered };
 }
 
 function drawSlowParty(random: () => number, nodeMajor: number): SlowParty {
@@ -102,13 +105,15 @@ export function describeSlowParty(slow: SlowParty | undefined): string {
   return slow === undefined ? 'no slow party' : `slow ${slow.party}: ${slow.kind} of ${slow.ms} ms`;
 }
 
-export function describeSetting({ hasNodes, seeds, reach, turnMs, hasPassword }: Setting): string {
+export function describeSetting(setting: Setting): string {
+  const { hasNodes, seeds, reach, turnMs, hasPassword, isProduction } = setting;
+  const etcd = hasPassword ? 'etcd with TLS and a password' : 'etcd with TLS';
   return [
     hasNodes ? 'with nodes' : 'without nodes',
     seeds === 'balanced' ? 'one balanced seed' : 'a list of seeds',
     reach === 'all' ? 'callers reach every member' : 'callers reach only seeds and service',
     turnMs === 0 ? 'an idle service' : `turns of ${turnMs} ms`,
-    hasPassword ? 'etcd with TLS and a password' : 'etcd with TLS',
+    isProduction ? 'the production setting with crontabs' : etcd,
   ].join(', ');
 }
 

@@ -20,6 +20,8 @@ export async function installProject(project: string, commit?: string): Promise<
   await writeFile(join(project, 'package.json'), JSON.stringify({ name: 'day', type: 'module' }));
   await run('npm', ['install', '--prefer-offline', '--no-audit', ...tarballs], { cwd: project });
   await cp(new URL('programs', import.meta.url), project, { recursive: true });
+  // In the production setting, another user runs the programs.
+  await run('chmod', ['-R', 'a+rX', project]);
 }
 
 /** Runs a day in a process and a network of its own. Resolves with whether all checks held. */

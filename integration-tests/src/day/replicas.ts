@@ -1,6 +1,7 @@
 /** Three processes of one program, each on its own machine, and the ways in which a platform replaces them. */
 import type { Machine, OwnNetwork, Program } from '@herald/testbed';
 import type { StopRequest } from './checks.ts';
+import type { Place } from './ground.ts';
 import type { OldAddress } from './plan.ts';
 import { nowMs } from './programs/journal.ts';
 
@@ -11,12 +12,12 @@ export interface ReplicaSpec {
   readonly port: number;
   /** Whether the first replica is restarted on its machine instead of moving to a new one. */
   readonly keepsFirstAddress: boolean;
-  readonly start: (machine: Machine) => Program;
+  readonly addPlace: (name: string) => Promise<Place>;
+  readonly start: (place: Place) => Program;
   readonly untilReady: (program: Program, machine: Machine) => Promise<unknown>;
 }
 
-interface Replica {
-  readonly machine: Machine;
+interface Replica extends Place {
   readonly program: Program;
 }
 
@@ -77,18 +78,18 @@ export class Replicas implements AsyncDisposable {
     await Promise.all(
       old.map(async (replica) => {
         await this.#remove(replica);
-        if (!moving.includes(replica)) await this.#add(replica.machine);
+        if (!moving.includes(replica)) await this.#add(replica);
         else if (oldAddress === 'is silent') await replica.machine.dropOutgoing();
       }),
     );
   }
 
-  async #add(on?: Machine): Promise<void> {
-    const machine = on ?? (await this.#network.machine(`${this.#spec.name}-${++this.#machines}`));
-    const program = this.#spec.start(machine);
+  async #add(on?: Place): Promise<void> {
+    const place = on ?? (await this.#spec.addPlace(`${this.#spec.name}-${++this.#machines}`));
+    const program = this.#spec.start(place);
     this.#programs.push(program);
-    await this.#spec.untilReady(program, machine);
-    this.#setReady([...this.#ready, { machine, program }]);
+    await this.#spec.untilReady(program, place.machine);
+    this.#setReady([...this.#ready, { ...place, program }]);
   }
 
   async #remove(replica: Replica): Promise<void> {

@@ -33,7 +33,7 @@ export type { TemporaryFolder } from './program/temporary-folder.ts';
 
 export type { EtcdKey, EtcdUser, TlsFiles } from './etcd/ask-etcd.ts';
 export type { EtcdCluster } from './etcd/etcd-cluster.ts';
-export type { EtcdMember } from './etcd/etcd-member.ts';
+export { EtcdMember } from './etcd/etcd-member.ts';
 export { startEtcdProxy } from './etcd/etcd-proxy.ts';
 export type { EtcdProxy } from './etcd/etcd-proxy.ts';
 export { startEtcd } from './etcd/etcd-server.ts';

@@ -11,14 +11,13 @@ import type { handleUnaryCall } from '@grpc/grpc-js';
 import { createElector, leaderGuard } from 'herald';
 import { begin, election } from './journal.ts';
 import { blockTurns, orders, servicePorts } from './service.ts';
-import type { Order } from './service.ts';
+import type { EtcdAccess, Order } from './service.ts';
 
 export interface CopyOptions {
   readonly id: string;
   readonly host: string;
   readonly electorPort: number;
-  readonly etcd: readonly string[];
-  readonly etcdUser?: { readonly username: string; readonly password: string } | undefined;
+  readonly etcd: EtcdAccess;
   readonly keys: string;
   readonly turnMs: number;
   readonly ttlSeconds?: number | undefined;
@@ -26,7 +25,7 @@ export interface CopyOptions {
 
 const loopWorkMs = 200;
 
-const { id, host, electorPort, etcd, etcdUser, keys, turnMs, ttlSeconds } = JSON.parse(
+const { id, host, electorPort, etcd, keys, turnMs, ttlSeconds } = JSON.parse(
   process.argv[2]!,
 ) as CopyOptions;
 
@@ -38,7 +37,8 @@ const elector = await createElector({
   id,
   elections: { [election]: `${host}:${servicePorts.http}` },
   listen: `${host}:${electorPort}`,
-  etcd: { endpoints: [...etcd], ...(etcdUser && { user: etcdUser }) },
+  etcd: { endpoints: [...etcd.endpoints], ...(etcd.user && { user: etcd.user }) },
+  ...(etcd.prefix !== undefined && { prefix: etcd.prefix }),
   keys,
   ...(ttlSeconds !== undefined && { ttlSeconds }),
 });

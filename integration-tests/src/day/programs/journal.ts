@@ -9,11 +9,14 @@ export const callLimitMs = 10_000;
 
 /** Something with a beginning and an end. Its kind and id identify it. */
 export interface Activity {
-  /** A `call` is a caller's POST, and `work` is what a copy does for a call or in its loop. */
-  readonly kind: 'call' | 'work' | 'leadership';
-  /** The work for a call has that call's id. */
+  /**
+   * A `call` is a caller's POST, and `work` is what a copy does for a call or in its loop. A `cron line` is one
+   * `herald once`, and a `run` is its command.
+   */
+  readonly kind: 'call' | 'work' | 'leadership' | 'cron line' | 'run';
+  /** The work for a call has that call's id. Cron lines and runs have their due time. */
   readonly id: string;
-  /** The name of the client or copy. */
+  /** The name of the client, copy or crontab. */
   readonly by: string;
   /** The epoch of the leadership in which work is done. */
   readonly epoch?: string;

@@ -3,6 +3,12 @@ import type { ServiceDefinition } from '@grpc/grpc-js';
 
 export const servicePorts = { http: 8080, grpc: 9090 } as const;
 
+export interface EtcdAccess {
+  readonly endpoints: readonly string[];
+  readonly user?: { readonly username: string; readonly password: string };
+  readonly prefix?: string;
+}
+
 /** The body of a call. The answer is its id. */
 export interface Order {
   readonly id: string;
