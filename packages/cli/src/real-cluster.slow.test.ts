@@ -76,3 +76,17 @@ test('doctor: reports only known faults of etcd in a healthy cluster, and finds 
   const wrong = findings.filter(({ remedy }) => remedy !== null).map(({ check }) => check);
   assert.deepEqual([...new Set(wrong)].sort(), ['etcd', 'member']);
 });
+
+test('lineage raise needs no --alone for a dead entry of --join, if other members live', async () => {
+  const [free] = await takeFreePorts(1);
+  const raise = await herald(
+    'operator',
+    'lineage',
+    'raise',
+    '--join',
+    `127.0.0.1:${free}`,
+    '--yes',
+  );
+  assert.equal(raise.exit, exitCodes.ok, raise.stderr);
+  assert.match(raise.stderr, /^note: a member is left out/);
+});

@@ -77,3 +77,19 @@ test('lineage raise waits for the last leader, and gives up on one that is renew
   assert.equal(late.code, exitCodes.failed);
   assert.match(late.stderr, /after 200 ms z may lead payments: somebody renews that record/);
 });
+
+test('lineage raise leaves out a dead entry of --join, unless only that member could know more', async () => {
+  const c = cluster();
+  const { version } = leader(9);
+  c.network.at('b:1').hold({ ...leader(9), version: { ...version, lineage: 5 } });
+  c.network.at('dead:1').behaviour = 'refuses';
+  const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--yes', '--join'];
+  const alone = await run(c, [...argv, 'dead:1,b:1']);
+  assert.deepEqual([alone.code, alone.stdout], [exitCodes.failed, '']);
+  assert.match(alone.stderr, /or give --alone/);
+
+  const done = await run(c, [...argv, 'dead:1,b:1', '--alone']);
+  assert.match(done.stdout, /raised to lineage 6/);
+  assert.match(done.stderr, /^note: a member is left out: .*dead:1/);
+  assert.equal((await run(c, [...argv, 'dead:1', '--alone'])).code, exitCodes.unavailable);
+});

@@ -4,7 +4,7 @@
  * also waits until the last leader that was elected in etcd's old history is gone.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createOperator } from '@herald/client';
+import { createOperator, HeraldClientError } from '@herald/client';
 import type { Transport } from '@herald/client';
 import { assertNever, parseAddress } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -20,6 +20,7 @@ import { hasFlag } from '../remembered.ts';
 import {
   askCommand,
   connect,
+  describeClientError,
   elector,
   join,
   joinOverrides,
@@ -41,7 +42,7 @@ const waitMarginMs = 50;
 /** Lineages are 32 bits wide on the wire. */
 const lineageMax = 2 ** 32 - 1;
 
-/** How long `chooseElector` waits for an elector that does not answer. */
+/** How long a member that does not answer is waited for, if others can stand in for it. */
 const answerMs = 5_000;
 
 const usualElector = '127.0.0.1:7400';
@@ -148,10 +149,12 @@ async function raiseAtElector(asking: Asking, context: RaiseContext): Promise<nu
   using limit = timeLimit(timeoutMs, stopped);
   const { signal } = limit;
   const asked = options.elector ?? (await chooseElector(asking, options, signal));
-  const endpoints = [asked, ...options.join];
-  const lists = await Promise.all(
-    endpoints.map((endpoint) => membersAt(endpoint, asking, options, signal)),
-  );
+  const [own, witnesses] = await Promise.all([
+    membersAt(asked, asking, options, signal),
+    askWitnesses(asking, context, signal),
+  ]);
+  const endpoints = [asked, ...witnesses.map(({ endpoint }) => endpoint)];
+  const lists = [own, ...witnesses.map(({ list }) => list)];
   const [cluster, ...witnessed] = lists.map((list) => list.cluster);
   const other = witnessed.find((each) => each !== cluster);
   if (other !== undefined) {
@@ -162,7 +165,9 @@ async function raiseAtElector(asking: Asking, context: RaiseContext): Promise<nu
     const message = `the elector at ${asked} belongs to cluster ${cluster}, but --cluster names ${options.cluster}: nothing was changed`;
     throw new ProcessError('FAILED', message);
   }
-  if (yes && !alone && options.join.length === 0 && lists.every(isAlone)) {
+  // A witness that was left out may be the only member that knows the newest leaders.
+  const isWitnessed = witnesses.length > 0 && witnesses.length === options.join.length;
+  if (yes && !alone && !isWitnessed && lists.every(isAlone)) {
     throw new ProcessError(
       'FAILED',
       `the elector at ${asked} knows of no other live member, so the newest leaders cannot be ` +
@@ -242,6 +247,35 @@ async function chooseElector(
   if (chosen !== undefined) return chosen.address;
   const message = `no elector that ${options.join.join(', ')} knows answers: name one with --elector`;
   throw new ProcessError('DEPENDENCY_UNAVAILABLE', message);
+}
+
+/**
+ * Asks the members of `--join`, and leaves out those that do not answer, with a note.
+ *
+ * @throws HeraldClientError if some are named, and none of them answers
+ */
+async function askWitnesses(
+  asking: Asking,
+  { note, options }: RaiseContext,
+  signal: AbortSignal,
+): Promise<readonly { readonly endpoint: string; readonly list: MemberList }[]> {
+  // Half of the time is left for the raise. A single witness has no stand-in, so it gets all of it.
+  const shareMs = Math.min(answerMs, Math.ceil(options.timeoutMs / 2));
+  const limited = options.join.length > 1 ? { ...options, timeoutMs: shareMs } : options;
+  const silences: HeraldClientError[] = [];
+  const answers = options.join.map(async (endpoint) => {
+    try {
+      return [{ endpoint, list: await membersAt(endpoint, asking, limited, signal) }];
+    } catch (error) {
+      if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;
+      silences.push(error);
+      return [];
+    }
+  });
+  const witnesses = (await Promise.all(answers)).flat();
+  if (silences[0] !== undefined && witnesses.length === 0) throw silences[0];
+  for (const error of silences) note(`note: a member is left out: ${describeClientError(error)}\n`);
+  return witnesses;
 }
 
 async function membersAt(
