@@ -24,6 +24,9 @@ import {
 import type { Order, Orders } from './orders.ts';
 import { formatJob, jobKey, readJob } from './record.ts';
 
+/** The shortest interval of a schedule. A run that is dated further ahead is what `forgetRuns` is for. */
+const clockLeadMsMax = 60_000;
+
 /**
  * Holds or releases a job, or orders a run. An order that is in force already changes nothing.
  *
@@ -83,12 +86,15 @@ export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInf
   const lineage = readMark(mark.value)?.lineage ?? 0;
   if (held !== undefined) {
     // If the record is unreadable, its schedule is unknown. The next leader fills in its own.
-    const { schedule = '', timezone = '' } = readJob(held.value) ?? {};
+    const { runs = [], schedule = '', timezone = '' } = readJob(held.value) ?? {};
+    // The last run may be due a moment from now, because its machine's clock is ahead of this one.
+    const lastMs = runs.at(-1)?.dueMs ?? 0;
+    const isJustRun = lastMs >= nowMs && lastMs < nowMs + clockLeadMsMax;
     const record = {
       schedule,
       timezone,
       lineage,
-      sinceMs: nowMs,
+      sinceMs: isJustRun ? lastMs + 1 : nowMs,
       hasBegun: true,
       runs: [],
     } as const;

@@ -114,6 +114,11 @@ export const lists = [
     edits: [['P11.6', 'an older elector is not noticed', '  refuseOlder(asked, proposals);', '']],
   },
   {
+    file: 'give-order.ts',
+    tests: ['./give-order'],
+    edits: [['P11.3', 'a clock that is behind repeats a run', 'isJustRun ? lastMs + 1 : ', '']],
+  },
+  {
     file: 'job-snapshot.ts',
     tests: ['../../simulation/calls'],
     edits: [['P11.1', 'a record that went back is believed', 'if (!isOld ||', 'if (true ||']],
