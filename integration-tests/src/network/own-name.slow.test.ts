@@ -47,6 +47,9 @@ test('each port that the name puts on loopback gets a warning, and stays there',
     await eventually('three warnings', () => flags()?.length === 3);
     assert.deepEqual(flags()?.toSorted(), ['--dns-listen', '--http-listen', '--listen']);
   }
+  await using doctor = start(`doctor --listen app-1:7430 --etcd ${etcd.endpoint}`);
+  await doctor.ended();
+  assert.match(doctor.stdout, /ok +name app-1: note: no other machine can reach app-1:7430/);
   assert.doesNotMatch(trial.stdout, /no other machine/);
   await assert.rejects(fetch('http://app-1:7401/livez'));
 });

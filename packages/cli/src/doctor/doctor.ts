@@ -38,7 +38,7 @@ import { checkEtcd, checkLocalEtcd } from './etcd.ts';
 import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkMember } from './members.ts';
-import { checkNames } from './names.ts';
+import { checkListenNames, checkNames } from './names.ts';
 import { checkLimits, checkPort } from './system.ts';
 
 /** The default etcd of electors. Nodes need no etcd, so most machines have none. */
@@ -89,6 +89,8 @@ const checks: readonly Check[] = [
   members,
   etcd,
   ports,
+  ({ options: { etcd: urls, insecure, join, listen } }) =>
+    checkListenNames(listen, { insecure, others: [...urls, ...join] }),
   () => Promise.resolve(checkLimits()),
 ];
 

@@ -1,7 +1,9 @@
-/** Checks how long this machine takes to look up the host names of members and of etcd. */
+/** Checks how this machine looks up host names: how long it takes, and whether one means loopback. */
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { bareHost } from '@herald/core';
+import { warnOfLoopbackNames } from '@herald/program';
+import type { ListenAddress } from '@herald/program';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
 import { lookUpPatiently, slowLookUpAdvice, slowLookUpMs } from '@herald/wire/look-up-host';
 import { finding } from './finding.ts';
@@ -31,4 +33,17 @@ export async function checkNames(
   };
   const names = new Set(hosts.filter((host) => isIP(bareHost(host)) === 0));
   return (await Promise.all([...names].map(check))).flat();
+}
+
+/** Notes what a member would warn of, if it listened on these addresses and dialled `others`. */
+export async function checkListenNames(
+  addresses: readonly ListenAddress[],
+  network: Parameters<typeof warnOfLoopbackNames>[1],
+): Promise<Finding[]> {
+  const notes: Finding[] = [];
+  const byHost = Object.fromEntries(addresses.map((address) => [address.host, address]));
+  await warnOfLoopbackNames(byHost, network, (host, text) => {
+    notes.push(finding('name', host, `note: ${text}`));
+  });
+  return notes;
 }
