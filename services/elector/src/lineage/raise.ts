@@ -8,11 +8,15 @@
 import { formatVersion, recordStatus, validForMs } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
-import { ElectorError } from '../errors.ts';
+import { ElectorError, isElectorError } from '../errors.ts';
+import { isConnectionTrouble } from '../etcd/etcd-errors.ts';
 import type { Etcd, LineageRead } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
 import type { LineageTracker } from './tracker.ts';
 import { lineageMax, readMark } from './judge.ts';
+
+/** Enough to pass two dead endpoints in a row. */
+const looksMax = 3;
 
 export interface RaiseContext {
   readonly lineageTracker: LineageTracker;
@@ -34,13 +38,13 @@ export async function raiseLineage(
   by?: string,
 ): Promise<RaiseAnswer> {
   const { lineageTracker, logger } = context;
-  const read = await lineageTracker.look();
+  const read = await look(lineageTracker);
   const found = describe(context, read, request);
   if (found.outcome !== 'would-raise' || request.dryRun) return found;
 
   const { lineageBefore, raisedTo, trouble } = found;
   if (!(await lineageTracker.replaceMark(read, raisedTo))) {
-    const { markKey } = await lineageTracker.look();
+    const { markKey } = await look(lineageTracker);
     // The mark also changes when an elector records a loss in it. That is no competing raise, so
     // try again.
     if (markKey !== undefined && readMark(markKey.value)?.lost !== undefined) {
@@ -49,8 +53,23 @@ export async function raiseLineage(
     throw new ElectorError('FENCED', 'the lineage was changed at the same time; try again');
   }
   logger.warn({ by, lineageBefore, raisedTo, trouble }, 'lineage raised by an operator');
-  await lineageTracker.look();
+  await look(lineageTracker);
   return { ...found, outcome: 'raised' };
+}
+
+/**
+ * An elector that refuses etcd keeps moving to the next endpoint, so it may be at a dead one. It
+ * then does not believe the spares, which belong to another cluster. A failed read moves it on.
+ */
+async function look(tracker: LineageTracker): Promise<LineageRead> {
+  for (let count = 1; ; count++) {
+    try {
+      return await tracker.look();
+    } catch (error) {
+      const isAtDeadEndpoint = isElectorError(error) && isConnectionTrouble(error);
+      if (!isAtDeadEndpoint || tracker.refusal === undefined || count === looksMax) throw error;
+    }
+  }
 }
 
 function describe(

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { compareVersions, parseNodeId } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
-import { eventually } from '@herald/testbed';
+import { eventually, takeFreePorts } from '@herald/testbed';
 import { election } from '../test-support/contest.ts';
 import { order, Scene } from '../test-support/lineage-scene.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
@@ -183,6 +183,18 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     );
     assert.equal(watch.overlaps, 0);
     scene.assertForwardOnly();
+  });
+
+  test('succeeds at an elector that has a dead endpoint, wherever it is in its list', async () => {
+    await using scene = await Scene.start();
+    const [port] = await takeFreePorts(1);
+    const moreEndpoints = [`http://127.0.0.1:${port}`];
+    const a = await scene.join('a', { moreEndpoints });
+    await scene.leader();
+    await scene.etcd.restore(await scene.etcd.snapshot());
+    await scene.untilAllRefuse(/it belongs to cluster|marked by/);
+    // Its own reads move it between the endpoints while the last record expires.
+    assert.equal((await scene.raise(a)).raisedTo, 1);
   });
 
   test('succeeds only once if two requests arrive together', async () => {
