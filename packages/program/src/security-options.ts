@@ -96,7 +96,7 @@ export const etcdTlsOptions = {
   etcdCa: file(
     '--etcd-ca',
     'HERALD_ETCD_CA',
-    "Authorities of etcd's certificate (PEM); default: those of the system",
+    "Authorities of etcd's certificate (PEM); default: Node's built-in ones, and those in NODE_EXTRA_CA_CERTS",
     'etcd',
   ),
   etcdCert: file('--etcd-cert', 'HERALD_ETCD_CERT', 'Client certificate for etcd (PEM)', 'etcd'),

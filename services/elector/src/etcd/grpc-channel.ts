@@ -56,11 +56,11 @@ const channelOptions = {
   'grpc.keepalive_timeout_ms': 5_000,
 } as const;
 
-/** For `https://` endpoints, etcd3 uses the system's CAs if it is given none. */
+/** For `https://` endpoints, etcd3 uses Node's built-in CAs if it is given none. */
 function credentialsOf(tls: EtcdTls | undefined): Pick<IOptions, 'credentials'> {
   const { ca, cert, key } = tls ?? {};
   if (ca === undefined && cert === undefined) return {};
-  // Without a CA grpc-js uses the system's, although etcd3's type requires one.
+  // Without a CA grpc-js uses Node's, although etcd3's type requires one.
   const rootCertificate = (ca === undefined ? undefined : Buffer.from(ca)) as Buffer;
   if (cert === undefined || key === undefined) return { credentials: { rootCertificate } };
   const [privateKey, certChain] = [Buffer.from(key), Buffer.from(cert)];

@@ -24,7 +24,7 @@ export interface EtcdOptions {
   readonly endpoints: string | readonly string[];
   /**
    * For `https`: CA, client certificate and key as PEM text. A function is called for each new connection. Default: the
-   * files for etcd in the folder `keys`, or else the system's CAs.
+   * files for etcd in the folder `keys`, or else Node's built-in CAs.
    */
   readonly tls?: EtcdTls | (() => EtcdTls);
   /** User and password, if etcd requires them. A function is called for each login. */
