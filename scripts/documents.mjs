@@ -9,7 +9,6 @@
  *   ```js run x.mjs    is run as it stands; its types are checked as far as they follow from ours
  *   ```sh doctor       one `herald doctor`, which may find nothing wrong but the version of the etcd on the PATH
  *   ```sh env          variables that all later blocks have
- *   ```crontab run     the command of each line, with the crontab's variables other than PATH
  *   ```lua file        is there for other blocks
  *   ```ts excerpt      stands word for word in examples/payments, whose own tests run it
  *   ```ts check a.ts   any of them may be saved under a name, for other blocks to import or run (as `node a.js`)
@@ -20,10 +19,11 @@
  * reader does not, such as an etcd, stands in such a block inside an HTML comment, or in `scripts/pages/` if it is long.
  * A comment that begins with `before` or `after`, directly beside a block, adds lines to that block only.
  * `<!-- include PAGE.md -->` stands for the blocks of a page that the reader is told to follow at that point, and
- * `PAGE.md#a-heading` for those from that heading on.
+ * `PAGE.md#a-heading` for those of one section. `PAGE.md#x.sh` is the one block of that name.
  *
- * The machines of examples, 10.0.0.N, are all this one: what runs gets the address 127.0.0.N, and listens where it says that
- * others reach it.
+ * A page whose blocks name their machines, as in `sh run on=21`, is a guide. It runs as printed, and
+ * `integration-tests/manual/guide.mjs` explains its further marks. On any other page, the machines of examples,
+ * 10.0.0.N, are all this one: what runs gets the address 127.0.0.N, and listens where it says that others reach it.
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn, spawnSync } from 'node:child_process';
@@ -60,39 +60,63 @@ export const pages = folders
   .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
   .filter((path) => path.endsWith('.md'));
 
-export const documents = pages
-  .map((path) => ({ path, blocks: blocksOf(withIncludes(path)) }))
+/** Finds a block with its `before` and `after`, or an action of a guide. */
+const STEP = new RegExp(
+  [
+    '(?:^ *<!-- before\\n(?<first>(?:(?!-->).)*?) *-->\\n+)?',
+    '^(?<indent> *)```(?<language>\\w+) (?<use>check|run|doctor|start|file|env)(?<words> [^\\n]+)?\\n',
+    '(?<text>.*?)^\\k<indent>```$',
+    '(?:\\n+ *<!-- after\\n(?<last>(?:(?!-->).)*?) *-->)?',
+    '|^ *<!-- (?<action>copy|hand out|stop|restart) (?<operands>[^\\n]+) -->$',
+  ].join(''),
+  'gms',
+);
+
+/** A guide for the choices that the samples of SETUP.md do not take. */
+const UNPRINTED = 'scripts/pages/guides/setup-choices.md';
+
+export const documents = [...pages, UNPRINTED]
+  .map(readDocument)
   .filter(({ blocks }) => blocks.length > 0);
 
 export const isRun = ({ blocks }) => blocks.some(({ use }) => use === 'run' || use === 'start');
 
-function withIncludes(path) {
-  const include = /^<!-- include ([^\s#]+)(?:#(\S+))? -->$/gm;
-  return readFileSync(path, 'utf8').replaceAll(include, (_, other, heading) => {
-    const page = readFileSync(join(dirname(path), other), 'utf8');
-    if (heading === undefined) return page;
-    return page.slice(new RegExp(`^#+ ${heading.replaceAll('-', ' ')}$`, 'im').exec(page).index);
-  });
+function readDocument(path) {
+  const steps = Array.from(withIncludes(path).matchAll(STEP), stepOf);
+  const blocks = steps.filter(({ action }) => action === undefined);
+  const isGuide = blocks.some(({ on }) => on !== undefined);
+  for (const block of isGuide ? [] : blocks) {
+    if (block.use !== 'check' && block.use !== 'file') block.text = onOneMachine(block.text);
+  }
+  return { path, steps, blocks, isGuide };
 }
 
-function blocksOf(page) {
-  const before = '(?:^<!-- before\\n((?:(?!-->).)*?)-->\\n+)?';
-  const after = '(?:\\n+<!-- after\\n((?:(?!-->).)*?)-->)?';
-  const block =
-    '^```(\\w+) (check|run|doctor|start|file|env)(?: ([^=\\n]+?))?(?: needs=(\\S+))?\\n(.*?)^```$';
-  const all = page.matchAll(new RegExp(before + block + after, 'gms'));
-  return [...all].map(([, first = '', language, use, name, needs, text, last = ''], index) => {
-    const file = name ?? `block-${index}.${language}`;
-    const isRun = use !== 'check' && use !== 'file';
-    const whole = `${first}${text}${last}`;
-    return {
-      language,
-      use,
-      file,
-      needs: needs?.split(',') ?? [],
-      text: isRun ? onOneMachine(whole) : whole,
-    };
-  });
+function withIncludes(path, part) {
+  const page = readFileSync(path, 'utf8');
+  const include = /^ *<!-- include ([^\s#]+)(?:#(\S+))? -->$/gm;
+  return (part === undefined ? page : partOf(page, part)).replaceAll(include, (_, other, name) =>
+    withIncludes(join(dirname(path), other), name),
+  );
+}
+
+function partOf(page, name) {
+  const section = `^## ${name.replaceAll('-', ' ')}$.*?(?=^## |(?!.))`;
+  const block = `^\`\`\`\\w+ file ${name}\\b.*?^\`\`\`$`;
+  return new RegExp(`${section}|${block}`, 'ims').exec(page)[0];
+}
+
+function stepOf({ groups }, index) {
+  const { action, operands, first = '', indent, language, use, words = '', last = '' } = groups;
+  if (action !== undefined) return { action, operands };
+  const list = (name) => new RegExp(` ${name}=(\\S+)`).exec(words)?.[1].split(',');
+  return {
+    language,
+    use,
+    file: /^ ([^\s=]+)(?!\S)/.exec(words)?.[1] ?? `block-${index}.${language}`,
+    needs: list('needs') ?? [],
+    on: list('on'),
+    text: `${first}${groups.text}${last}`.replaceAll(new RegExp(`^${indent}`, 'gm'), ''),
+  };
 }
 
 /** Rewrites each example address to one of this machine, and moves new folders into the page's folder. */
@@ -101,12 +125,10 @@ function onOneMachine(text) {
     .replaceAll('mktemp -d', 'mktemp -dp.')
     .replaceAll(/\b10\.0\.0\.(?=\d)/g, '127.0.0.')
     .replaceAll(/--advertise (\S+)/g, '--advertise $1 --listen $1')
-    .replaceAll(/HERALD_ADVERTISE=(\S+)/g, '$& HERALD_LISTEN=$1')
-    .replaceAll("advertise: 'own-address'", "advertise: '127.0.0.1:24742'")
     .replaceAll(/advertise: ('[^']+')/g, 'advertise: $1, listen: $1');
 }
 
-const folderOf = (home, { path }) => join(home, path.replaceAll('/', '-'));
+export const folderOf = (home, { path }) => join(home, path.replaceAll('/', '-'));
 
 /** Writes all blocks into `home`, which has the packages in its `node_modules`, and compiles them. */
 export async function compile(home, ...options) {
@@ -172,17 +194,15 @@ export async function runPage(t, home, document) {
       for (const [, name, value] of text.matchAll(/(\w+)=(\S+)/g)) options.env[name] = value;
       continue;
     }
-    const program = programOf(language, file, text);
+    const program = programOf({ language, file, text });
     if (use === 'run' || use === 'doctor') {
       await untilEtcdServes(started);
-      const attempt = use === 'run' ? runScript : runDoctor;
-      await succeed(() => attempt(program, options)).catch((error) => {
-        throw new Error([error.message, ...started.map(describeProgram)].join('\n'));
+      await runBlock(use, program, options).catch((error) => {
+        throw new Error([error.message, error.stdout, ...started.map(describeProgram)].join('\n'));
       });
     }
     if (use !== 'start') continue;
-    for (const line of program.replaceAll('\\\n', '').split('\n')) {
-      if (!/^[^#]/.test(line)) continue;
+    for (const line of linesOf(program)) {
       if (!startsEtcd(line)) await untilEtcdServes(started);
       const log = `${cwd}-${started.length}.log`;
       const output = openSync(log, 'a');
@@ -193,12 +213,16 @@ export async function runPage(t, home, document) {
   for (const each of started) assert.equal(each.child.exitCode, null, describeProgram(each));
 }
 
-const startsEtcd = (line) => /^(sh )?etcd\b|--etcd-only/.test(line);
+/** The commands of a `start` block. */
+export const linesOf = (program) => program.replaceAll('\\\n', '').match(/^[^#\n].*/gm);
+
+export const startsEtcd = (line) => /^(sh )?etcd\b|--etcd-only/.test(line);
+export const ETCD_SERVES = /ready +(to serve client|at http)/;
 
 /** A reader sees etcd come up before going on. An elector waits for it only ten seconds, and then ends. */
 async function untilEtcdServes(started) {
   for (const etcd of started.filter(({ line }) => startsEtcd(line))) {
-    const isReady = () => /ready +(to serve client|at http)/.test(readFileSync(etcd.log, 'utf8'));
+    const isReady = () => ETCD_SERVES.test(readFileSync(etcd.log, 'utf8'));
     const isSettled = () => isReady() || etcd.child.exitCode !== null;
     await eventually(`"${etcd.line}" to serve`, isSettled, { timeoutMs: BLOCK_MS });
     assert.ok(isReady(), describeProgram(etcd));
@@ -210,18 +234,19 @@ function describeProgram({ line, log, child }) {
   return `--- "${line}" ${state}, and last printed:\n${readFileSync(log, 'utf8').slice(-1_000)}`;
 }
 
-function programOf(language, file, text) {
+export function programOf({ language, file, text }) {
   if (language === 'ts') return `node ${file.replace(/ts$/, 'js')}`;
-  if (language === 'js') return `node ${file}`;
-  if (language !== 'crontab') return text;
-  // The crontab's PATH is dropped, because `herald` is installed elsewhere here. A test of the elector runs the
-  // unmodified crontab under real cron.
-  return text.replaceAll(/^PATH=.*\n|^(\S+ +){5}/gm, '').replaceAll(/^\w+=/gm, 'export $&');
+  return language === 'js' ? `node ${file}` : text;
+}
+
+/** Runs a `run` or `doctor` block until it succeeds. `options.enter` is a command prefix that leads to another machine. */
+export function runBlock(use, program, options) {
+  return succeed(() => (use === 'doctor' ? runDoctor : runScript)(program, options));
 }
 
 function runScript(program, options) {
   const limited = { ...options, timeout: BLOCK_MS };
-  if (process.env.HERALD_TEST_SHELL !== 'zsh') return execute('bash', ['-ec', program], limited);
+  if (process.env.HERALD_TEST_SHELL !== 'zsh') return launch(['bash', '-ec', program], limited);
   return paste('zsh', `set -e\n${program}`, limited);
 }
 
@@ -229,9 +254,14 @@ function runScript(program, options) {
 export function paste(shell, text, options) {
   const flags = { bash: ['--norc', '--noediting', '-i'], zsh: ['--no-rcs', '--no-zle', '-i'] };
   // In a session of its own, the shell cannot take over the terminal of the tests.
-  const running = execute('setsid', ['--wait', shell, ...flags[shell]], options);
+  const running = launch(['setsid', '--wait', shell, ...flags[shell]], options);
   running.child.stdin.end(`{\n${text}\n} </dev/null\nexit $?\n`);
   return running;
+}
+
+function launch(words, { enter = [], ...options }) {
+  const [command, ...args] = [...enter, ...words];
+  return execute(command, args, options);
 }
 
 async function runDoctor(command, options) {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { before, describe, it } from 'node:test';
-import { startEtcd } from '@herald/testbed';
+import { runProgram, startEtcd } from '@herald/testbed';
 import { compile, documents, execute, isRun, runPage } from '../../scripts/documents.mjs';
 import { project, runsJob, scratch } from '../packaging/installing.mjs';
 import { assemblePackage } from '../../scripts/pack.mjs';
@@ -116,7 +116,16 @@ describe('what the documents show, with only the package `herald` installed', ()
     assert.match(stdout, /^herald_elector_leading\{election="a".*\} 1$/m);
   });
 
-  for (const document of documents.filter(isRun)) {
+  for (const document of documents.filter((each) => isRun(each) && !each.isGuide)) {
     it(`works: ${document.path}`, (t) => runPage(t, home, document));
+  }
+
+  for (const { path, blocks } of documents.filter(({ isGuide }) => isGuide)) {
+    it(`works as printed, on several machines: ${path}`, async (t) => {
+      await runPage(t, home, { path, blocks: blocks.filter(({ on }) => on?.includes('build')) });
+      const guide = 'integration-tests/manual/guide.mjs';
+      const { exit, stderr } = await runProgram([process.execPath, guide, path, home]);
+      assert.equal(exit, 0, stderr);
+    });
   }
 });

@@ -24,7 +24,7 @@ import { KeyFiles, keyPathsIn, parseSigningKey, partyPathsIn } from '@herald/wir
 
 const page = readFileSync(new URL('../../../docs/CERTIFICATES.md', import.meta.url), 'utf8');
 const [, recipe = ''] = page.split('## A folder was lost');
-const [, script = ''] = /```sh run\n(.*?)```/s.exec(recipe) ?? [];
+const [, script = ''] = /```sh run[^\n]*\n(.*?)```/s.exec(recipe) ?? [];
 const copiedFolders = Array.from(recipe.matchAll(/^\d\. Copy `(.+?)`/gm), ([, name = '']) => name);
 
 test('the recipe for a lost folder fails no call, and shuts that folder out', async () => {
@@ -113,7 +113,7 @@ test('the recipe for a lost folder fails no call, and shuts that folder out', as
   })();
 
   try {
-    await shell(script.replace(/^herald certs .*/m, '$& --etcd etcd-1'));
+    await shell(script.replace(/--etcd .*/, '--etcd etcd-1'));
     assert.deepEqual(copiedFolders, ['step-1', 'step-2', 'new-keys']);
     for (const folder of copiedFolders) {
       const holders = [clientKeys, ...copies.map(({ keys }) => keys)];

@@ -1,9 +1,9 @@
-/** Herald beside Debian's real cron: the same lines are due at the same times, and the manual's crontab works. */
+/** Herald beside Debian's real cron: the same lines are due at the same times. */
 import assert from 'node:assert/strict';
-import { copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { heraldProgram, runHerald, startEtcd, temporaryFolder } from '@herald/testbed';
+import { temporaryFolder } from '@herald/testbed';
 import { startCron, whyNoCron } from '../test-support/real-cron.ts';
 import { Schedule } from './schedule.ts';
 
@@ -38,7 +38,7 @@ const moments = [
 test('a schedule is due when cron fires, and at no other time', { skip }, async () => {
   await using folder = await temporaryFolder('herald-cron');
   const crontab = lines.map((line, index) => `${line} echo ${index} >>fired`).join('\n');
-  await using cron = await startCron(folder.path, crontab, 'UTC');
+  await using cron = await startCron(folder.path, crontab);
   const file = join(folder.path, 'fired');
   const fired = lines.map((): number[] => []);
   for (const atMs of moments) {
@@ -60,45 +60,3 @@ test('a schedule is due when cron fires, and at no other time', { skip }, async 
       assert.deepEqual({ line, times: format(times) }, byCron);
   }
 });
-
-test(
-  'the crontab of docs/JOBS.md runs its job, for the time at which cron fires',
-  { skip },
-  async () => {
-    await using folder = await temporaryFolder('herald-cron');
-    const at = (...names: string[]): string => join(folder.path, ...names);
-    const names = ['--cluster', 'prod', '--elector', 'elector-1', '--etcd', '127.0.0.1'];
-    const certs = await runHerald(['certs', ...names, '--out', at('keys')]);
-    assert.equal(certs.exit, 0, certs.stderr);
-    const own = at('keys', '127.0.0.1');
-    const files = {
-      ca: join(own, 'ca.pem'),
-      cert: join(own, 'cert.pem'),
-      key: join(own, 'cert.key'),
-    };
-    await using etcd = await startEtcd({ tls: { server: files, client: files } });
-
-    // As after `npm install --global`. The link would point at itself if Node is in the folder that this one replaces.
-    await mkdir(at('bin'));
-    const place = dirname(process.execPath) === '/usr/local/bin' ? copyFile : symlink;
-    await place(process.execPath, at('bin', 'node'));
-    const herald = `#!/bin/sh\nexec node '${heraldProgram()}' "$@" >mail 2>&1\n`;
-    await writeFile(at('bin', 'herald'), herald, { mode: 0o755 });
-    await writeFile(at('weekly.sh'), '#!/bin/sh\necho "$HERALD_DUE"\n', { mode: 0o755 });
-
-    const page = await readFile(new URL('../../../../docs/JOBS.md', import.meta.url), 'utf8');
-    const crontab = /^```crontab.*?\n(.*?)^```$/ms.exec(page)![1]!;
-    const timeZone = 'America/New_York';
-    const here = crontab.replace('https://10.0.0.1:2379', etcd.endpoint);
-    await using cron = await startCron(folder.path, here, timeZone);
-    await cron.visit(Date.parse('2027-01-03T04:00:00-05:00'));
-
-    const mail = await readFile(at('mail'), 'utf8');
-    assert.match(mail, /^\d\S+Z\n$/);
-    const due = new Date(mail.trim());
-    assert.match(
-      due.toLocaleString('en', { timeZone, weekday: 'short', hour: 'numeric' }),
-      /^Sun,? 4\sAM$/,
-    );
-  },
-);

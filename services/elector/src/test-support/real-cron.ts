@@ -40,7 +40,6 @@ mount --bind pam /etc/pam.d/cron
 crontab crontab
 mount -t tmpfs cron /dev/shm
 library=$(faketime -f +0 printenv LD_PRELOAD)
-mount --bind bin /usr/local/bin
 exec env LD_PRELOAD="$library" FAKETIME_TIMESTAMP_FILE="$PWD/time" FAKETIME_FMT=%s FAKETIME_NO_CACHE=1 NO_FAKE_STAT=1 ${cron} -f -L 0`;
 
 export interface RealCron extends AsyncDisposable {
@@ -54,18 +53,14 @@ export interface RealCron extends AsyncDisposable {
   visit(atMs: number): Promise<void>;
 }
 
-/** @param folder The jobs' home folder. Its `bin` is their /usr/local/bin. */
-export async function startCron(
-  folder: string,
-  crontab: string,
-  timezone: string,
-): Promise<RealCron> {
+/** @param folder The jobs' home folder. */
+export async function startCron(folder: string, crontab: string): Promise<RealCron> {
   const marks = join(folder, 'marks');
   const setClock = async (atMs: number): Promise<void> => {
     await writeFile(join(folder, 'time.new'), `${atMs / 1_000}\n`);
     await rename(join(folder, 'time.new'), join(folder, 'time'));
   };
-  for (const each of [marks, join(folder, 'bin')]) await mkdir(each, { recursive: true });
+  await mkdir(marks);
   // Cron starts the jobs of a minute in a row, so all have begun when the first and the last have.
   const [first, last] = ['first', 'last'].map((name) => `* * * * * : >marks/${name}`);
   const lines = [`HOME=${folder}`, '@reboot : >marks/ready', first, crontab, last, ''];
@@ -74,7 +69,7 @@ export async function startCron(
   const program = startProgram(['unshare', '--mount', 'sh', '-c', enterScript], {
     name: 'cron',
     cwd: folder,
-    env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', TZ: timezone },
+    env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', TZ: 'UTC' },
   });
   const untilJobsEnd = async (...names: readonly string[]): Promise<void> => {
     const haveBegun = async (): Promise<boolean> => {
