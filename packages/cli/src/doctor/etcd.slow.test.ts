@@ -102,6 +102,9 @@ test('each dead entry is reported, as are members that are left out, the peer po
   const peer = (await etcd.ctl('member', 'list')).split(', ')[3] ?? '';
   assert.match(await doctor('--insecure', '--etcd', peer), /^wrong .* not as the client port/);
 
+  await etcd.replaceByLearner(etcd.members[2]!);
+  assert.match(await doctor('--insecure', '--etcd', etcd.endpoints.join()), /^skipped .* learner/m);
+
   for (const member of etcd.members.slice(1)) await member.stop('SIGKILL');
   assert.match(await doctor(...first), /^wrong \S+ is not healthy/m);
 });
