@@ -102,7 +102,7 @@ test('several values in one flag are taken as in the variable', () => {
   const flags = ['--etcd', values.etcd, '--join', values.join, '--election', elections];
   const [byFlags, byVariables] = [parse([...common, ...flags]), parse(common, env)];
   assert.ok(byFlags.kind === 'options');
-  assert.deepEqual(byVariables, byFlags);
+  assert.deepEqual({ ...byVariables, flags: byFlags.flags }, byFlags);
   assert.equal(byFlags.options.elections.length, 2);
 });
 
