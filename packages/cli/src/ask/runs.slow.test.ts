@@ -70,42 +70,6 @@ describe('herald runs', { concurrency: 2 }, () => {
     );
   });
 
-  test('an elector takes the orders, and logs who gave them', async () => {
-    await using elector = startHerald([
-      ...[
-        'run',
-        '--id',
-        'a',
-        '--listen',
-        '127.0.0.1:0',
-        '--log-level',
-        'info',
-        '--etcd',
-        etcd.endpoint,
-        '--cluster',
-        'ordered',
-      ],
-      ...['--election', 'yearly', '--schedule', '@yearly', '--', 'sh', '-c', 'exit 3'],
-    ]);
-    const join = ['--join', String((await elector.logged('elector ready'))['address'])];
-    await elector.logged('waiting for the next run');
-    assert.equal((await ask('yearly', '--now', ...join)).exit, 0);
-    const { by, order } = await elector.logged('order for a job taken from an operator');
-    assert.equal(order, 'run');
-    assert.match(String(by), /^127\.0\.0\.1/);
-    await elector.logged('run ended');
-    const listed = await ask(...join);
-    assert.equal(listed.exit, 5);
-    assert.match(listed.stdout, /^yearly .* on a +failed: exit code 3 /m);
-    assert.match(
-      (await ask('yearly', '--hold', ...join)).stdout,
-      /Z, ordered by 127.*\n.* held by 127/,
-    );
-    const refused = await ask('yearly', '--now', ...join);
-    assert.equal(refused.exit, 1);
-    assert.match(refused.stderr, /Release it first: herald runs yearly --release/);
-  });
-
   test('an order needs the name of a job, and cannot be combined with another order', async () => {
     const [nameless, both] = await Promise.all([ask('--hold'), ask('nightly', '--hold', '--now')]);
     assert.deepEqual([nameless.exit, both.exit], [2, 2]);

@@ -1,4 +1,4 @@
-/** Tests the single checks of `herald doctor`. `real-cluster.slow.test.ts` tests the whole command. */
+/** Tests the single checks of `herald doctor`. `integration-tests/src/production/` tests the whole command. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';

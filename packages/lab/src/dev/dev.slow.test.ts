@@ -1,6 +1,6 @@
 /** `herald dev` as a process: what it reports, and that nothing is left of it however it ends. */
 import assert from 'node:assert/strict';
-import { mkdir, readdir, readFile, symlink } from 'node:fs/promises';
+import { mkdir, readdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -64,25 +64,6 @@ describe('herald dev', { skip }, () => {
       await eventually('the data of etcd to be deleted', async () => !(await hasEtcd()));
     });
   }
-
-  it('--once shows the main job, writes the report, and ends with 0', async () => {
-    await using folder = await temporaryFolder('herald-dev-report');
-    const json = join(folder.path, 'report.json');
-    await using dev = startDev('--once', '--lose-nodes', 'off', '--json', json);
-    assert.equal(await dev.ended(), 0, dev.stdout + dev.stderr);
-    assert.ok(!dev.stdout.includes('\u001b'), 'plain text when not to a terminal');
-    const { changes } = JSON.parse(await readFile(json, 'utf8')) as {
-      readonly changes: readonly { readonly cause: string; readonly reached: number }[];
-    };
-    assert.deepEqual(
-      changes.map(({ cause, reached }) => [cause, reached]),
-      [
-        ['elected', 4],
-        ['crash', 4],
-        ['step-down', 4],
-      ],
-    );
-  });
 
   it('leaves no process and no file when it is killed', async () => {
     await using dev = startDev();

@@ -49,27 +49,6 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     return { begun, elector, file, once, runs };
   };
 
-  test('runs on one machine with its exit code, and the others exit silently with 0', async () => {
-    const { begun, file, once, runs } = newJob('three');
-    await using a = once('a');
-    await using b = once('b');
-    await using c = once('c');
-    const all = [a, b, c];
-    const one = await begun(...all);
-    assert.equal(one.stdout, `due ${due}`);
-    for (const other of all.filter((each) => each !== one)) {
-      assert.deepEqual([await other.ended(), other.stdout, other.stderr], [0, '', '']);
-    }
-    await writeFile(file, '3');
-    assert.deepEqual([await one.ended(), one.stderr], [3, '']);
-    await using late = once('late');
-    assert.deepEqual([await late.ended(), late.stdout, late.stderr], [0, '', '']);
-    assert.deepEqual(
-      (await runs()).map(({ detail, result }) => [result, detail]),
-      [['failed', 'exit code 3']],
-    );
-  });
-
   test('reports a start that no run belongs to, as when cron has another time zone', async () => {
     const { file, once } = newJob('zone');
     await writeFile(file, '0');
