@@ -16,12 +16,14 @@ const refused = new Error('14 UNAVAILABLE: connect ECONNREFUSED 10.0.0.0:1');
 
 /** An address reaches cluster 1, unless `members` has another cluster id or a fault for it. */
 function start(t: TestContext, given: Record<string, readonly string[]>, isAccepted = true) {
-  const names = new Map<string, readonly string[] | 'ENOTFOUND'>(Object.entries(given));
+  const names = new Map<string, readonly string[] | 'ENOTFOUND' | 'EAI_AGAIN'>(
+    Object.entries(given),
+  );
   const members = new Map<string, 'refuses' | 'cut off' | '2'>();
   const lookUps = t.mock.method(dns, 'lookup', async (host: string) => {
     await nextTurn();
     const found = names.get(host) ?? 'ENOTFOUND';
-    if (found === 'ENOTFOUND') throw Object.assign(new Error('no such name'), { code: found });
+    if (typeof found === 'string') throw Object.assign(new Error('no such name'), { code: found });
     return found.map((address) => ({ address, family: isIP(address) }));
   });
   /** The addresses that each connection was given. */
@@ -165,6 +167,21 @@ test('P15.8: another etcd at an address that the name server confirms is shown t
   f.reconnect();
   assert.equal(await f.read(), b);
 });
+
+for (const [failure, isShown] of [
+  ['EAI_AGAIN', true],
+  ['ENOTFOUND', false],
+] as const) {
+  test(`P15.8: after ${failure}, another etcd at the address in use is ${isShown ? 'shown' : 'passed over'}`, async (t) => {
+    const f = start(t, { 'one.test': [a] });
+    await f.read();
+    f.names.set('one.test', failure);
+    f.members.set(a, '2');
+    f.reconnect();
+    if (isShown) assert.equal(await f.read(), a);
+    else await assert.rejects(f.read(), /another cluster answers at its last address/);
+  });
+}
 
 test('the spares are looked up one at a time, past an unknown name, until the session ends', async (t) => {
   const f = start(t, { 'a.test': [a], 'dead.test': [], 'b.test': [b], 'c.test': [c] });

@@ -31,6 +31,11 @@ interface Name {
   readonly host: string;
   /** The last answer of the name server; empty before the first. */
   kept: Addresses;
+  /**
+   * Whether `kept` was found for a dial, and the name has not been reported missing since. Otherwise
+   * it is only a guess, which must not bring another etcd to the elector.
+   */
+  isConfirmed: boolean;
   /** The addresses that connections have used, the most recent last. */
   used: Addresses;
   /** The error code of the last look-up, if that failed. */
@@ -48,7 +53,13 @@ export class EtcdAddresses {
     this.#isAccepted = isAccepted;
     for (const endpoint of endpoints) {
       const host = bareHost(hostOf(endpoint)).toLowerCase();
-      this.#names.set(endpoint, { host, kept: [], used: [], failure: undefined });
+      this.#names.set(endpoint, {
+        host,
+        kept: [],
+        isConfirmed: false,
+        used: [],
+        failure: undefined,
+      });
     }
   }
 
@@ -83,7 +94,7 @@ export class EtcdAddresses {
   async lookUpSpares(): Promise<void> {
     for (const name of this.#names.values()) {
       if (this.#isClosed) return;
-      if (isIP(name.host) === 0 && name.kept.length === 0) await refresh(name);
+      if (isIP(name.host) === 0 && name.kept.length === 0) await refresh(name, false);
     }
   }
 }
@@ -92,8 +103,6 @@ export class EtcdAddresses {
 export class Dial implements Dialling {
   readonly #name: Name;
   readonly #isAccepted: () => boolean;
-  /** The addresses that the name server has given since this connection was opened. */
-  readonly #confirmed = new Set<string>();
   #order: Addresses | undefined;
   #peer: string | undefined;
 
@@ -104,9 +113,7 @@ export class Dial implements Dialling {
 
   readonly find: Dialling['find'] = async (host, onMoved) => {
     const { kept } = this.#name;
-    void refresh(this.#name).then((fresh) => {
-      for (const address of fresh) this.#confirmed.add(address);
-    });
+    void refresh(this.#name, true);
     const moved = (addresses: Addresses): void => onMoved?.(this.#arrange(addresses));
     const isKept = kept.length > 0 && this.#isAccepted();
     return this.#arrange(
@@ -131,7 +138,8 @@ export class Dial implements Dialling {
    */
   forgetIfUnconfirmed(): string | undefined {
     const [name, peer = ''] = [this.#name, this.#peer];
-    if (this.#order?.includes(peer) !== true || this.#confirmed.has(peer)) return undefined;
+    const isConfirmed = name.isConfirmed && name.kept.includes(peer);
+    if (isConfirmed || this.#order?.includes(peer) !== true) return undefined;
     name.kept = name.kept.filter((address) => address !== peer);
     forgetAddresses(name.host);
     return peer;
@@ -171,14 +179,14 @@ export class Dial implements Dialling {
   }
 }
 
-/** Asks the name server, and records its answer. Resolves with no address if it fails. */
-async function refresh(name: Name): Promise<Addresses> {
+/** Asks the name server, and records its answer or its failure. */
+async function refresh(name: Name, isForDial: boolean): Promise<void> {
   try {
     name.kept = await lookUpAfresh(name.host);
+    name.isConfirmed ||= isForDial;
     name.failure = undefined;
-    return name.kept;
   } catch (error) {
     name.failure = (error as NodeJS.ErrnoException).code ?? messageOf(error);
-    return [];
+    if (name.failure === 'ENOTFOUND') name.isConfirmed = false;
   }
 }

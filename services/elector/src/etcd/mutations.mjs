@@ -15,14 +15,14 @@ export const lists = [
       [
         'P2.4',
         'an etcd at an unconfirmed address may replace the accepted one',
-        'this.#confirmed.has(peer)) return',
-        'true) return',
+        'if (isConfirmed ||',
+        'if (true ||',
       ],
       [
         'P2.4',
         'a restored etcd at a confirmed address is passed over',
-        ' || this.#confirmed.has(peer)',
-        '',
+        'if (isConfirmed ||',
+        'if (false ||',
       ],
       ['P2.4', 'a start dials the address of a name that is gone', ' && this.#isAccepted()', ''],
     ],
