@@ -82,7 +82,7 @@ const raiseOptions = {
   etcd: {
     ...storedOptions.etcd,
     description:
-      'Ask this member of etcd instead of an elector, as for a cluster that has only crontabs. The variable counts only if no member is named, and no elector listens on this machine',
+      'Ask this member of etcd instead of an elector, as for a cluster that has only crontabs. The variables for etcd count only together with this flag',
   },
   cluster: storedOptions.cluster,
 } as const;
@@ -102,9 +102,9 @@ export const raiseLineageCommand = (asking: Asking) =>
       'continue in a new lineage.',
     options: raiseOptions,
     variables: (env, argv) => {
-      // An elector is asked whatever the variables for etcd hold.
-      const isNamed = hasFlag(argv, '--elector') || hasFlag(argv, '--join');
-      const kept = Object.entries(env).filter(([name]) => !isNamed || !etcdVariables.has(name));
+      // `HERALD_ETCD` is also set for the electors of a machine, and they know more than etcd does.
+      const isForEtcd = hasFlag(argv, '--etcd');
+      const kept = Object.entries(env).filter(([name]) => isForEtcd || !etcdVariables.has(name));
       return joinOverrides('--elector', elector.env)(Object.fromEntries(kept), argv);
     },
     examples: [
@@ -112,25 +112,15 @@ export const raiseLineageCommand = (asking: Asking) =>
       'herald lineage raise --etcd https://10.0.0.5:2379 --keys keys/elector-1 --yes',
     ],
     asksOnlyEtcd: namesEtcd,
-    run: async (context) =>
-      (await isForEtcd(asking, context)) ? raiseDirectly(context) : raiseAtElector(asking, context),
+    run: (context) =>
+      namesEtcd(context.options) ? raiseDirectly(context) : raiseAtElector(asking, context),
   });
 
-/**
- * `HERALD_ETCD` is also set for the electors of a machine, and they know more than etcd does. So
- * the variable counts only if no member is named, and no elector's port is open here.
- */
-async function isForEtcd(asking: Asking, { flags, options }: RaiseContext): Promise<boolean> {
-  if (flags.has('--etcd')) {
-    const other = ['--elector', '--join'].find((flag) => flags.has(flag));
-    if (other === undefined) return true;
+async function raiseDirectly({ flags, note, options, print }: RaiseContext): Promise<number> {
+  const other = ['--elector', '--join'].find((flag) => flags.has(flag));
+  if (other !== undefined) {
     throw new ProcessError('BAD_CONFIGURATION', `--etcd: cannot be combined with ${other}`);
   }
-  if (!namesEtcd(options) || options.elector !== undefined || options.join.length > 0) return false;
-  return ((await asking.openPorts?.()) ?? []).length === 0;
-}
-
-async function raiseDirectly({ note, options, print }: RaiseContext): Promise<number> {
   const [problem] = etcdProblems(options);
   if (problem !== undefined) {
     throw new ProcessError('BAD_CONFIGURATION', `${problem.field}: ${problem.message}`);

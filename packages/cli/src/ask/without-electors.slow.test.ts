@@ -61,7 +61,10 @@ describe('with crontabs alone', { concurrency: 2 }, () => {
     assert.match((await herald('lineage', 'raise', ...there)).stdout, /from a backup.*With --yes/s);
     const refused = await once(...there, '--wait', '1h');
     assert.deepEqual([refused.exit, refused.stdout], [1, '']);
-    assert.match(refused.stderr, /^herald once: nightly was not run: .* from a backup/);
+    assert.match(
+      refused.stderr,
+      /^herald once: nightly was not run \(.* only once.* from a backup/,
+    );
     assert.match(await etcd.ctl('get', 'teams/shop/.lineage'), /"lost":/);
     const logged = await once(...there, '--log-level', 'debug');
     assert.doesNotMatch(logged.stderr, /\.invalid|--elector/);
@@ -117,21 +120,20 @@ describe('with crontabs alone', { concurrency: 2 }, () => {
     assert.match((await herald(...raise, ...there)).stderr, /electors have led .* --alone/);
     assert.equal((await herald(...raise, ...there, '--elector', '127.0.0.1:1')).exit, 2);
 
-    const withVariable = (openPorts: readonly string[], ...flags: readonly string[]) => {
-      const transport = () => assert.fail('an elector is asked');
-      const asking = { ...overGrpc, openPorts: () => Promise.resolve(openPorts), transport };
+    // An elector that is down may know of a loss that etcd does not show.
+    const transport = () => assert.fail('an elector is asked');
+    const asking = { ...overGrpc, openPorts: () => Promise.resolve([]), transport };
+    for (const variable of [etcd.endpoint, 'no URL']) {
       let text = '';
       const print = (more: string): void => void (text += more);
-      return runCommandLine(createProgram(asking), {
-        argv: [...raise, '--alone', ...flags],
-        env: { HERALD_ETCD: etcd.endpoint, HERALD_INSECURE: 'true' },
+      await runCommandLine(createProgram(asking), {
+        argv: [...raise, '--alone'],
+        env: { HERALD_ETCD: variable, HERALD_INSECURE: 'true' },
         print,
         note: print,
         signal: new AbortController().signal,
-      }).then(() => text);
-    };
-    assert.match(await withVariable(['127.0.0.1:7400']), /an elector is asked/);
-    assert.match(await withVariable([], '--join', '127.0.0.1:1'), /an elector is asked/);
-    assert.match(await withVariable([]), /through etcd .*raised to lineage 1:/s);
+      });
+      assert.match(text, /an elector is asked/);
+    }
   });
 });

@@ -1,5 +1,6 @@
 /** `herald doctor` looks for problems that keep members from working, as seen from the machine that it runs on. */
 import { setMaxListeners } from 'node:events';
+import { accessSync, constants } from 'node:fs';
 import { HeraldClientError } from '@herald/client';
 import { counted, hostOf, parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -13,7 +14,7 @@ import {
   listenAddress,
   listOf,
 } from '@herald/program';
-import type { ParsedOptions } from '@herald/program';
+import type { OptionProblem, ParsedOptions } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import { KeyFiles, WireError } from '@herald/wire';
 import {
@@ -219,7 +220,8 @@ async function etcd({ options, signal }: CheckContext): Promise<readonly Finding
   if (urls.length === 0 && join.length > 0)
     return [skipped('etcd', 'name the etcd of the cluster with --etcd')];
   // The password goes only to an etcd to which an elector would send it.
-  const objections = etcdUsername === undefined ? [] : etcdProblems(options);
+  const objections =
+    etcdUsername === undefined ? [] : [...etcdProblems(options), ...unreadablePassword(options)];
   const user = objections.length > 0 ? undefined : etcdUsername;
   const notes = objections.map(({ field, message }) =>
     skipped('etcd', `the password is not checked, because ${field} ${message}`),
@@ -233,6 +235,16 @@ async function etcd({ options, signal }: CheckContext): Promise<readonly Finding
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
     return [refusedKeys(options, error, 'fix this first: without it etcd cannot be asked')];
+  }
+}
+
+/** An operator may have the service's variables, but no right to read its secret. */
+function unreadablePassword({ etcdPasswordFile: file }: DoctorOptions): readonly OptionProblem[] {
+  try {
+    if (file !== undefined) accessSync(file, constants.R_OK);
+    return [];
+  } catch {
+    return [{ field: '--etcd-password-file', message: `${file} cannot be read by this user` }];
   }
 }
 

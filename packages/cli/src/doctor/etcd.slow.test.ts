@@ -72,6 +72,9 @@ test('a password is checked, also behind a proxy, and is not sent where electors
   await etcd.admitOnly({ username: 'elector', password: 'right' }, 'teams/shop/');
   const file = join(folder.path, 'password');
   const user = ['--etcd-username', 'elector', '--etcd-password-file', file];
+  const unread = await doctor('--insecure', '--etcd', etcd.endpoint, ...user);
+  assertAccepted(unread);
+  assert.match(unread, /password is not checked, .* cannot be read/);
   for (const url of [etcd.endpoint, proxy.endpoint]) {
     const there = ['--insecure', '--etcd', url];
     assertAccepted(await doctor(...there));

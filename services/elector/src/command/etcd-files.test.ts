@@ -39,7 +39,7 @@ test('a password file that stalls prevents neither a sign-in nor an exit', { ski
   elector.signal('SIGHUP');
   await lock.met();
 
-  const access = etcdAccess({ etcdUsername: user.username } as EtcdCommandOptions, keys);
+  const access = etcdAccess({ etcdUsername: user.username }, keys);
   using client = new Etcd({
     endpoints: etcd.endpoints,
     access,

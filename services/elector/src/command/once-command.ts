@@ -179,7 +179,9 @@ export const onceCommand = defineCommand({
       lineage = runtime.lineageTracker;
       // Only an operator can end this refusal. A later one may be due to a single wrong endpoint.
       if (lineage.refusal !== undefined) {
-        throw new ProcessError('FAILED', `${election} was not run: ${lineage.refusal}`);
+        // Each mail has a higher --at-least, and a second raise would cut off the runs in progress.
+        const hint = 'the remedy is needed only once, for all jobs and machines';
+        throw new ProcessError('FAILED', `${election} was not run (${hint}): ${lineage.refusal}`);
       }
       void aborted(signal).then(() => runtime.leave(planned));
       const [candidacy] = runtime.candidacies.values();
