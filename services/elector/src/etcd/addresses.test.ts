@@ -183,6 +183,23 @@ for (const [failure, isShown] of [
   });
 }
 
+test("P15.8: another etcd at a name's further address is passed over, and a restored one is still found", async (t) => {
+  const f = start(t, { 'all.test': [a, b, c] });
+  await f.read();
+  f.names.set('all.test', 'EAI_AGAIN');
+  f.members.set(b, '2');
+  f.reconnect();
+  assert.notEqual(await f.read(), b);
+
+  f.members.set(a, '2').set(c, '2');
+  const answers: string[] = [];
+  for (let count = 0; count < 3; count++) {
+    f.reconnect();
+    answers.push(await f.read().catch(() => 'passed over'));
+  }
+  assert.equal(answers.at(-1), a);
+});
+
 test('the spares are looked up one at a time, past an unknown name, until the session ends', async (t) => {
   const f = start(t, { 'a.test': [a], 'dead.test': [], 'b.test': [b], 'c.test': [c] });
   f.names.set('dead.test', 'ENOTFOUND');

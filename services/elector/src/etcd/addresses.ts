@@ -31,11 +31,8 @@ interface Name {
   readonly host: string;
   /** The last answer of the name server; empty before the first. */
   kept: Addresses;
-  /**
-   * Whether `kept` was found for a dial, and the name has not been reported missing since. Otherwise
-   * it is only a guess, which must not bring another etcd to the elector.
-   */
-  isConfirmed: boolean;
+  /** Whether `kept` was found for a dial, and the name has not been reported missing since. */
+  isDialled: boolean;
   /** The addresses that connections have used, the most recent last. */
   used: Addresses;
   /** The error code of the last look-up, if that failed. */
@@ -56,7 +53,7 @@ export class EtcdAddresses {
       this.#names.set(endpoint, {
         host,
         kept: [],
-        isConfirmed: false,
+        isDialled: false,
         used: [],
         failure: undefined,
       });
@@ -105,6 +102,8 @@ export class Dial implements Dialling {
   readonly #isAccepted: () => boolean;
   #order: Addresses | undefined;
   #peer: string | undefined;
+  /** Whether the name server has answered since this connection was opened. */
+  #isFresh = false;
 
   constructor(name: Name, isAccepted: () => boolean) {
     this.#name = name;
@@ -113,7 +112,9 @@ export class Dial implements Dialling {
 
   readonly find: Dialling['find'] = async (host, onMoved) => {
     const { kept } = this.#name;
-    void refresh(this.#name, true);
+    void refresh(this.#name, true).then(() => {
+      this.#isFresh ||= this.#name.failure === undefined;
+    });
     const moved = (addresses: Addresses): void => onMoved?.(this.#arrange(addresses));
     const isKept = kept.length > 0 && this.#isAccepted();
     return this.#arrange(
@@ -133,12 +134,14 @@ export class Dial implements Dialling {
 
   /**
    * Forgets the address in use, unless the name server has confirmed it. Call this if another etcd has answered.
+   * A name's first address is not doubted, or a restored etcd would never be found behind a slow name server.
    *
    * @returns the address that was forgotten
    */
   forgetIfUnconfirmed(): string | undefined {
     const [name, peer = ''] = [this.#name, this.#peer];
-    const isConfirmed = name.isConfirmed && name.kept.includes(peer);
+    const isFirst = name.isDialled && name.kept.find((each) => isIP(each) === isIP(peer)) === peer;
+    const isConfirmed = isFirst || (this.#isFresh && name.kept.includes(peer));
     if (isConfirmed || this.#order?.includes(peer) !== true) return undefined;
     name.kept = name.kept.filter((address) => address !== peer);
     forgetAddresses(name.host);
@@ -183,10 +186,10 @@ export class Dial implements Dialling {
 async function refresh(name: Name, isForDial: boolean): Promise<void> {
   try {
     name.kept = await lookUpAfresh(name.host);
-    name.isConfirmed ||= isForDial;
+    name.isDialled ||= isForDial;
     name.failure = undefined;
   } catch (error) {
     name.failure = (error as NodeJS.ErrnoException).code ?? messageOf(error);
-    if (name.failure === 'ENOTFOUND') name.isConfirmed = false;
+    if (name.failure === 'ENOTFOUND') name.isDialled = false;
   }
 }
