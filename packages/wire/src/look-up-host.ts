@@ -4,7 +4,8 @@
  * removes them.
  *
  * Node runs two look-ups at a time, on half of its four threads, and cannot cancel one. So callers share the look-up
- * that is in progress for a name, and its answer is kept even if all of them have given up.
+ * that is in progress for a name, and its answer is kept even if all of them have given up. A caller that finds it late
+ * asks once more, in case a packet was lost.
  *
  * The guardian of a last will loads this file, so it imports only Node's own modules.
  */
@@ -28,11 +29,18 @@ interface LookUp {
   readonly answer: Promise<Addresses>;
   /** Resolves when the look-up has taken `nameServerTimeoutMs`. */
   readonly late: Promise<void>;
+  /** Sends a query to the system. The first query to end settles `answer`. */
+  readonly ask: () => void;
 }
 
 const lookUpsInProgress = new Map<string, LookUp>();
 const lastAddresses = new Map<string, Addresses>();
 const lastAddressesMax = 1_024;
+/** The names whose last look-up was late. */
+const slowHosts = new Set<string>();
+/** Node runs this many queries at a time, unless its thread pool was enlarged. */
+const queriesMax = 2;
+let queryCount = 0;
 /**
  * How long a name server may take before the last known addresses are used instead. This must be
  * well below the one second that callers wait.
@@ -191,7 +199,22 @@ export function onSlowLookUp(listener: (host: string) => void, signal: AbortSign
 
 function lookUpOf(host: string): LookUp {
   const shared = lookUpsInProgress.get(host);
-  if (shared !== undefined) return shared;
+  if (shared === undefined) return startLookUp(host);
+  if (seemsLost(host, shared)) shared.ask();
+  return shared;
+}
+
+/**
+ * The system waits 5 s before it repeats a lost packet, which outlasts a lease. But it takes as long
+ * for each look-up if its first name server is down, and a second query would then only occupy the
+ * last thread. So a name that was slow the last time is not asked for twice.
+ */
+function seemsLost(host: string, { startedAtMs }: LookUp): boolean {
+  const isLate = performance.now() - startedAtMs >= nameServerTimeoutMs;
+  return isLate && queryCount < queriesMax && !slowHosts.has(host);
+}
+
+function startLookUp(host: string): LookUp {
   const slow = setTimeout(() => {
     // If this process stood still, the answer may be waiting to be read.
     setImmediate(() => {
@@ -199,16 +222,39 @@ function lookUpOf(host: string): LookUp {
       for (const listener of slowListeners) listener(host);
     });
   }, slowLookUpMs).unref();
+  let ask = (): void => undefined;
+  const answer = new Promise<Addresses>((resolve, reject) => {
+    ask = () => void timedQuery(host).then(resolve, reject);
+  });
   const started: LookUp = {
     startedAtMs: performance.now(),
-    answer: askSystem(host).finally(() => {
+    answer: answer.finally(() => {
       clearTimeout(slow);
       lookUpsInProgress.delete(host);
     }),
     late: delay(nameServerTimeoutMs, undefined, { ref: false }),
+    ask,
   };
   lookUpsInProgress.set(host, started);
+  ask();
   return started;
+}
+
+async function timedQuery(host: string): Promise<Addresses> {
+  const [startedAtMs, lookUp] = [performance.now(), lookUpsInProgress.get(host)];
+  queryCount++;
+  try {
+    return await askSystem(host);
+  } finally {
+    queryCount--;
+    // A query that another has overtaken was the lost one, and says nothing about the name server.
+    if (lookUpsInProgress.get(host) === lookUp) {
+      slowHosts.delete(host);
+      if (performance.now() - startedAtMs >= nameServerTimeoutMs) slowHosts.add(host);
+      const [oldest = host] = slowHosts;
+      if (slowHosts.size > lastAddressesMax) slowHosts.delete(oldest);
+    }
+  }
 }
 
 async function askSystem(host: string): Promise<Addresses> {

@@ -1,0 +1,58 @@
+/** When a late look-up is asked for again. `packages/client/src/slow-names.test.ts` tests its users. */
+import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
+import { test } from 'node:test';
+import type { TestContext } from 'node:test';
+import type * as LookUps from './look-up-host.ts';
+
+let copies = 0;
+
+/** A copy of the module with a state of its own, a clock that stands still, and queries that the test answers. */
+async function start(t: TestContext) {
+  const { lookUpAfresh } = (await import(`./look-up-host.js?${++copies}`)) as typeof LookUps;
+  const time = { nowMs: 0 };
+  t.mock.method(performance, 'now', () => time.nowMs);
+  const queries: ((address: string) => void)[] = [];
+  t.mock.method(dns, 'lookup', () => {
+    return new Promise((resolve) => queries.push((address) => resolve([{ address }])));
+  });
+  /** A caller that comes this much later. */
+  const ask = (afterMs: number, host = 'etcd.test') => {
+    time.nowMs += afterMs;
+    return lookUpAfresh(host);
+  };
+  return { ask, queries, time };
+}
+
+test('a later caller repairs a lost packet for all callers, each time', async (t) => {
+  const { ask, queries, time } = await start(t);
+  for (const address of ['10.0.0.1', '10.0.0.2']) {
+    const answers = [ask(0), ask(100), ask(300), ask(100)];
+    const [lost, repeated, ...more] = queries.splice(0);
+    assert.deepEqual(more, []);
+    repeated!(address);
+    assert.deepEqual((await Promise.all(answers)).flat(), Array(4).fill(address));
+    time.nowMs += 5_000;
+    lost!(address);
+    await new Promise(setImmediate);
+  }
+});
+
+test('if the first name server is down, a name takes one thread from its second look-up on', async (t) => {
+  const { ask, queries, time } = await start(t);
+  for (const count of [2, 1, 1]) {
+    const answers = [ask(0), ask(1_000), ask(1_000)];
+    assert.equal(queries.length, count);
+    time.nowMs += 3_000;
+    for (const answer of queries.splice(0)) answer('10.0.0.1');
+    await Promise.all(answers);
+  }
+});
+
+test('a name is not asked for twice while both threads are taken', async (t) => {
+  const { ask, queries } = await start(t);
+  const answers = [ask(0), ask(0, 'other.test'), ask(1_000)];
+  assert.equal(queries.length, 2);
+  for (const answer of queries) answer('10.0.0.1');
+  await Promise.all(answers);
+});
