@@ -87,6 +87,22 @@ describe('a member over gRPC', () => {
     });
   });
 
+  it('P4: counts the time of signing towards the age of a record', async (t) => {
+    await using a = await startMember('a');
+    const record = leaderRecord(5);
+    const realNowMs = a.nowMs.bind(a);
+    let stalledMs = 0;
+    t.mock.method(a, 'nowMs', () => realNowMs() + stalledMs);
+    a.publish({
+      ...record,
+      get issuer() {
+        stalledMs = 10_000;
+        return record.issuer;
+      },
+    });
+    assert.ok(a.answer(testElection).validForMs <= 50_000);
+  });
+
   it('P2: refuses older records, and tells the publisher', async () => {
     const a = await startMember('a');
     await closing([a], async () => {
