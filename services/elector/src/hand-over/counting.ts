@@ -36,7 +36,8 @@ export function whenAllCount(
       const callers = callersOf(value);
       const path = callers.slice(0, callers.length - runtimeDepth).filter(isOfProgram);
       // The runtime itself counts when it removes a listener.
-      if (path[0] !== callers[0]) return result;
+      const isAsked = callers[0]?.getFunctionName() === 'getEventListeners';
+      if (path[0] !== callers[isAsked ? 1 : 0]) return result;
       // Listeners of one source that were added with `once` differ in how many are left.
       if (counters.add(`${definitionOf(path.at(-1))} ${count(signal)}`).size === expected) {
         stopWatching();

@@ -15,6 +15,9 @@ import { whenLeftToHerald } from './other-listeners.ts';
 const signal = 'SIGURG';
 afterEach(() => process.removeAllListeners(signal));
 
+/** V8 would take the use of an import for an effect. */
+const events = EventEmitter;
+
 type How = 'on' | 'once';
 
 /** Raises the signal for listeners with these sources, and completes the hand-over. They get a `process` that cannot end. */
@@ -38,6 +41,8 @@ async function raise(how: How | readonly How[], ...sources: readonly string[]) {
     finished,
     state: {},
     Emitter: EventEmitter,
+    isAlone: () => events.getEventListeners(process, signal).length === 1,
+    count: process.listenerCount.bind(process),
   };
   for (const [index, source] of sources.entries()) {
     const code = `({ ${Object.keys(scope).join()} }) => (${source})`;
@@ -81,12 +86,14 @@ const actOnlyAlone = [
   bound(`(s) => { try { if (process.listeners(s).length === 1) cleanUp(); } catch {} }`),
   `(s) => { if (Emitter.listenerCount(process, s) === 1) cleanUp(); }`,
   `async (s) => { // Why\n /* and how */ if (process.listenerCount(s) > 1) return; await cleanUp(); }`,
+  `() => { if (isAlone()) cleanUp(); }`,
   signalExit,
 ];
 
 const ownHandlers = [
   `() => cleanUp()`,
   `() => undefined`,
+  `() => cleanUp('SIGURG')`,
   `() => { state.isStopping = true; }`,
   `() => { if (state.listenerCount?.('order') === 0) process.exit(); cleanUp(); }`,
   `function closeAll() { Promise.all([...[]].map(cleanUp)); }`,
@@ -131,6 +138,11 @@ for (const source of actOnlyAlone) {
     assert.equal(calls.filter((call) => call !== 'log').length, 1);
   });
 }
+
+test('P12.6: a listener that counts with a bound method acts once, after the hand-over', async () => {
+  const { outcome, calls } = await raise('on', `() => { if (count('SIGURG') === 1) cleanUp(); }`);
+  assert.deepEqual({ outcome, calls }, { outcome: 'left', calls: ['cleanUp'] });
+});
 
 const countsTwice = bound(
   `(s) => process.listenerCount(s) > 1 && process.listeners(s).length > 1 || cleanUp()`,

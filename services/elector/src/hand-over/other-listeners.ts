@@ -69,8 +69,9 @@ const ofEarlyHerald = new RegExp(
   String.raw`^(?=.*(?:function closeAll|Promise\.all\(\[\.\.\.)).*=\s*${count}>\s*1;`,
   's',
 );
+/** The last form is `count('SIGTERM') === 1`. A method that was bound earlier cannot be watched. */
 const mayCount =
-  /process\S*\.(?:listenerCount|listeners|rawListeners)\((?!['"`](?!SIG))|(?:listenerCount|getEventListeners)\)?\([\w.]*process\b/;
+  /process\S*\.(?:listenerCount|listeners|rawListeners)\((?!['"`](?!SIG))|(?:listenerCount|getEventListeners)\)?\([\w.]*process\b|\((?:.SIG\w+.|sig|signal)\)(?:\.length)?\s*[<>=!]=*\s*[12]\b/;
 
 /** Bun does not report the removal of a signal's listener, so Herald has to look for it. */
 const pollMs = 20;

@@ -29,6 +29,29 @@ test("P1.7: Herald's listener runs before those that the program adds earlier or
   assert.deepEqual(order(), ['onSignal', 'later', 'earlier']);
 });
 
+test('P12.6: a listener that was not seen to count gets 20 s to drain, and then one warning', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const handler = (): void => undefined;
+  process.on('SIGTERM', handler);
+  t.after(() => process.off('SIGTERM', handler));
+  const warnings: string[] = [];
+  const release = closeOnSignal({
+    stop: () => nextTurn().then(nextTurn).then(release),
+    hurry: () => undefined,
+    warn: (_, text) => warnings.push(text),
+  });
+  const [onSignal] = process.listeners('SIGTERM');
+  onSignal!('SIGTERM');
+  await nextTurn();
+  onSignal!('SIGTERM');
+  await nextTurn().then(nextTurn).then(nextTurn);
+  t.mock.timers.tick(19_999);
+  assert.equal(warnings.length, 0);
+  t.mock.timers.tick(1);
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0]!, /still runs 20 s .* acts only when it is alone/);
+});
+
 describe('P12: SIGTERM waits for the work', { concurrency: 3 }, () => {
   let etcd: EtcdServer;
   before(async () => {

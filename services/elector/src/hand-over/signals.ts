@@ -31,7 +31,7 @@ interface Shutdown {
   readonly closed: Promise<void>;
   readonly warn: Warn | undefined;
   isPassedOn: boolean;
-  isInDoubt: boolean;
+  hasWarned: boolean;
 }
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
@@ -42,6 +42,11 @@ const signals = ['SIGTERM', 'SIGINT'] as const;
 const passOnMs = 1_000;
 /** How long after the hand-over to warn of a process that stays. Docker kills it 10 s after the signal. */
 const staysMs = 5_000;
+/**
+ * The same, if no listener was seen to count. It may have counted out of sight, but is more likely
+ * a handler that drains. Kubernetes kills the process 30 s after the signal.
+ */
+const drainsMs = 20_000;
 
 const open = new Set<Closable>();
 let shutdown: Shutdown | undefined;
@@ -124,7 +129,7 @@ function onSignal(signal: NodeJS.Signals): void {
     warn: [...open].find(({ warn }) => warn)?.warn,
     closed: stopAll(),
     isPassedOn: false,
-    isInDoubt: false,
+    hasWarned: false,
   });
   if (nowMs - asked.sinceMs > processLimits.repeatedSignalWindowMs) {
     for (const elector of open) elector.hurry();
@@ -137,15 +142,20 @@ function onSignal(signal: NodeJS.Signals): void {
       asked.isPassedOn = true;
       endBy(signal, emit, mayCleanUp);
     },
-    onDoubt: () => {
-      if (asked.isInDoubt) return;
-      asked.isInDoubt = true;
-      const text =
-        `the process still runs ${staysMs / 1_000} s after the hand-over, because Herald leaves its end to a listener for ${signal}. ` +
-        'If that listener acts only when it is alone, add a handler that awaits elector.close() and then ends the process';
-      setTimeout(() => asked.warn?.('handleSignals', text), staysMs).unref();
-    },
+    onDoubt: () => warnIfStaying(asked, signal, staysMs),
   });
+  void asked.closed.then(() => warnIfStaying(asked, signal, drainsMs));
+}
+
+function warnIfStaying(asked: Shutdown, signal: NodeJS.Signals, afterMs: number): void {
+  const text =
+    `the process still runs ${afterMs / 1_000} s after the hand-over, because Herald leaves its end to a listener for ${signal}. ` +
+    'If that listener acts only when it is alone, add a handler that awaits elector.close() and then ends the process';
+  setTimeout(() => {
+    if (asked.isPassedOn || asked.hasWarned) return;
+    asked.hasWarned = true;
+    asked.warn?.('handleSignals', text);
+  }, afterMs).unref();
 }
 
 async function stopAll(): Promise<void> {
