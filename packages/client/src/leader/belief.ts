@@ -72,6 +72,7 @@ export class Belief {
   #refusal: Refusal | undefined;
   #signs = noSigns;
   #confirmedAtMs = -Infinity;
+  #reportedAgeMs = 0;
   /** The last version that was known before the lineage was raised. */
   #beforeRaise: Version | undefined;
 
@@ -97,6 +98,14 @@ export class Belief {
   /** When a node last confirmed that there is nothing newer. */
   get confirmedAtMs(): number {
     return this.#confirmedAtMs;
+  }
+
+  /**
+   * How old `known` was when a member last had nothing newer. The time that its answer spent on the
+   * way does not count, because the answer may have waited in the socket of this paused process.
+   */
+  get reportedAgeMs(): number {
+    return this.#reportedAgeMs;
   }
 
   /**
@@ -179,6 +188,7 @@ export class Belief {
     const known = this.#known?.sealed.record.version;
     if (known !== undefined && !isNewer(sealed.record.version, known)) {
       this.#noteRefusal(this.#setBackIn(observation));
+      this.#noteAgeIn(observation);
       // The first estimate of the age is kept, so that a lower estimate cannot make an old record look fresh.
       if (!isSameChange(sealed.record.version, known)) return 'older';
       this.#confirmedAtMs = receivedAtMs;
@@ -191,6 +201,7 @@ export class Belief {
     const address =
       record.kind === 'leader' ? this.#parts.targets.mapped(record.leader.address) : undefined;
     this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source, address };
+    this.#reportedAgeMs = carried.ageMs;
     this.#refusal = undefined;
     const isSame = known?.epoch === version.epoch && known.lineage === version.lineage;
     this.#signs =
@@ -212,6 +223,16 @@ export class Belief {
     this.#signs = noSigns;
     this.#confirmedAtMs = -Infinity;
     this.#notifyListeners();
+  }
+
+  #noteAgeIn({ carried, receivedAtMs, transitMs }: Observation): void {
+    const known = this.#known;
+    const { version } = carried.sealed.record;
+    if (known === undefined || !isSameChange(version, known.sealed.record.version)) return;
+    // The age of an earlier renewal says nothing about the known one.
+    const isEarlier = isNewer(known.sealed.record.version, version);
+    const reportedMs = isEarlier ? receivedAtMs - transitMs - known.appliedAtMs : carried.ageMs;
+    this.#reportedAgeMs = Math.max(this.#reportedAgeMs, reportedMs);
   }
 
   #setBackIn({ carried, receivedAtMs, transitMs }: Observation): Refusal | undefined {

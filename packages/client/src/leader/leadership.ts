@@ -1,5 +1,4 @@
 /** What the known record shows of a leadership that some work or response depends on. Pure. */
-import { ageMs } from '@herald/core';
 import type { ElectionName, Version } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
 import type { Belief, KnownRecord } from './belief.ts';
@@ -31,11 +30,11 @@ export function endOfLeadership(
  * client's copy of a record also expires while the client is paused or reaches no member.
  */
 export function leaderlessMs({
-  confirmedAtMs,
   known,
-}: Pick<Belief, 'confirmedAtMs' | 'known'>): number {
+  reportedAgeMs,
+}: Pick<Belief, 'known' | 'reportedAgeMs'>): number {
   if (known === undefined) return 0;
   const { record } = known.sealed;
   const validityMs = record.kind === 'leader' ? record.validityMs : 0;
-  return Math.max(0, ageMs(known, confirmedAtMs) - validityMs);
+  return Math.max(0, reportedAgeMs - validityMs);
 }
