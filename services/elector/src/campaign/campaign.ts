@@ -121,7 +121,7 @@ export class Campaign {
 
   /** This campaign's current leadership, even during a hand-over. */
   get term(): Term | undefined {
-    return this.#lastTerm?.held.isLeader() === true ? this.#lastTerm : undefined;
+    return this.#lastTerm?.ticket.isLeader() === true ? this.#lastTerm : undefined;
   }
 
   /** This campaign's current leadership, as long as it admits new work. */

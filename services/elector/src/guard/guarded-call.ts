@@ -6,14 +6,14 @@
  * answers, or for a minute (`Term.abandon`).
  *
  * A response stream has no end to wait for, and would stay silent for ever at a former leader. So
- * it is ended when no new work may begin (`stream-ending.ts`), unless `endStreams` is false.
+ * it is ended when no new work may begin (`term/stream-ending.ts`), unless `endStreams` is false.
  */
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
+import { Streams } from '../term/stream-ending.ts';
+import type { ResponseStream } from '../term/stream-ending.ts';
 import type { Term } from '../term/term.ts';
 import type { Work } from '../term/work.ts';
-import { endWith } from './stream-ending.ts';
-import type { ResponseStream } from './stream-ending.ts';
 
 export interface CallGuard {
   readonly election: string;
@@ -55,7 +55,7 @@ export class GuardedCall {
   }
 
   /**
-   * Marks the call as a response stream, so that no hand-over waits for it. The stream that
+   * Marks the call as a response stream, so that no hand-over waits for its end. The stream that
    * `toEnd` returns is ended when no new work may begin under its leadership.
    */
   stream(toEnd: ((leadership: Leadership) => ResponseStream) | undefined): void {
@@ -63,7 +63,8 @@ export class GuardedCall {
     this.#awaited = undefined;
     const leadership = this.#leadership;
     if (toEnd === undefined || leadership === undefined || this.#isClosed) return;
-    this.#forgetStream = endWith(toEnd(leadership), leadership.signal, this.#term);
+    const streams = this.#term?.streams ?? streamsCutBy(leadership.signal);
+    this.#forgetStream = streams.add(toEnd(leadership));
   }
 
   /** The handler has given its whole answer. */
@@ -87,4 +88,20 @@ export class GuardedCall {
     if (this.#isAnswered) work.end();
     else this.#awaited = { term, work: term.abandon(work) };
   }
+}
+
+const streamsBySignal = new WeakMap<AbortSignal, Streams>();
+
+/**
+ * For a custom `GuardedElector`, which leaves no time for a goodbye. Its streams share one listener,
+ * because Node reports a leak if a signal has more than ten.
+ */
+function streamsCutBy(signal: AbortSignal): Streams {
+  const known = streamsBySignal.get(signal);
+  if (known !== undefined) return known;
+  const streams = new Streams();
+  streamsBySignal.set(signal, streams);
+  if (signal.aborted) streams.cut();
+  else signal.addEventListener('abort', () => streams.cut());
+  return streams;
 }

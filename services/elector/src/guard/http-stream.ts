@@ -1,9 +1,10 @@
-/** How server-sent events and upgraded connections are muted and cut. `stream-ending.ts` decides when. */
+/** How server-sent events and upgraded connections are muted and cut. `term/stream-ending.ts` decides when. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { isArriving, socketOf } from './http-exchange.ts';
-import type { ResponseStream } from './stream-ending.ts';
+import type { ResponseStream } from '../term/stream-ending.ts';
+import { realTimers } from '../time/real-timers.ts';
 
 /** How long a caller has to read the goodbye, and to close its side of the connection. */
 const lingerMs = 1_000;
@@ -13,7 +14,12 @@ export function eventStream(request: IncomingMessage, response: ServerResponse):
   const isHttp2 = request.httpVersionMajor === 2;
   // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
   const cut = () => response.destroy();
+  const cutGently = (): void => {
+    if (!isHttp2 && isArriving(request) && response.socket !== null) linger(response.socket);
+    else cut();
+  };
   return {
+    expectGoodbye: cutAtBareEnd(response, cutGently),
     mute: () => {
       dropLateWrites(response);
       if (!isHttp2) closeWithServer(response);
@@ -23,11 +29,39 @@ export function eventStream(request: IncomingMessage, response: ServerResponse):
     written: () => socketOf(request, response)?.bytesWritten ?? 0,
     isCompressed: () => response.hasHeader('content-encoding'),
     cut,
-    cutGently: () => {
-      if (!isHttp2 && isArriving(request) && response.socket !== null) linger(response.socket);
-      else cut();
-    },
+    cutGently,
   };
+}
+
+/**
+ * Rule P12.8: An event stream that its handler ends after a signal, without having written since, is
+ * cut. That handler only cleans up, and its caller must not take a part of the answer for the whole.
+ *
+ * It watches the handler's calls, not the socket, because compression delays writes and adds its own.
+ *
+ * @returns a function to call at each signal
+ */
+function cutAtBareEnd(response: ServerResponse, cut: () => void): () => void {
+  const write = response.write.bind(response) as (...args: unknown[]) => boolean;
+  const end = response.end.bind(response) as (...args: unknown[]) => ServerResponse;
+  let owesGoodbye = false;
+  let hasEnded = false;
+  response.write = (...args: unknown[]) => {
+    owesGoodbye = false;
+    return write(...args);
+  };
+  response.end = (...args: unknown[]) => {
+    if (owesGoodbye && !hasEnded && !isData(args[0])) cut();
+    hasEnded = true;
+    return end(...args);
+  };
+  return () => (owesGoodbye = true);
+}
+
+function isData(given: unknown): boolean {
+  return ArrayBuffer.isView(given)
+    ? given.byteLength > 0
+    : typeof given === 'string' && given !== '';
 }
 
 export function upgradedStream(socket: Socket): ResponseStream {
@@ -39,11 +73,14 @@ export function upgradedStream(socket: Socket): ResponseStream {
     return write(...args);
   };
   return {
-    mute: () => {
+    mute: (onInput) => {
       // Node has removed its own listener, so a reset by the caller would be an uncaught error.
       socket.on('error', () => socket.destroy());
       dropLateWrites(socket);
-      discardInput(socket, 'show-end');
+      discardInput(socket, 'show-end', onInput);
+    },
+    stopSender: () => {
+      if (socket.writable) socket.end();
     },
     written: () => socket.bytesWritten,
     isCompressed: () => isCompressed === true,
@@ -70,8 +107,8 @@ function linger(socket: Socket): void {
     socket.destroy();
     return;
   }
-  const limit = setTimeout(() => socket.destroy(), lingerMs).unref();
-  socket.once('close', () => clearTimeout(limit)).end();
+  const limit = realTimers.setTimeout(() => socket.destroy(), lingerMs).unref();
+  socket.once('close', () => realTimers.clearTimeout(limit)).end();
 }
 
 /** A write after the end would be an uncaught error, or destroy the stream before its goodbye has left. */
@@ -88,11 +125,15 @@ function dropLateWrites(stream: Writable): void {
 }
 
 /** Keeps reading, but passes nothing on. A pause would not do, because the handler could resume, and unread data provokes a reset. */
-function discardInput(input: Readable, end: 'show-end' | 'hide-end'): void {
+function discardInput(input: Readable, end: 'show-end' | 'hide-end', onInput?: () => void): void {
   const push = input.push.bind(input);
   const emit = input.emit.bind(input) as (...args: unknown[]) => boolean;
   const showsEnd = end === 'show-end';
-  input.push = (chunk: unknown) => (chunk === null && showsEnd ? push(null) : true);
+  input.push = (chunk: unknown) => {
+    if (chunk === null) return showsEnd ? push(null) : true;
+    onInput?.();
+    return true;
+  };
   input.emit = (event: string | symbol, ...args: unknown[]) =>
     event !== 'data' && (event !== 'end' || showsEnd) && emit(event, ...args);
   while (input.read() !== null);

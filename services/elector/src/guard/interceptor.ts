@@ -16,7 +16,7 @@ import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
 import { GuardedCall } from './guarded-call.ts';
 import type { CallGuard } from './guarded-call.ts';
-import type { ResponseStream } from './stream-ending.ts';
+import type { ResponseStream } from '../term/stream-ending.ts';
 
 export interface GuardInterceptorOptions {
   /**

@@ -20,7 +20,7 @@ import {
   socketOf,
 } from './http-exchange.ts';
 import { eventStream, upgradedStream } from './http-stream.ts';
-import type { ResponseStream } from './stream-ending.ts';
+import type { ResponseStream } from '../term/stream-ending.ts';
 
 export interface GuardMiddlewareOptions {
   /**

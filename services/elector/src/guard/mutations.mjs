@@ -40,22 +40,18 @@ export const lists = [
     ],
   },
   {
-    file: 'stream-ending.ts',
+    file: 'http-stream.ts',
     tests: ['./stream-ending'],
     edits: [
+      ['P12.8', 'a bare end looks complete', '(owesGoodbye = true)', 'undefined'],
       [
-        'P12.7',
-        'a stream is cut before its goodbye',
-        'this.#open.keys()) this.#dismiss(stream);',
-        'this.#open.keys()) stream.cut();',
+        'P12.8',
+        'a goodbye that is written before the end is cut',
+        '    owesGoodbye = false;\n    return',
+        '    return',
       ],
-      ['P12.7', 'messages reach the handler after the signal', 'stream.mute();', ''],
-      [
-        'P12.7',
-        'a lost lease leaves time for a goodbye',
-        'for (const stream of this.#takeAll()) stream.cut();',
-        '',
-      ],
+      ['P12.8', 'a clean-up after the goodbye cuts it', ' && !hasEnded', ''],
+      ['P12.7', 'an open WebSocket swallows messages', 'onInput?.();', ''],
     ],
   },
   {

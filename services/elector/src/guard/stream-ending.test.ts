@@ -1,12 +1,14 @@
 /** The goodbye of a stream, with a real elector and real sockets. */
 import assert from 'node:assert/strict';
+import { pbkdf2 } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, ServerResponse } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
 import type { Server as NetServer, Socket } from 'node:net';
-import { after, afterEach, before, describe, it as test } from 'node:test';
+import { after, afterEach, before, describe, mock, it as test } from 'node:test';
+import { createGzip } from 'node:zlib';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { ServerDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { CertificateAuthority } from '@herald/certs';
@@ -36,12 +38,12 @@ function it(title: string, body: () => Promise<void>): void {
   void test(title, { timeout: patienceMs }, body);
 }
 
-async function newLeader() {
+async function newLeader(stopTimeoutMs = 600_000) {
   const id = parseNodeId('a');
   const member = new MemoryGossip(id);
   const prefix = `streams-${++prefixCount}`;
   const given = { name: id, gossip: member, prefix, endpoint: etcd.endpoint, waitMs: 600_000 };
-  const { candidacy, runtime } = await newContestant({ ...given, stopTimeoutMs: 600_000 });
+  const { candidacy, runtime } = await newContestant({ ...given, stopTimeoutMs });
   const term = await eventually('it leads', () => candidacy.term);
   disposals.push(() => {
     runtime.hurry();
@@ -52,6 +54,8 @@ async function newLeader() {
   return { guard, term, handOver, runtime, signal: term.open.signal };
 }
 
+const views = ['open', 'held'] as const;
+
 async function listen(server: NetServer): Promise<string> {
   server.on('connection', (socket: Socket) => disposals.push(() => socket.destroy()));
   await listenOnLoopback(server);
@@ -59,13 +63,36 @@ async function listen(server: NetServer): Promise<string> {
   return `127.0.0.1:${portOf(server)}`;
 }
 
-async function newEventStream(protocol: 'HTTP/1' | 'HTTP/2' = 'HTTP/1') {
-  const leader = await newLeader();
+/** Wraps a response as the middleware `compression` does. */
+function compress(response: ServerResponse): void {
+  const gzip = createGzip();
+  gzip.on('data', response.write.bind(response)).on('end', response.end.bind(response));
+  response.setHeader('content-encoding', 'gzip');
+  response.write = (text: string) => {
+    gzip.write(text);
+    gzip.flush();
+    return true;
+  };
+  response.end = (text?: unknown) => {
+    if (!gzip.writableEnded) gzip.end(text);
+    return response;
+  };
+}
+
+async function newEventStream(
+  protocol: 'HTTP/1' | 'HTTP/2' = 'HTTP/1',
+  { isCompressed = false, stopTimeoutMs = 600_000 } = {},
+) {
+  const leader = await newLeader(stopTimeoutMs);
+  /** Runs before any listener that the stream could add. */
+  const first = { open: (): unknown => undefined, held: (): unknown => undefined };
+  for (const view of views) leader.term[view].signal.addEventListener('abort', () => first[view]());
   const server = protocol === 'HTTP/1' ? createServer() : createHttp2Server();
   const url = `http://${await listen(server)}`;
   const begun = once(server, 'request');
   const answer = protocol === 'HTTP/1' ? fetch(url).then(({ body }) => body) : getHttp2(url);
   const [request, response] = (await begun) as [IncomingMessage, ServerResponse];
+  if (isCompressed) compress(response);
   leader.guard.middleware()(request, response, () => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write('hello ');
   });
@@ -79,7 +106,7 @@ async function newEventStream(protocol: 'HTTP/1' | 'HTTP/2' = 'HTTP/1') {
       return `${all}(broken)`;
     }
   };
-  return { ...leader, response, read, server };
+  return { ...leader, first, response, read, server };
 }
 
 function getHttp2(url: string) {
@@ -90,7 +117,7 @@ function getHttp2(url: string) {
 
 describe('P12.7: server-sent events', () => {
   for (const protocol of ['HTTP/1', 'HTTP/2'] as const) {
-    for (const view of ['open', 'held'] as const) {
+    for (const view of views) {
       it(`over ${protocol} end in order at the signal of the ${view} leadership, despite a late write`, async () => {
         const { handOver, read, response, term } = await newEventStream(protocol);
         term[view].signal.addEventListener('abort', () => response.end('bye ').write('late '));
@@ -100,6 +127,18 @@ describe('P12.7: server-sent events', () => {
       });
     }
 
+    it(`over ${protocol} get the goodbye of a listener with a stop timeout of 0, and no rounds`, async () => {
+      const { first, handOver, read, response } = await newEventStream(protocol, {
+        stopTimeoutMs: 0,
+      });
+      first.held = () => response.end('bye ');
+      let hasWaited = false;
+      first.open = () => setTimeout(() => (hasWaited = !response.writableEnded), 45);
+      const all = read();
+      await handOver();
+      assert.deepEqual([await all, hasWaited], ['hello bye (complete)', false]);
+    });
+
     it(`over ${protocol} are cut after the goodbye, if the handler does not end them`, async () => {
       const { handOver, read, response, signal } = await newEventStream(protocol);
       void once(signal, 'abort').then(() => response.write('bye '));
@@ -108,6 +147,55 @@ describe('P12.7: server-sent events', () => {
       // Node may take the reset of HTTP/2, which has no error, for the stream's end.
       assert.match(await all, protocol === 'HTTP/1' ? /^hello bye \(broken\)$/ : /^hello bye \(/);
       response.write('late');
+    });
+  }
+
+  it('that carry on are cut after the last signal, and before the key goes', async () => {
+    const { first, handOver, response, term } = await newEventStream();
+    const writer = setInterval(() => response.write('task'), 1);
+    disposals.push(() => clearInterval(writer));
+    const steps: string[] = [];
+    const note = (step: string) => steps.push(response.destroyed ? `cut, ${step}` : step);
+    first.open = () => setTimeout(note, 40, 'rounds');
+    first.held = () => note('last signal');
+    term.ticket.signal.addEventListener('abort', () => note('key'));
+    await handOver();
+    assert.deepEqual(steps, ['rounds', 'last signal', 'cut, key']);
+  });
+
+  it('cost no time if none is open', async () => {
+    const { handOver, response, term } = await newEventStream();
+    await once(response.end(), 'close');
+    const handingOver = handOver();
+    assert.ok(term.ticket.signal.aborted);
+    await handingOver;
+  });
+
+  it('have 50 ms after the last signal too, also if a shutdown joins the hand-over', async () => {
+    const { first, handOver, read, response, runtime } = await newEventStream();
+    first.held = () => {
+      setTimeout(() => response.end('bye '), 40);
+      void runtime.leave({ waitsFor: 'none' });
+    };
+    const all = read();
+    await handOver();
+    assert.equal(await all, 'hello bye (complete)');
+  });
+
+  for (const change of ['close', 'stepDown', 'pause'] as const) {
+    it(`do not hold up ${change}() under fake timers`, async () => {
+      const { handOver, response, runtime } = await newEventStream('HTTP/1', {
+        isCompressed: true,
+      });
+      const changes = {
+        close: () => runtime.close(undefined, planned),
+        stepDown: handOver,
+        pause: () => runtime.pause(),
+      };
+      mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'setImmediate'] });
+      disposals.push(() => mock.timers.reset());
+      await changes[change]();
+      assert.ok(response.destroyed);
     });
   }
 
@@ -132,10 +220,13 @@ describe('P12.7: server-sent events', () => {
   });
 
   it('get their goodbye from an in-memory elector, and are cut without a timer', async () => {
-    for (const saysGoodbye of [false, true]) {
+    for (const view of [undefined, ...views]) {
+      const saysGoodbye = view !== undefined;
       const kit = createTestElector({ elections: [election] });
-      const { signal } = await kit.grant();
-      const guarded = leaderGuard(kit.elector, election).middleware();
+      const open = await kit.grant();
+      const guard = leaderGuard(kit.elector, election);
+      const { signal } = view === 'held' ? guard.leadership()! : open;
+      const guarded = guard.middleware();
       const server = createServer();
       const answer = fetch(`http://${await listen(server)}`);
       const [request, response] = (await once(server, 'request')) as [
@@ -188,6 +279,43 @@ describe('P12.7: server-sent events', () => {
     const isCut = once(signal, 'abort').then(() => response.destroyed);
     await handOver(false);
     assert.ok(await isCut);
+  });
+});
+
+describe('P12.8: an event stream', () => {
+  for (const view of views) {
+    for (const isCompressed of [false, true]) {
+      const kind = isCompressed ? 'with compression' : 'without compression';
+      const endingBy = async (end: (response: ServerResponse) => unknown): Promise<string> => {
+        const { first, handOver, read, response } = await newEventStream('HTTP/1', {
+          isCompressed,
+        });
+        // A handler that waits for the last signal carries on after the first.
+        first.open = () => response.write('row ');
+        first[view] = () => end(response);
+        const all = read();
+        await handOver();
+        return all;
+      };
+
+      it(`${kind} looks broken if its handler only cleans up at the ${view} signal`, async () => {
+        assert.match(await endingBy((response) => response.end()), /\(broken\)$/);
+      });
+
+      it(`${kind} is complete if its handler says goodbye at the ${view} signal`, async () => {
+        for (const sayGoodbye of [
+          (response: ServerResponse) => response.end('bye ').end(),
+          (response: ServerResponse) => [response.write('bye '), response.end()],
+        ])
+          assert.match(await endingBy(sayGoodbye), / bye \(complete\)$/);
+      });
+    }
+  }
+
+  it('is complete if its handler ends it before any signal', async () => {
+    const { read, response } = await newEventStream();
+    response.end();
+    assert.equal(await read(), 'hello (complete)');
   });
 });
 
@@ -248,6 +376,33 @@ describe('P12.7: a WebSocket', () => {
     void leader.sayGoodbye(goodbye);
     await leader.handOver();
     for (const { end } of callers) assert.deepEqual(await end, [goodbye, 1012]);
+  });
+
+  it('is closed by the first message that its handler does not get, unlike a silent one', async () => {
+    const { handOver, open, signal, sockets, term } = await newWebSocketLeader();
+    const [sending, silent] = [await open(), await open()];
+    term.held.signal.addEventListener('abort', () => {
+      for (const socket of sockets) socket.close(1012);
+    });
+    // Writes prolong the rounds, so the message arrives before the last signal on a busy machine too.
+    signal.addEventListener('abort', () => {
+      for (const socket of sockets) socket.pong();
+      sending.caller.send('lost');
+    });
+    await handOver();
+    assert.deepEqual([await sending.end, await silent.end], [[1006], [1012]]);
+  });
+
+  it('gets a compressed goodbye although it keeps sending, and the thread pool is busy', async () => {
+    const { handOver, open, sayGoodbye } = await newWebSocketLeader({ perMessageDeflate: true });
+    const { caller, end } = await open();
+    const sender = setInterval(() => caller.send('more', { compress: false }), 1);
+    disposals.push(() => clearInterval(sender));
+    const goodbye = 'bye '.repeat(1_000);
+    void sayGoodbye(goodbye);
+    for (let job = 0; job < 4; job++) pbkdf2('', '', 50_000, 64, 'sha512', () => undefined);
+    await handOver();
+    assert.deepEqual(await end, [goodbye, 1012]);
   });
 
   it('looks broken without a goodbye, and is closed although its caller does not read', async () => {

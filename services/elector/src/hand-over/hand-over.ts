@@ -65,7 +65,7 @@ export async function applyPause(
     await term.handOver({ ...mode, ending: 'paused', signal: campaign.resumed });
     // The elector was resumed meanwhile, so it still leads. A later pause requests its own
     // hand-over.
-    if (term.held.isLeader()) return;
+    if (term.ticket.isLeader()) return;
   } else if (!pauseKey.isSet) {
     campaign.resume();
   }

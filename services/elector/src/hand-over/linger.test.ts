@@ -2,15 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
 import type { FencingToken } from '@herald/core';
-import {
-  callerSilenceMs,
-  endStreams,
-  linger,
-  lingerMsMax,
-  newsMs,
-  successorWaitMs,
-} from './linger.ts';
-import { WorkInProgress } from '../term/work.ts';
+import { callerSilenceMs, linger, lingerMsMax, newsMs, successorWaitMs } from './linger.ts';
 import { JumpingClock } from '../test-support/jumping-clock.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 
@@ -77,23 +69,4 @@ test('P12.4: a standby stays only if it was called, or its turn has come', async
 
 test('a second signal ends the lingering', async () => {
   assert.equal(await lingerMs({ hurryAtMs: 35 }), 35);
-});
-
-async function cutAtMs({ goodbyeMs = Infinity, hurryAtMs = Infinity }) {
-  const clock = new JumpingClock();
-  const hurry = new AbortController();
-  const goodbyes = new WorkInProgress();
-  const goodbye = goodbyes.begin('call');
-  clock.after(goodbyeMs, () => goodbye.end());
-  clock.after(hurryAtMs, () => hurry.abort());
-  const cuts: number[] = [];
-  const term = { goodbyes, endGoodbyes: () => void cuts.push(clock.nowMs()) };
-  await clock.runUntil(endStreams([term], { clock }, hurry.signal));
-  return cuts;
-}
-
-test('P12.7: a shutdown cuts streams after their goodbyes, but does not wait for ever', async () => {
-  assert.deepEqual(await cutAtMs({ goodbyeMs: 400 }), [400]);
-  assert.deepEqual(await cutAtMs({}), [lingerMsMax]);
-  assert.deepEqual(await cutAtMs({ hurryAtMs: 100 }), [100]);
 });

@@ -9,7 +9,6 @@
  */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { hasSuccessor } from '../campaign/decide.ts';
-import type { Term } from '../term/term.ts';
 import { successorOf } from './successor.ts';
 import type { Surroundings } from './successor.ts';
 
@@ -43,19 +42,6 @@ export interface ReleasedKey {
   readonly token: FencingToken;
   /** When a caller last named this token as that of the current leadership. */
   readonly calledAtMs: () => number;
-}
-
-/** Cuts all streams, after their goodbyes if those are in time. Without a standby, the process could otherwise end first. */
-export async function endStreams(
-  terms: readonly Pick<Term, 'endGoodbyes' | 'goodbyes'>[],
-  { clock }: Pick<Surroundings, 'clock'>,
-  hurry: AbortSignal,
-): Promise<void> {
-  using late = clock.timeout(lingerMsMax, hurry);
-  for (const term of terms) {
-    await term.goodbyes.untilEnded(() => true, late.signal);
-    term.endGoodbyes();
-  }
 }
 
 /** @param released This elector's keys that had a standby behind them. */

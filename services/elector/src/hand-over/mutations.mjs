@@ -44,13 +44,12 @@ export const lists = [
         'successorWaitMs, hurry)',
         '0, hurry)',
       ],
-      [
-        'P12.7',
-        'a shutdown does not wait for goodbyes',
-        'await term.goodbyes.untilEnded(() => true, late.signal);',
-        '',
-      ],
     ],
+  },
+  {
+    file: 'shutdown.ts',
+    tests: ['../guard/stream-ending'],
+    edits: [['P12.7', 'a shutdown does not wait for goodbyes', 'hasStreams || ', '']],
   },
   {
     file: 'other-listeners.ts',

@@ -8,7 +8,7 @@
 import type { Campaign } from '../campaign/campaign.ts';
 import type { ElectorContext } from '../campaign/context.ts';
 import { leave } from './hand-over.ts';
-import { endStreams, linger } from './linger.ts';
+import { linger } from './linger.ts';
 import { isPlanned } from '../term/hand-over-mode.ts';
 import type { HandOverMode } from '../term/hand-over-mode.ts';
 
@@ -61,12 +61,11 @@ export async function shutDown(
 
   // 2. Each leadership is handed over when its own work has ended (`term/term.ts`). Without any work, step 3 ends them together.
   let leftMs = timeoutMs;
-  if (campaigns.some(({ term }) => term?.has() === true)) {
+  const hasStreams = plannedTerms.some(({ streams }) => !streams.isEmpty);
+  if (hasStreams || campaigns.some(({ term }) => term?.has() === true)) {
     const startMs = clock.nowMs();
     await Promise.all(campaigns.map((each) => leave(each, { ...mode, resultMs: timeoutMs })));
     if (plannedTerms.length === 0) leftMs -= clock.nowMs() - startMs;
-  } else {
-    for (const term of plannedTerms) term.expectPlannedEnd();
   }
 
   // 3. The keys are released in etcd, so successors lead. A late call ends at its own deadline, and
@@ -82,9 +81,7 @@ export async function shutDown(
   // 4. Callers learn of the successors. Until then the guard refuses them, so they can repeat their calls.
   //    Standbys are counted again, because a deployment can replace them during the steps above.
   const succeeded = planned.filter(({ hasStandby }) => hasStandby());
-  const terms = campaigns.flatMap(({ lastTerm }) => lastTerm ?? []);
-  const lingering = listener === undefined ? undefined : linger(succeeded, parts, hurry);
-  await Promise.all([lingering, endStreams(terms, parts, hurry)]);
+  if (listener !== undefined) await linger(succeeded, parts, hurry);
 
   // 5. The history gets the cause, in what is left of the time for etcd.
   await recorder?.close(Math.min(leftMs, recordMsMax));

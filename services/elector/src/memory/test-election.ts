@@ -74,9 +74,9 @@ export class TestElection {
       for (const { key } of before) this.#options.keys.remove(key);
       this.campaign.lead();
       const { term } = this.campaign;
-      // The wait for a stream's goodbye needs timers, which a test may have faked.
+      // A test should not have to wait in real time for the cut of a stream.
       term?.open.signal.addEventListener('abort', () => {
-        void Promise.resolve().then(() => term.endGoodbyes());
+        void Promise.resolve().then(() => term.streams.skipRounds());
       });
       this.#pass();
     }

@@ -34,6 +34,55 @@ export const lists = [
     ],
   },
   {
+    file: 'stream-ending.ts',
+    tests: ['../guard/stream-ending'],
+    edits: [
+      [
+        'P12.7',
+        'messages reach the handler after the signal',
+        'stream.mute(() => {',
+        'void (() => {',
+      ],
+      [
+        'P12.7',
+        'a stream is cut before the last signal',
+        'if (this.#lastSignal === undefined) {',
+        'if (true) {',
+      ],
+      [
+        'P12.7',
+        'input overtakes a compressed goodbye',
+        'progress.isDone || !isCompressed(stream)',
+        'true',
+      ],
+    ],
+  },
+  {
+    file: 'term.ts',
+    tests: ['../guard/stream-ending'],
+    edits: [
+      [
+        'P12.7',
+        'a stream is cut before its goodbye',
+        'this.streams.dismiss();',
+        'this.streams.cut();',
+      ],
+      [
+        'P12.7',
+        'the key does not wait for the streams',
+        'if (!this.streams.isEmpty)',
+        'if (false)',
+      ],
+      [
+        'P12.7',
+        'a lost lease leaves time for a goodbye',
+        'this.streams.cut();\n      this.#ending',
+        'this.#ending',
+      ],
+      ['P12.4', 'streams outlast the stop timeout', 'Math.max(0, untilMs - clock.nowMs())', '1e9'],
+    ],
+  },
+  {
     file: 'ticket.ts',
     tests: leaseTests,
     edits: [
@@ -73,7 +122,7 @@ export const lists = [
       [
         'P12.3',
         'work in progress loses its leadership at step 2',
-        'toLeadership(ticket, ticket.signal)',
+        'toLeadership(ticket, this.#ending.signal)',
         'toLeadership(ticket, this.#stopping.signal)',
       ],
       [

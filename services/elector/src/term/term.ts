@@ -4,6 +4,8 @@
  *     1. the run finishes ──▶ 2. nothing new begins ──▶ 3. work in progress ends ──▶ 4. the ticket ends
  *                                `open` ends here                                       `held` ends here
  *
+ * If streams are open at the end of step 3, `held` ends a little before the ticket (`stream-ending.ts`).
+ *
  * Each request for a hand-over goes through these steps on its own. So the request with the
  * shortest wait decides, and a later one never extends a limit.
  *
@@ -18,6 +20,7 @@ import { isAborted } from '../time/wait.ts';
 import { toLeadership } from './leadership.ts';
 import type { Leadership } from './leadership.ts';
 import type { Ending } from './ending.ts';
+import { Streams } from './stream-ending.ts';
 import type { Ticket } from './ticket.ts';
 import { isPlanned } from './hand-over-mode.ts';
 import type { HandOverMode } from './hand-over-mode.ts';
@@ -83,17 +86,16 @@ export class Term {
   readonly ticket: Ticket;
   /** The leadership as loops and runs see it: it ends when nothing new may begin. */
   readonly open: Leadership;
-  /** The leadership as work in progress sees it: it ends when a successor may begin. */
+  /** The leadership as work in progress sees it: it ends before a successor may begin. */
   readonly held: Leadership;
   /** Why the leader does no work, for `herald status`; undefined if nothing shows that. */
   idleBecause: string | undefined;
-  /** Streams that are saying goodbye. The successor does not wait for them, but the end of the process does. */
-  readonly goodbyes = new WorkInProgress();
+  /** The response streams that end with this leadership. */
+  readonly streams = new Streams();
   readonly #options: TermOptions;
   readonly #work = new WorkInProgress();
   readonly #stopping = new AbortController();
-  readonly #abrupt = new AbortController();
-  #isHandedOver = false;
+  readonly #ending = new AbortController();
   /** The requests in progress, each with the deadline of its current wait. */
   readonly #requests = new Map<HandOverRequest, number>();
   /** The functions that cancel the timers of abandoned work. */
@@ -103,26 +105,14 @@ export class Term {
   constructor(ticket: Ticket, options: TermOptions) {
     this.ticket = ticket;
     this.#options = options;
-    this.held = toLeadership(ticket, ticket.signal);
+    this.held = toLeadership(ticket, this.#ending.signal);
     this.open = toLeadership(ticket, this.#stopping.signal);
     ticket.signal.addEventListener('abort', () => {
       for (const cancel of this.#abandoned) cancel();
-      if (!this.#isHandedOver) this.#abrupt.abort();
-      this.#stopping.abort(ticket.signal.reason);
+      this.streams.cut();
+      this.#ending.abort(ticket.signal.reason);
     });
-  }
-
-  /**
-   * Aborts if the leadership ends in any other way than by a planned change, even in the middle of
-   * one. It aborts before the signal of `open`, unless that has already aborted.
-   */
-  get abrupt(): AbortSignal {
-    return this.#abrupt.signal;
-  }
-
-  /** Aborts `abrupt`, which cuts the streams that are still open. Call it only after `open` has ended. */
-  endGoodbyes(): void {
-    this.#abrupt.abort();
+    this.held.signal.addEventListener('abort', () => this.#stopping.abort(this.held.signal.reason));
   }
 
   /**
@@ -206,22 +196,19 @@ export class Term {
     this.#requests.set(request, Infinity);
     try {
       if (this.#work.has(isOfJob)) await this.#letRunFinish(request, isRun);
-      if (prepare !== undefined && this.held.isLeader()) await prepare();
-      if (signal?.aborted === true || !this.held.isLeader()) return;
-      if (!isPlanned(request)) this.#abrupt.abort();
+      if (prepare !== undefined && this.ticket.isLeader()) await prepare();
+      if (signal?.aborted === true || !this.ticket.isLeader()) return;
+      const untilMs = this.#options.clock.nowMs() + this.#options.stopTimeoutMs;
+      if (isPlanned(request)) this.streams.dismiss();
+      else this.streams.cut();
       this.#stopping.abort(this.ticket.endError(ending, reason));
       if (this.#work.has(isAwaited)) await this.#letWorkEnd(request, isAwaited);
       if (this.#work.has(isKillable)) await this.#kill();
-      this.#isHandedOver = true;
+      if (!this.streams.isEmpty) await this.#letStreamsEnd(request, untilMs);
       this.ticket.end(ending, reason, cause);
     } finally {
       this.#requests.delete(request);
     }
-  }
-
-  /** The ticket is about to end together with others, in a planned change that has no work to wait for. */
-  expectPlannedEnd(): void {
-    this.#isHandedOver = true;
   }
 
   async #letRunFinish(request: HandOverRequest, isRun: WorkFilter): Promise<void> {
@@ -250,6 +237,13 @@ export class Term {
     if (!isPlanned(request)) return;
     const lapse = `${text} after ${limitMs} ms: ${waitingFor}${mayWaitForItself ? `; ${hint}` : ''}`;
     this.#options.lapses?.report('stopTimeoutMs', lapse);
+  }
+
+  async #letStreamsEnd({ ending, reason }: HandOverRequest, untilMs: number): Promise<void> {
+    const { clock } = this.#options;
+    using late = clock.timeout(Math.max(0, untilMs - clock.nowMs()));
+    const endHeld = (): void => this.#ending.abort(this.ticket.endError(ending, reason));
+    await this.streams.end(endHeld, late.signal);
   }
 
   async #kill(): Promise<void> {

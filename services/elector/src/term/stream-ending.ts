@@ -1,0 +1,229 @@
+/**
+ * Decides when the response streams of a leadership are cut, in any protocol. Handlers may say
+ * goodbye through a promise, so nothing reports when they are done. A stream therefore counts as
+ * done after a round in which it has not written. Neither the hand-over nor the cut waits for a reader.
+ *
+ *     first signal ──▶ rounds ──▶ last signal ──▶ rounds ──▶ cut ──▶ the key goes
+ *
+ * The first signal is that of `Term.open`, and the last that of `Term.held`. Handlers say goodbye at
+ * either. While other work delays the last signal, a stream is cut as soon as it is done, because
+ * that work may be waiting for it.
+ *
+ * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their
+ * writes were handed to the system, and before the key goes. From the first signal on its handler
+ * receives nothing. Any other end of a leadership cuts it at once.
+ */
+import { promisify } from 'node:util';
+import { deflate } from 'node:zlib';
+import { realTimers } from '../time/real-timers.ts';
+import { Changes } from '../time/wait.ts';
+
+export interface ResponseStream {
+  /**
+   * Keeps incoming messages from the handler, and makes its late writes harmless.
+   *
+   * @param onInput To be called for input that is lost unless `stopSender` follows.
+   */
+  mute(onInput: () => void): void;
+  /** Called before the listeners of each signal. */
+  expectGoodbye?(): void;
+  /** Makes the caller stop sending. Later writes are dropped. */
+  stopSender?(): void;
+  /** A number that changes whenever the stream writes. */
+  written(): number;
+  /** Whether its writes may be waiting for the thread pool. */
+  isCompressed?(): boolean;
+  /** Ends the stream so that it looks broken, without waiting for its reader. */
+  cut(): void;
+  /** Like `cut`, but takes care that what was written since `mute` can still arrive. */
+  cutGently?(): void;
+}
+
+const roundMs = 50;
+
+/** Bounds the wait if the handlers of many compressed streams ignore the signal, and take turns in writing. */
+const roundsMax = 100;
+
+/** A compressed goodbye queues for the thread pool this often: to be written, flushed and ended. */
+const poolPasses = 3;
+
+/** A stream that writes in more rounds than these is not saying goodbye, so it delays nothing. */
+const roundsPerStream = 3;
+
+interface Progress {
+  written: number;
+  rounds: number;
+  isDone: boolean;
+  hasLostInput: boolean;
+}
+
+export class Streams {
+  readonly #open = new Map<ResponseStream, Progress>();
+  readonly #emptied = new Changes();
+  #stage: 'open' | 'dismissed' | 'awaited' | 'cut' = 'open';
+  /** Set while the last signal waits only for the rounds. */
+  #lastSignal: (() => void) | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #rounds = 0;
+  /** Whether a compressed stream has been dismissed, or has closed, since the last round. */
+  #hasUsedPool = false;
+  /** Jobs of our own in the pool's queue, which serves its jobs in order. */
+  #probes = 0;
+
+  get isEmpty(): boolean {
+    return this.#open.size === 0;
+  }
+
+  /** @returns a function that unregisters the stream */
+  add(stream: ResponseStream): () => void {
+    if (this.#stage === 'cut') {
+      stream.cut();
+    } else {
+      const progress = { written: 0, rounds: 0, isDone: false, hasLostInput: false };
+      this.#open.set(stream, progress);
+      if (this.#stage !== 'open') this.#dismiss(stream, progress);
+    }
+    return () => {
+      if (this.#delete(stream))
+        this.#hasUsedPool ||= this.#stage !== 'open' && isCompressed(stream);
+    };
+  }
+
+  /** Begins the rounds. Call it right before the first signal aborts. */
+  dismiss(): void {
+    if (this.#stage !== 'open') return;
+    this.#stage = 'dismissed';
+    for (const [stream, progress] of this.#open) this.#dismiss(stream, progress);
+  }
+
+  /**
+   * Resolves when no stream is left. Call it when all other work has ended.
+   *
+   * @param lastSignal Aborts the last signal. It is not called if the streams end by themselves.
+   * @param late Ends the rounds.
+   */
+  async end(lastSignal: () => void, late: AbortSignal): Promise<void> {
+    if (this.#stage === 'dismissed') {
+      this.#stage = 'awaited';
+      this.#lastSignal = lastSignal;
+    }
+    if (!this.isEmpty) await this.#emptied.next(late);
+    if (this.isEmpty) return;
+    this.#giveLastSignal();
+    // Node hands the listeners' writes to the system only after they have returned.
+    await new Promise((resolve) => realTimers.setTimeout(resolve));
+    this.#cutAll(cutGently);
+  }
+
+  /** Like `cut`, but the listeners of a last signal that is due run first. */
+  skipRounds(): void {
+    this.#giveLastSignal();
+    this.cut();
+  }
+
+  /** Cuts all streams at once, and also those that begin later. */
+  cut(): void {
+    this.#cutAll((stream) => stream.cut());
+  }
+
+  #cutAll(cut: (stream: ResponseStream) => void): void {
+    this.#stage = 'cut';
+    for (const stream of this.#open.keys()) {
+      this.#delete(stream);
+      cut(stream);
+    }
+  }
+
+  #delete(stream: ResponseStream): boolean {
+    if (!this.#open.delete(stream)) return false;
+    if (this.isEmpty) {
+      this.#stopRounds();
+      this.#emptied.notify();
+    }
+    return true;
+  }
+
+  #dismiss(stream: ResponseStream, progress: Progress): void {
+    stream.mute(() => {
+      progress.hasLostInput = true;
+      // Only the rounds show when a compressed goodbye has left.
+      if (progress.isDone || !isCompressed(stream)) stream.stopSender?.();
+    });
+    this.#expectGoodbye(stream, progress);
+  }
+
+  #giveLastSignal(): void {
+    const lastSignal = this.#lastSignal;
+    if (lastSignal === undefined) return;
+    this.#lastSignal = undefined;
+    this.#stopRounds();
+    for (const [stream, progress] of this.#open) this.#expectGoodbye(stream, progress);
+    lastSignal();
+  }
+
+  #expectGoodbye(stream: ResponseStream, progress: Progress): void {
+    stream.expectGoodbye?.();
+    progress.written = stream.written();
+    progress.isDone = false;
+    this.#hasUsedPool ||= isCompressed(stream);
+    // The rounds begin in a later turn, so the time that the listeners take does not count.
+    this.#timer ??= realTimers.setTimeout(() => this.#beginRound());
+  }
+
+  #beginRound(): void {
+    this.#timer = realTimers.setTimeout(() => this.#endRound(), roundMs);
+  }
+
+  #stopRounds(): void {
+    realTimers.clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  #endRound(): void {
+    const mayWait = ++this.#rounds < roundsMax;
+    const writers = new Set(mayWait ? this.#writers() : []);
+    if (this.#hasUsedPool || [...writers].some(isCompressed)) void this.#probePool();
+    this.#hasUsedPool = false;
+    // Compressed streams wait until none has written, and the thread pool has emptied its queue.
+    const waitsForPool = mayWait && this.#probes > 0;
+    this.#beginRound();
+    for (const [stream, progress] of this.#open) {
+      progress.isDone ||= !writers.has(stream) && !(waitsForPool && isCompressed(stream));
+      if (!progress.isDone) continue;
+      if (this.#lastSignal === undefined) {
+        this.#delete(stream);
+        cutGently(stream);
+      } else if (progress.hasLostInput) {
+        stream.stopSender?.();
+      }
+    }
+    if ([...this.#open.values()].every(({ isDone }) => isDone)) this.#giveLastSignal();
+  }
+
+  async #probePool(): Promise<void> {
+    this.#probes++;
+    // A probe that fails has passed through the queue too.
+    for (let pass = 0; pass < poolPasses; pass++)
+      await promisify(deflate)('').catch(() => undefined);
+    this.#probes--;
+  }
+
+  /** The streams that have written since the last round, and may still delay the cut. */
+  *#writers(): Iterable<ResponseStream> {
+    for (const [stream, progress] of this.#open) {
+      if (progress.isDone) continue;
+      const written = stream.written();
+      if (written !== progress.written && ++progress.rounds <= roundsPerStream) yield stream;
+      progress.written = written;
+    }
+  }
+}
+
+function isCompressed(stream: ResponseStream): boolean {
+  return stream.isCompressed?.() === true;
+}
+
+function cutGently(stream: ResponseStream): void {
+  if (stream.cutGently === undefined) stream.cut();
+  else stream.cutGently();
+}
