@@ -195,6 +195,37 @@ const abortSignal = (name) =>
 const useTimeLimit =
   'Use timeLimit of @herald/program/clock: on Node 20, AbortSignal.timeout may never fire inside AbortSignal.any.';
 
+const importOf = (module) => `ImportDeclaration[source.value=/^(node:)?${module}$/]`;
+const wholeModule = ':matches(ImportDefaultSpecifier, ImportNamespaceSpecifier)';
+
+/** Every import that leads to a `FileHandle` or a `Dir`. */
+const noFileHandles = [
+  `${importOf('fs.promises')} > ImportSpecifier[imported.name=/^open/]`,
+  `${importOf('fs')} > ImportSpecifier[imported.name=/^(promises|opendir)/]`,
+  `${importOf('fs(.promises)?')} > ${wholeModule}`,
+  'ImportExpression[source.value=/^(node:)?fs(.promises)?$/]',
+].map((selector) => ({
+  selector,
+  message: 'Import functions by name, and open files with withFile: Yarn 4 has handles of its own.',
+}));
+
+/** Yarn, Bun, Deno and fake timers replace Node's objects, and their copies may not be disposable. */
+const noUsingOfNode = {
+  create: (context) => ({
+    'VariableDeclaration[kind=/using/] > VariableDeclarator'(node) {
+      const type = context.sourceCode.parserServices.getTypeAtLocation(node).getNonNullableType();
+      const isOfNode = (type.getSymbol()?.declarations ?? []).every((each) =>
+        each.getSourceFile().fileName.includes('/@types/node/'),
+      );
+      if (type.getSymbol() !== undefined && isOfNode)
+        context.report({
+          node,
+          message: "Close an object of Node's in `finally`, not by `using`.",
+        });
+    },
+  }),
+};
+
 const habits = [
   {
     selector: `Program:has(${abortSignal('any')}) ${abortSignal('timeout')}`,
@@ -287,10 +318,13 @@ export default defineConfig([
     // A signal is passed on, and another file may combine it. So code that is shipped has no such signal at all.
     files: ['{packages,services}/*/src/**/*.ts'],
     ignores: ['**/*.test.ts', '**/test-support/**'],
+    plugins: { herald: { rules: { 'no-using-of-node': noUsingOfNode } } },
     rules: {
+      'herald/no-using-of-node': 'error',
       'no-restricted-syntax': [
         'error',
         ...habits,
+        ...noFileHandles,
         { selector: abortSignal('timeout'), message: useTimeLimit },
       ],
     },

@@ -7,8 +7,10 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import {
+  appendFileSync,
   cpSync,
   existsSync,
+  readdirSync,
   readFileSync,
   realpathSync,
   renameSync,
@@ -311,6 +313,67 @@ describe('Herald leads in a project', () => {
       const started = () => /runs under (\d+)/.exec(program.stdout)?.[1];
       process.kill(Number(await eventually('the command', started)), 'SIGKILL');
       await eventually('its end', () => /^ended$/m.test(program.stdout));
+    });
+
+    await t.test('where Herald reads and writes each of its files', async (t) => {
+      const at = (...names) => join(cwd, ...names);
+      const variables = { ...env, HERALD_CONFIG: at('cluster.env') };
+      const herald = (...words) => run(cwd, [...yarn, 'herald', ...words], { env: variables });
+      await herald('certs', '--cluster', 'prod', '--out', 'keys');
+      writeFileSync(at('password'), 'first');
+      const [port] = await takeFreePorts(1);
+      const address = `127.0.0.1:${port}`;
+      const words = ['run', '--id', 'a', '--election', 'files', '--etcd', etcd.endpoint];
+      words.push('--listen', address, '--advertise', address, '--keys', 'keys/elector');
+      words.push('--etcd-username', 'root', '--etcd-password-file', 'password');
+      words.push('--state', 'state', '--standby', 'leads', '--log-level', 'info');
+      const assignments = Object.entries(variables).map((pair) => pair.join('='));
+      const start = async () => {
+        const command = ['--', 'sh', '-c', 'echo "runs under $PPID"; exec sleep 600'];
+        const program = startProgram([
+          'env',
+          ...assignments,
+          ...yarn,
+          'herald',
+          ...words,
+          ...command,
+        ]);
+        t.after(() => program[Symbol.asyncDispose]());
+        const pid = await eventually(
+          'the command',
+          () => /runs under (\d+)/.exec(program.stdout)?.[1],
+        );
+        await eventually('the file of --standby', () => existsSync(at('leads')));
+        const log = () => program.stdout + program.stderr;
+        const stop = async () => {
+          process.kill(Number(pid), 'SIGTERM');
+          await program.ended();
+          assert.ok(!existsSync(at('leads')));
+          assert.doesNotMatch(log(), /state folder|previous files stay/);
+        };
+        return { log, stop };
+      };
+
+      const first = await start();
+      await herald('use', '--join', address, '--keys', 'keys/operator');
+      assert.match(await herald('leader', '--election', 'files'), /files/);
+      writeFileSync(at('password'), 'second');
+      appendFileSync(at('keys/elector/ca.pem'), '\n');
+      for (const name of ['password', 'ca.pem']) {
+        const replaced = new RegExp(`files were replaced: .*${name}`);
+        await eventually(`the new ${name}`, () => replaced.test(first.log()));
+      }
+      await first.stop();
+      assert.ok(readdirSync(at('state')).some((name) => !name.endsWith('.part')));
+      // The second start reads the state folder.
+      await (await start()).stop();
+
+      writeFileSync(at('job'), '#!/no/such/interpreter\n', { mode: 0o755 });
+      const once = ['once', '--insecure', '--etcd', etcd.endpoint, '--schedule', '* * * * *'];
+      await assert.rejects(
+        herald(...once, '--election', 'job', '--', './job'),
+        /correct its first line/,
+      );
     });
 
     await t.test('where `yarn bin herald-init` prints a path that can be started', async (t) => {

@@ -1,5 +1,6 @@
 /** Key files on a share that stalls. */
 import assert from 'node:assert/strict';
+import crypto from 'node:crypto';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
@@ -23,9 +24,56 @@ function interceptReads(t: TestContext, before: (path: string) => unknown): void
   });
 }
 
+/** Lets each task for the thread pool wait this long. @returns a function that lets seconds pass */
+function mockPool(t: TestContext, waitMs: number): (seconds: number) => Promise<void> {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  let nowMs = 0;
+  const tasks: { atMs: number; done: () => void }[] = [];
+  const { mock } = t.mock.method(crypto, 'randomFill', (_: unknown, done: () => void) => {
+    tasks.push({ atMs: nowMs + waitMs, done });
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+  return async (seconds) => {
+    await new Promise(setImmediate);
+    for (let count = 0; count < seconds * 20; count++) {
+      nowMs += 50;
+      while (tasks[0] !== undefined && tasks[0].atMs <= nowMs) tasks.shift()?.done();
+      t.mock.timers.tick(50);
+    }
+  };
+}
+
+for (const [waitMs, cause] of [
+  [100, 'check its disk or share'],
+  [600, "Node's thread pool is full"],
+  [60_000, "Node's thread pool is full"],
+] as const) {
+  test(`if tasks wait ${waitMs} ms for a thread, a late read reports: ${cause}`, async (t) => {
+    await using folder = await temporaryFolder('herald-files');
+    const pass = mockPool(t, waitMs);
+    const password = join(folder.path, 'password');
+    fs.writeFileSync(password, 'old');
+    const warnings: string[] = [];
+    using keys = new KeyFiles({ etcd: { password } }, { warn: (text) => warnings.push(text) });
+    let answer = (): void => undefined;
+    const answered = new Promise<void>((resolve) => (answer = resolve));
+    interceptReads(t, () => answered);
+    const reload = keys.reload();
+    await pass(11);
+    answer();
+    await reload;
+    assert.equal(warnings.length, 1);
+    assert.ok(warnings[0]!.startsWith(`reading ${password} has taken 10 s: ${cause}`), warnings[0]);
+  });
+}
+
 test('a process has one read in flight, and each reader warns once if that one is late', async (t) => {
   await using folder = await temporaryFolder('herald-files');
-  t.mock.timers.enable({ apis: ['setInterval'] });
+  const pass = mockPool(t, 50);
   const warnings: string[] = [];
   const paths = ['a', 'b', 'c', 'd', 'e'].map((name) => join(folder.path, name));
   const readers = paths.map((password) => {
@@ -38,12 +86,6 @@ test('a process has one read in flight, and each reader warns once if that one i
   let answer = (): void => undefined;
   const answered = new Promise<void>((resolve) => (answer = resolve));
   interceptReads(t, (path) => (begun.push(path), answered));
-  const pass = async (seconds: number): Promise<void> => {
-    for (let count = 0; count < seconds; count++) {
-      await new Promise(setImmediate);
-      t.mock.timers.tick(1_000);
-    }
-  };
 
   const reloads = readers.map((keys) => keys.reload());
   await pass(6);

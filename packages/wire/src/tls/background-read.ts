@@ -4,22 +4,25 @@
  * A read that hangs cannot be cancelled, and occupies one of the four threads that Node also needs
  * for look-ups and crypto. So a process reads one file at a time, and all others wait for it.
  */
+import { randomFill } from 'node:crypto';
 import { constants } from 'node:fs';
-import { open, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { textIn } from '../pem.ts';
+import { withFile } from '../with-file.ts';
 import { checkKeyFile, unreadable } from './text-file.ts';
 
 export interface BackgroundRead {
   /** Once it aborts, the file is no longer opened. */
   readonly signal: AbortSignal;
   /** Called if the read is late, with the file that holds it up. That may be another reader's. */
-  readonly onLate: (path: string) => void;
+  readonly onLate: (path: string, isPoolFull: boolean) => void;
 }
 
 /** A busy share can take a few seconds. */
 export const lateSeconds = 10;
 const lockedRetryMs = 200;
+const ticksPerSecond = 4;
 
 interface Queue {
   last: Promise<unknown>;
@@ -36,11 +39,11 @@ export async function readInBackground(
   path: string,
   { signal, onLate }: BackgroundRead,
 ): Promise<string> {
-  let [seconds, isLocked] = [0, false];
-  // Ticks are counted, so that a pause of this process is not blamed on the file.
-  const timer = setInterval(() => {
-    if (++seconds === lateSeconds) onLate(isLocked ? path : (queue.path ?? path));
-  }, 1_000).unref();
+  let isLocked = false;
+  const timer = whenLate((isPoolFull) => {
+    if (isLocked) onLate(path, false);
+    else onLate(queue.path ?? path, isPoolFull);
+  });
   try {
     for (;;) {
       const text = await inTurn(path, signal);
@@ -53,6 +56,27 @@ export async function readInBackground(
   } finally {
     clearInterval(timer);
   }
+}
+
+/**
+ * A read that waits for a thread looks like one that waits for its disk. So each tick gives the
+ * thread pool a task that needs no disk, and notes whether the previous one is still waiting.
+ * Ticks are counted, so that a pause of this process is not blamed on the file.
+ */
+function whenLate(then: (isPoolFull: boolean) => void): NodeJS.Timeout {
+  let [ticks, fullTicks, isWaiting] = [0, 0, false];
+  const timer = setInterval(() => {
+    if (++ticks === lateSeconds * ticksPerSecond) {
+      clearInterval(timer);
+      then(fullTicks > ticks / 3);
+    } else if (isWaiting) {
+      fullTicks++;
+    } else {
+      isWaiting = true;
+      randomFill(new Uint8Array(1), () => (isWaiting = false));
+    }
+  }, 1_000 / ticksPerSecond);
+  return timer.unref();
 }
 
 function inTurn(path: string, signal: AbortSignal): Promise<string | undefined> {
@@ -72,16 +96,12 @@ function inTurn(path: string, signal: AbortSignal): Promise<string | undefined> 
   return read;
 }
 
-/**
- * Does not wait for a file server's lock, because Node cannot exit while a thread waits. It takes a
- * file handle, because Node 26 does not list a plain `readFile` among the requests that a command
- * checks before its exit.
- */
+/** Does not wait for a file server's lock, because Node cannot exit while a thread waits. */
 async function readUnlessLocked(path: string): Promise<string | undefined> {
   checkKeyFile(await stat(path));
   try {
-    await using file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    return textIn(await file.readFile());
+    const flags = constants.O_RDONLY | constants.O_NONBLOCK;
+    return textIn(await withFile(path, { flags }, (file) => file.readAll()));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return undefined;
     throw error;

@@ -109,11 +109,12 @@ export class FileSet<Name extends string, Opened> implements Disposable {
 
   async #read(): Promise<Reading<Name>> {
     const { signal } = this.#disposed;
-    const onLate = (path: string): void => {
+    const onLate = (path: string, isPoolFull: boolean): void => {
       if (this.#lateReads++ > 0 || signal.aborted) return;
-      this.#options.onStall(
-        `reading ${path} has taken ${lateSeconds} s: check its disk or share. The previous files stay in use until it answers`,
-      );
+      const cause = isPoolFull
+        ? "Node's thread pool is full, because the program keeps it busy or a disk hangs. The previous files stay in use meanwhile"
+        : 'check its disk or share. The previous files stay in use until it answers';
+      this.#options.onStall(`reading ${path} has taken ${lateSeconds} s: ${cause}`);
     };
     const texts: Record<string, string> = {};
     try {

@@ -1,6 +1,7 @@
 /** Access to the files of a state folder. The simulator replaces it with files in memory. */
-import { mkdir, open, readdir, rename } from 'node:fs/promises';
+import { mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withFile } from '@herald/wire';
 
 export interface StateDisk {
   /** @throws Error with the code `ENOENT` if the folder is not there */
@@ -16,23 +17,17 @@ export const realDisk: StateDisk = {
   replace: replaceFile,
 };
 
-/** Node 26 does not list a plain `readFile` among its requests, so an exit would wait for a hanging disk unawares. */
 async function readText(path: string): Promise<string> {
-  await using file = await open(path);
-  return await file.readFile('utf8');
+  return String(await withFile(path, { flags: 'r' }, (file) => file.readAll()));
 }
 
 async function replaceFile(folder: string, name: string, text: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   const part = join(folder, `${name}.part`);
-  await writeSynced(part, text);
+  await withFile(part, { flags: 'w', mode: 0o600 }, async (file) => {
+    await file.write(text);
+    await file.sync();
+  });
   await rename(part, join(folder, name));
-  await using directory = await open(folder);
-  await directory.sync();
-}
-
-async function writeSynced(path: string, text: string): Promise<void> {
-  await using file = await open(path, 'w', 0o600);
-  await file.writeFile(text);
-  await file.sync();
+  await withFile(folder, { flags: 'r' }, (directory) => directory.sync());
 }

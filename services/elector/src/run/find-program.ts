@@ -2,8 +2,9 @@
  * Checks whether a command can be started. A leader does so before each run of a job, so a slow disk
  * must not block the event loop, which renews the lease.
  */
-import { access, constants, open, stat } from 'node:fs/promises';
+import { access, constants, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { withFile } from '@herald/wire';
 
 /** What a shell searches if PATH is not set. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -99,9 +100,7 @@ async function isExecutable(file: string): Promise<boolean> {
 
 async function startOf(file: string): Promise<string> {
   try {
-    await using handle = await open(file, 'r');
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(firstLineBytesMax));
-    return buffer.toString('utf8', 0, bytesRead);
+    return String(await withFile(file, { flags: 'r' }, (it) => it.readStart(firstLineBytesMax)));
   } catch {
     return ''; // a program can be executable without being readable
   }

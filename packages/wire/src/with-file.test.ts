@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryFolder } from '@herald/testbed';
+import { withFile } from './with-file.ts';
+import type { OpenFile } from './with-file.ts';
+
+test('a file is closed after its use, also if that fails', async () => {
+  await using folder = await temporaryFolder('herald-files');
+  const path = join(folder.path, 'file');
+  const used: OpenFile[] = [];
+  await withFile(path, { flags: 'w' }, (file) => (used.push(file), file.write('text')));
+  const failing = withFile(path, { flags: 'r' }, async (file) => {
+    used.push(file);
+    throw new Error(String(await file.readStart(2)));
+  });
+  await assert.rejects(failing, { message: 'te' });
+  for (const file of used) await assert.rejects(file.readStart(1), { code: 'EBADF' });
+});
