@@ -125,6 +125,71 @@ test('a leader that cannot do the work leaves the run to a standby, and fails it
   assert.equal(later()[0]!.due.getTime() - b.runs[0]!.due.getTime(), 60_000);
 });
 
+/** A disk whose checks hang from `stall` until `answer`. */
+function diskOf({ machine }: { machine: Parameters<typeof candidacyOf>[0] }) {
+  let answered = Promise.resolve(undefined);
+  const disk = {
+    checks: 0,
+    answer: (): void => undefined,
+    stall: (): void => {
+      answered = new Promise((resolve) => (disk.answer = () => resolve(undefined)));
+    },
+  };
+  candidacyOf(machine).checkBeforeRuns(() => (disk.checks++, answered));
+  disk.stall();
+  return disk;
+}
+
+test('a leader whose check hangs leaves the run to a standby, and checks afresh when it leads again', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  const disk = diskOf(a);
+  await world.until('b runs the job', () => b.runs.length === 1, 40_000);
+  disk.answer();
+  disk.stall();
+  await world.run(1_000);
+  void candidacyOf(b.machine).stepDown();
+  await world.until('a checks again', () => disk.checks === 2, 13_000);
+  await world.until('b leads again', () => candidacyOf(b.machine).isLeader(), 27_000);
+  assert.equal(a.runs.length, 1);
+});
+
+test('if all checks hang, each replica has only one, and the first that answers begins the run', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  const [first, second] = [diskOf(a), diskOf(b)];
+  await world.run(200_000);
+  assert.deepEqual([first.checks, second.checks, a.runs.length, b.runs.length], [1, 1, 1, 0]);
+  second.answer();
+  await world.until('b runs the job', () => b.runs.length > 0, 30_000);
+  assert.equal(a.runs.length, 1);
+});
+
+test('a job still runs if every check takes longer than its interval', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  for (const { machine } of [a, b]) {
+    candidacyOf(machine).checkBeforeRuns(async () => {
+      await machine.life.process.sleep(80_000);
+      return undefined;
+    });
+  }
+  await world.until('two more runs', () => a.runs.length + b.runs.length >= 3, 300_000);
+});
+
+test('a leader whose check hangs and that has no standby keeps leading, and runs the job when it answers', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  const disk = diskOf(a);
+  await world.until('the check begins', () => disk.checks === 1, 13_000);
+  void candidacyOf(b.machine).close();
+  const { epoch } = candidacyOf(a.machine);
+  await world.run(100_000);
+  assert.deepEqual([disk.checks, a.runs.length, candidacyOf(a.machine).epoch], [1, 1, epoch]);
+  disk.answer();
+  await world.until('a runs the job', () => a.runs.length > 1, 1_000);
+});
+
 test('P11.5: a slow check of the work costs no leadership, and a hold during it stops the claim', async () => {
   const { world, a, b } = await running(100);
   await world.run(1_000);
@@ -133,7 +198,7 @@ test('P11.5: a slow check of the work costs no leadership, and a hold during it 
   let checks = 0;
   candidacy.checkBeforeRuns(async () => {
     checks++;
-    await a.machine.life.process.sleep(40_000);
+    await a.machine.life.process.sleep(24_000);
     return undefined;
   });
   await world.until('a runs the job', () => a.runs.length === 2, 60_000);

@@ -177,6 +177,11 @@ export const pace = {
    */
   jobGraceMs: 30_000,
   /**
+   * How long a leader waits for the check of its job's command, before it leaves the run to a
+   * standby. The check makes several calls, and a busy disk can take 6 s for each.
+   */
+  workCheckMsMax: 25_000,
+  /**
    * How often an elector with jobs reads whether an operator has given an order for a job. One read
    * covers all its jobs.
    */

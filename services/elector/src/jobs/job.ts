@@ -32,6 +32,8 @@ import { toJobInfo } from './job-info.ts';
 import type { EndedRun, JobSnapshot } from './job-snapshot.ts';
 import { nextDueMs } from './next-due.ts';
 import type { JobRecord, Run, RunResult } from './record.ts';
+import { WorkCheck } from './work-check.ts';
+import type { Obstacle } from './work-check.ts';
 
 /** One run of a job, together with the leadership under which it runs. */
 export interface DueRun extends Leadership {
@@ -79,8 +81,7 @@ export interface JobPlan extends Pick<JobLeader, 'duty' | 'retry' | 'schedule' |
   readonly work: (run: DueRun) => unknown;
   /** Called once for each run that has ended, also for those of earlier leaders. */
   readonly onEnd: (run: EndedRun) => void;
-  /** Why the work cannot begin on this machine now; undefined if it can. */
-  readonly obstacle?: () => Promise<string | undefined>;
+  readonly obstacle?: Obstacle;
   /** How often a standby reads the record. Default: shortly after each due time. */
   readonly lookMs?: number;
   /** Called after each round, when no run is being claimed or in progress here. */
@@ -121,8 +122,7 @@ export class Job {
   #since: { readonly ms: number; readonly lineage: number };
   /** Whether the program has asked for a start in the future. */
   readonly #startsLater: boolean;
-  /** The due time of the last run that this elector has left to a standby. */
-  #leftDueMs: number | undefined;
+  readonly #workCheck: WorkCheck | undefined;
 
   constructor(context: JobContext, state: JobState, plan: JobPlan) {
     this.#context = context;
@@ -131,6 +131,10 @@ export class Job {
     this.#trouble = new TroubleLog('running a job', plan.logger, context.clock);
     this.#since = { ms: plan.sinceMs, lineage: context.lineageTracker.lineage };
     this.#startsLater = plan.sinceMs > context.clock.dayMs();
+    const { logger, obstacle } = plan;
+    const hasStandby = (): boolean => context.line().length > 1;
+    this.#workCheck =
+      obstacle && new WorkCheck({ clock: context.clock, hasStandby, logger, obstacle });
   }
 
   /** Describes what keeps runs from beginning; empty if nothing does. */
@@ -315,18 +319,17 @@ export class Job {
     return undefined;
   }
 
-  /**
-   * Steps down if this machine cannot do the work. If the run is still due when it leads again, no
-   * standby could do it either, so the run begins and its failure is recorded.
-   */
+  /** Steps down if this machine cannot do the work, and has a standby. */
   async #leaveIfUnable(claim: JobChange, term: Term, signal: AbortSignal): Promise<void> {
-    const { obstacle } = this.#plan;
-    const dueMs = ('record' in claim ? claim.record : claim.orders).runs.at(-1)?.dueMs;
-    if (obstacle === undefined || dueMs === this.#leftDueMs || this.#context.line().length < 2)
-      return;
-    const reason = await untilAborted(obstacle(), AbortSignal.any([signal, term.open.signal]));
+    if (this.#workCheck === undefined) return;
+    const { orders, record } = this.#held;
+    const run = {
+      dueMs: ('record' in claim ? claim.record : claim.orders).runs.at(-1)?.dueMs,
+      begunDueMs: Math.max(record?.runs.at(-1)?.dueMs ?? 0, orders.runs.at(-1)?.dueMs ?? 0),
+    };
+    const over = AbortSignal.any([signal, term.open.signal]);
+    const reason = await this.#workCheck.reasonToLeave(run, over);
     if (reason === undefined) return;
-    this.#leftDueMs = dueMs;
     this.#plan.logger.warn({ reason }, 'the run is left to a standby');
     void term.handOver({ ending: 'stepped-down', reason, waitsFor: 'none' });
   }
