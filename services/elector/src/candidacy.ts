@@ -82,6 +82,7 @@ export class Candidacy {
   readonly #reportedProblems = new Map<string, ElectorError>();
   readonly #job: ElectionJob;
   readonly #loops: LeadershipLoops;
+  #command: { readonly trouble: string } | undefined;
 
   /** Use `createElector`. */
   constructor(campaign: Campaign, loop: Loop, jobs: ElectorJobs, context: ElectorContext) {
@@ -264,6 +265,19 @@ export class Candidacy {
    */
   get stranger(): string {
     return this.#loop.strangerIn?.(this.#campaign) ?? '';
+  }
+
+  /**
+   * @internal The trouble of the command of `herald run`; empty if there is none. This too is only
+   *   a warning.
+   */
+  get commandTrouble(): string {
+    return this.#command?.trouble ?? '';
+  }
+
+  /** @internal Sets the source of `commandTrouble`. */
+  showCommand(command: { readonly trouble: string }): void {
+    this.#command = command;
   }
 
   /** @internal The present leadership, also while it is handed over. */

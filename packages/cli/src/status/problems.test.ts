@@ -195,8 +195,16 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
   ],
   troubledCommands: [
     [
-      withB({ trouble: 'its command is crash-looping' }),
-      /^b cannot lead payments: .* log of its command/,
+      withB({ state: 'waiting', trouble: 'its command is crash-looping' }),
+      /^b stands for payments, but .* log of its command$/,
+    ],
+    [
+      withElectors(
+        a,
+        b,
+        elector('c', { state: 'joining', trouble: 'its command is crash-looping' }),
+      ),
+      /^c cannot lead payments: .* log of its command/,
     ],
   ],
   troubledJobs: [[withB({ trouble: 'see "herald runs payments"' }), /^b runs no job in payments/]],

@@ -375,10 +375,15 @@ function troubledServices(state: ClusterState): readonly Problem[] {
 }
 
 function troubledCommands(state: ClusterState): readonly Problem[] {
-  return troubledBy(state, 'command').map(({ elector, election, trouble }) => ({
-    problem: `${elector.electorId} cannot lead ${election}: ${trouble}`,
-    remedy: 'find the cause in the log of its command. The elector tries again after the pause',
-  }));
+  const remedy = 'find the cause in the log of its command';
+  return troubledBy(state, 'command').map(({ elector, election, state: standing, trouble }) =>
+    standing === 'leading' || standing === 'waiting'
+      ? { problem: `${elector.electorId} stands for ${election}, but ${trouble}`, remedy }
+      : {
+          problem: `${elector.electorId} cannot lead ${election}: ${trouble}`,
+          remedy: `${remedy}. The elector tries again after the pause`,
+        },
+  );
 }
 
 function troubledJobs(state: ClusterState): readonly Problem[] {

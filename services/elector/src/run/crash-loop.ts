@@ -1,6 +1,7 @@
 /**
  * `--restart`: a command that keeps failing soon after its start is started less and less often. Its elector stays out
- * of the election during each pause, so that a healthy standby never waits for it.
+ * of the election during each pause, so that a healthy standby never waits for it. A command that fails a little later
+ * gets no pause, and is only reported.
  */
 import type { Candidacy } from '../candidacy.ts';
 import { pace } from '../config.ts';
@@ -10,25 +11,53 @@ import type { Clock } from '../time/clock.ts';
 const firstPauseMs = 1_000;
 const pauseMsMax = 30_000;
 /**
- * A run of this length is no crash loop, because it limits the rate of starts by itself. It may be meant to end with a
+ * A run of this length gets no pause, because it limits the rate of starts by itself. It may be meant to end with a
  * code other than 0, as under `timeout 5`, and a pause would then stop its work for most of the time.
  */
-const provenMs = 2_000;
+const pausedBelowMs = 2_000;
+/** A program in Java or Rails can take this long to find that it cannot start. */
+const reportedBelowMs = 10_000;
+/** A report lasts until the next run, here or on a standby, would have failed too. That includes a hand-over. */
+const reportMs = reportedBelowMs + 2_000;
+/** The exit code of `timeout`, which ends a healthy worker on purpose. */
+const timedOut = 124;
+
+export interface EndedCommand {
+  readonly begunMs: number;
+  readonly exitCode: number;
+  readonly hasEndedItself: boolean;
+}
 
 export class CrashLoop {
   readonly #clock: Pick<Clock, 'nowMs' | 'sleep'>;
-  #failureCount = 0;
+  /** The failures in a row that count for a pause, and those that count for a report. */
+  #pausedCount = 0;
+  #reportedCount = 0;
+  #last = { exitCode: 0, endedMs: 0 };
 
   constructor(clock: Pick<Clock, 'nowMs' | 'sleep'>) {
     this.#clock = clock;
   }
 
+  /** For `herald status`, which recognizes the word "crash-looping" in every release. Empty if there is no loop. */
+  get trouble(): string {
+    const { endedMs, exitCode } = this.#last;
+    if (this.#reportedCount < 2 || this.#clock.nowMs() >= endedMs + reportMs) return '';
+    return `its command is crash-looping (exit code ${exitCode} within ${reportedBelowMs / 1_000} s of its start)`;
+  }
+
   /** Counts a run that has just ended. A single failure is no loop, and gets no pause. */
-  pauseAfter({ begunMs, hasFailed }: { begunMs: number; hasFailed: boolean }): number {
-    if (!hasFailed || this.#clock.nowMs() - begunMs >= provenMs) this.#failureCount = 0;
-    if (hasFailed) this.#failureCount++;
-    if (this.#failureCount < 2) return 0;
-    return Math.min(firstPauseMs * 2 ** (this.#failureCount - 2), pauseMsMax);
+  pauseAfter({ begunMs, exitCode, hasEndedItself }: EndedCommand): number {
+    const endedMs = this.#clock.nowMs();
+    const hasFailed = hasEndedItself && exitCode !== 0;
+    const count = (before: number, belowMs: number): number =>
+      endedMs - begunMs < belowMs ? before + 1 : 1;
+    this.#last = { exitCode, endedMs };
+    this.#pausedCount = hasFailed ? count(this.#pausedCount, pausedBelowMs) : 0;
+    this.#reportedCount =
+      hasFailed && exitCode !== timedOut ? count(this.#reportedCount, reportedBelowMs) : 0;
+    if (this.#pausedCount < 2) return 0;
+    return Math.min(firstPauseMs * 2 ** (this.#pausedCount - 2), pauseMsMax);
   }
 
   /** Resolves when the command may start again. */

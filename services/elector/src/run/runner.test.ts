@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { silentLogger } from '@herald/program/log';
-import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
+import { eventually, runHerald, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import type { GuardedGroup } from '../last-will/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
@@ -212,6 +212,30 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     assert.equal(candidacy.epoch, 0n);
     release();
     await eventually('it leads again', () => candidacy.isLeader() && candidacy.trouble === '');
+  });
+
+  test('status reports a command that keeps failing after 2 s, and its elector keeps leading', async (t) => {
+    const options = ['--insecure', '--etcd', etcd.endpoint, '--listen', '127.0.0.1:0', '--restart'];
+    const command = ['--', 'sh', '-c', 'sleep 2; exit 3'];
+    const run = startHerald([
+      'run',
+      '--id',
+      'a',
+      '--election',
+      'slow',
+      '--log-level',
+      'info',
+      ...options,
+      ...command,
+    ]);
+    t.after(() => run[Symbol.asyncDispose]());
+    const address = String((await run.logged('elector ready'))['address']);
+    await eventually('the report', async () => {
+      const { stdout } = await runHerald(['status', '--insecure', '--join', address]);
+      return /a stands for slow, but its command is crash-looping \(exit code 3/.test(
+        stdout.replace(/\s+/g, ' '),
+      );
+    });
   });
 
   test('a command that has just started gets time to install its handler for --standby', async (t) => {

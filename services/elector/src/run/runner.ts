@@ -118,6 +118,7 @@ export class Runner {
     const candidacy = candidacyOf(elector);
     await prepareStandby(standby);
     const crashLoop = new CrashLoop(processClock);
+    candidacy.showCommand(crashLoop);
     const isStopping = (): boolean => stopping.aborted;
     // Stop the command directly, because on standby there is no leadership whose end would stop it.
     void aborted(stopping).then(() => this.#group?.stop());
@@ -147,10 +148,7 @@ export class Runner {
       const ending = { exitCode, signal: signalOf(exitCode), hasEndedItself };
       logger[isExpected || isOnStandby ? 'info' : 'warn'](ending, 'command ended');
       if (isStopping()) return exitCode;
-      const pauseMs = crashLoop.pauseAfter({
-        begunMs,
-        hasFailed: hasEndedItself && exitCode !== 0,
-      });
+      const pauseMs = crashLoop.pauseAfter({ begunMs, exitCode, hasEndedItself });
       if (hasEndedItself) {
         const cause = { code: 'program-exited', exitCode } as const;
         // After a leadership, a command on standby starts while its elector waits to rejoin.
