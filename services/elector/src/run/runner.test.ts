@@ -232,9 +232,9 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     const address = String((await run.logged('elector ready'))['address']);
     await eventually('the report', async () => {
       const { stdout } = await runHerald(['status', '--insecure', '--join', address]);
-      return /a stands for slow, but its command is crash-looping \(exit code 3/.test(
-        stdout.replace(/\s+/g, ' '),
-      );
+      return stdout
+        .replace(/\s+/g, ' ')
+        .includes('a stands for slow, but its command is crash-looping (exit code 3');
     });
   });
 
