@@ -370,10 +370,7 @@ describe('Herald leads in a project', () => {
 
       writeFileSync(at('job'), '#!/no/such/interpreter\n', { mode: 0o755 });
       const once = ['once', '--insecure', '--etcd', etcd.endpoint, '--schedule', '* * * * *'];
-      await assert.rejects(
-        herald(...once, '--election', 'job', '--', './job'),
-        /correct its first line/,
-      );
+      await assert.rejects(herald(...once, 'job', '--', './job'), /correct its first line/);
     });
 
     await t.test('where `yarn bin herald-init` prints a path that can be started', async (t) => {
