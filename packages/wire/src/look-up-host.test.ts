@@ -21,11 +21,17 @@ async function start(t: TestContext) {
     time.nowMs += afterMs;
     return lookUpAfresh(host);
   };
-  return { ask, queries, time };
+  const answerOnce = async (): Promise<void> => {
+    const answer = ask(0);
+    queries.pop()!('10.0.0.9');
+    await answer;
+  };
+  return { answerOnce, ask, queries, time };
 }
 
 test('a later caller repairs a lost packet for all callers, each time', async (t) => {
-  const { ask, queries, time } = await start(t);
+  const { answerOnce, ask, queries, time } = await start(t);
+  await answerOnce();
   for (const address of ['10.0.0.1', '10.0.0.2']) {
     const answers = [ask(0), ask(100), ask(300), ask(100)];
     const [lost, repeated, ...more] = queries.splice(0);
@@ -38,9 +44,10 @@ test('a later caller repairs a lost packet for all callers, each time', async (t
   }
 });
 
-test('if the first name server is down, a name takes one thread from its second look-up on', async (t) => {
-  const { ask, queries, time } = await start(t);
-  for (const count of [2, 1, 1]) {
+test('if the first name server is down, a name takes one thread, except when that begins', async (t) => {
+  const { answerOnce, ask, queries, time } = await start(t);
+  for (const count of [1, 1, 2, 1]) {
+    if (count === 2) await answerOnce();
     const answers = [ask(0), ask(1_000), ask(1_000)];
     assert.equal(queries.length, count);
     time.nowMs += 3_000;
@@ -50,7 +57,8 @@ test('if the first name server is down, a name takes one thread from its second 
 });
 
 test('a name is not asked for twice while both threads are taken', async (t) => {
-  const { ask, queries } = await start(t);
+  const { answerOnce, ask, queries } = await start(t);
+  await answerOnce();
   const answers = [ask(0), ask(0, 'other.test'), ask(1_000)];
   assert.equal(queries.length, 2);
   for (const answer of queries) answer('10.0.0.1');

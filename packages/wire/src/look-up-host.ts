@@ -36,8 +36,8 @@ interface LookUp {
 const lookUpsInProgress = new Map<string, LookUp>();
 const lastAddresses = new Map<string, Addresses>();
 const lastAddressesMax = 1_024;
-/** The names whose last look-up was late. */
-const slowHosts = new Set<string>();
+/** The names whose last look-up was answered in time. */
+const promptHosts = new Set<string>();
 /** Node runs this many queries at a time, unless its thread pool was enlarged. */
 const queriesMax = 2;
 let queryCount = 0;
@@ -207,11 +207,11 @@ function lookUpOf(host: string): LookUp {
 /**
  * The system waits 5 s before it repeats a lost packet, which outlasts a lease. But it takes as long
  * for each look-up if its first name server is down, and a second query would then only occupy the
- * last thread. So a name that was slow the last time is not asked for twice.
+ * last thread. So only a name that was answered in time the last time is asked for twice.
  */
 function seemsLost(host: string, { startedAtMs }: LookUp): boolean {
   const isLate = performance.now() - startedAtMs >= nameServerTimeoutMs;
-  return isLate && queryCount < queriesMax && !slowHosts.has(host);
+  return isLate && queryCount < queriesMax && promptHosts.has(host);
 }
 
 function startLookUp(host: string): LookUp {
@@ -249,10 +249,10 @@ async function timedQuery(host: string): Promise<Addresses> {
     queryCount--;
     // A query that another has overtaken was the lost one, and says nothing about the name server.
     if (lookUpsInProgress.get(host) === lookUp) {
-      slowHosts.delete(host);
-      if (performance.now() - startedAtMs >= nameServerTimeoutMs) slowHosts.add(host);
-      const [oldest = host] = slowHosts;
-      if (slowHosts.size > lastAddressesMax) slowHosts.delete(oldest);
+      promptHosts.delete(host);
+      if (performance.now() - startedAtMs < nameServerTimeoutMs) promptHosts.add(host);
+      const [oldest = host] = promptHosts;
+      if (promptHosts.size > lastAddressesMax) promptHosts.delete(oldest);
     }
   }
 }
