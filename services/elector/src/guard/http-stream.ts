@@ -4,13 +4,17 @@ import type { Server, Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { isArriving, socketOf } from './http-exchange.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
-import { realTimers } from '../time/real-timers.ts';
+import { afterRealMs } from '../time/real-timers.ts';
 
 /** How long a caller has to read the goodbye, and to close its side of the connection. */
 const lingerMs = 1_000;
 
 /** The response is never ended, because the caller would assume that the stream is complete. */
-export function eventStream(request: IncomingMessage, response: ServerResponse): ResponseStream {
+export function eventStream(
+  request: IncomingMessage,
+  response: ServerResponse,
+  isWriting: () => boolean,
+): ResponseStream {
   const isHttp2 = request.httpVersionMajor === 2;
   // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
   const cut = () => response.destroy();
@@ -19,7 +23,7 @@ export function eventStream(request: IncomingMessage, response: ServerResponse):
     else cut();
   };
   return {
-    expectGoodbye: cutAtBareEnd(response, cutGently),
+    expectGoodbye: cutAtBareEnd(response, cutGently, isWriting),
     mute: () => {
       dropLateWrites(response);
       if (!isHttp2) closeWithServer(response);
@@ -39,9 +43,14 @@ export function eventStream(request: IncomingMessage, response: ServerResponse):
  *
  * It watches the handler's calls, not the socket, because compression delays writes and adds its own.
  *
+ * @param isWriting See `onEventStream`. A stream that begins after the signal is told of it in that write.
  * @returns a function to call at each signal
  */
-function cutAtBareEnd(response: ServerResponse, cut: () => void): () => void {
+function cutAtBareEnd(
+  response: ServerResponse,
+  cut: () => void,
+  isWriting: () => boolean,
+): () => void {
   const write = response.write.bind(response) as (...args: unknown[]) => boolean;
   const end = response.end.bind(response) as (...args: unknown[]) => ServerResponse;
   let owesGoodbye = false;
@@ -55,7 +64,7 @@ function cutAtBareEnd(response: ServerResponse, cut: () => void): () => void {
     hasEnded = true;
     return end(...args);
   };
-  return () => (owesGoodbye = true);
+  return () => (owesGoodbye = !isWriting());
 }
 
 function isData(given: unknown): boolean {
@@ -107,8 +116,8 @@ function linger(socket: Socket): void {
     socket.destroy();
     return;
   }
-  const limit = realTimers.setTimeout(() => socket.destroy(), lingerMs).unref();
-  socket.once('close', () => realTimers.clearTimeout(limit)).end();
+  const cancelLimit = afterRealMs(lingerMs, () => socket.destroy(), { ref: false });
+  socket.once('close', cancelLimit).end();
 }
 
 /** A write after the end would be an uncaught error, or destroy the stream before its goodbye has left. */

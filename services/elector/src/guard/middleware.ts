@@ -70,7 +70,10 @@ export function guardMiddleware(
       call.stream(endStreams ? toEnd : undefined);
     const socket = socketOf(request, response);
     if (isUpgraded(request)) stream(socket === null ? undefined : () => upgradedStream(socket));
-    else onEventStream(response, () => stream(() => eventStream(request, response)));
+    else
+      onEventStream(response, (isWriting) =>
+        stream(() => eventStream(request, response, isWriting)),
+      );
     onClose(request, response, () => {
       if (response.writableEnded) call.answer();
       else onLateEnd(response, () => call.answer());

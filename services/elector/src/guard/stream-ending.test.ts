@@ -1,6 +1,6 @@
 /** The goodbye of a stream, with a real elector and real sockets. */
 import assert from 'node:assert/strict';
-import { pbkdf2 } from 'node:crypto';
+import { pbkdf2, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, ServerResponse } from 'node:http';
 import type { IncomingMessage } from 'node:http';
@@ -312,6 +312,26 @@ describe('P12.8: an event stream', () => {
     }
   }
 
+  it('that begins after the signal is complete only if its handler writes', async () => {
+    for (const writes of [true, false]) {
+      const { guard, handOver } = await newLeader();
+      const server = createServer();
+      const answer = fetch(`http://${await listen(server)}`).then((found) => found.text());
+      const [request, response] = (await once(server, 'request')) as [
+        IncomingMessage,
+        ServerResponse,
+      ];
+      guard.middleware()(request, response, () => undefined);
+      const handingOver = handOver();
+      response.setHeader('content-type', 'text/event-stream');
+      if (writes) response.write('all');
+      else response.flushHeaders();
+      response.end();
+      assert.equal(await answer.catch(() => 'broken'), writes ? 'all' : 'broken');
+      await handingOver;
+    }
+  });
+
   it('is complete if its handler ends it before any signal', async () => {
     const { read, response } = await newEventStream();
     response.end();
@@ -378,11 +398,20 @@ describe('P12.7: a WebSocket', () => {
     for (const { end } of callers) assert.deepEqual(await end, [goodbye, 1012]);
   });
 
+  it('gets a compressed goodbye that waits in front of the thread pool for longer than a round', async () => {
+    const leader = await newWebSocketLeader({ perMessageDeflate: true });
+    const callers = await Promise.all(Array.from({ length: 150 }, leader.open));
+    const goodbye = randomBytes(24_000).toString('hex');
+    void leader.sayGoodbye(goodbye);
+    await leader.handOver();
+    for (const { end } of callers) assert.deepEqual(await end, [goodbye, 1012]);
+  });
+
   it('is closed by the first message that its handler does not get, unlike a silent one', async () => {
     const { handOver, open, signal, sockets, term } = await newWebSocketLeader();
     const [sending, silent] = [await open(), await open()];
     term.held.signal.addEventListener('abort', () => {
-      for (const socket of sockets) socket.close(1012);
+      setTimeout(() => sockets.forEach((socket) => socket.close(1012)), 40);
     });
     // Writes prolong the rounds, so the message arrives before the last signal on a busy machine too.
     signal.addEventListener('abort', () => {
@@ -392,6 +421,24 @@ describe('P12.7: a WebSocket', () => {
     await handOver();
     assert.deepEqual([await sending.end, await silent.end], [[1006], [1012]]);
   });
+
+  for (const perMessageDeflate of [false, true]) {
+    it(`${perMessageDeflate ? 'with' : 'without'} compression gets a goodbye at the last signal although it keeps sending`, async () => {
+      const { handOver, open, sockets, term } = await newWebSocketLeader({ perMessageDeflate });
+      const { caller, end } = await open();
+      const sender = setInterval(() => caller.send('more', { compress: false }), 1);
+      disposals.push(() => clearInterval(sender));
+      const goodbye = 'bye '.repeat(1_000);
+      void once(term.held.signal, 'abort').then(() => {
+        for (const socket of sockets) {
+          socket.send(goodbye);
+          socket.close(1012);
+        }
+      });
+      await handOver();
+      assert.deepEqual(await end, [goodbye, 1012]);
+    });
+  }
 
   it('gets a compressed goodbye although it keeps sending, and the thread pool is busy', async () => {
     const { handOver, open, sayGoodbye } = await newWebSocketLeader({ perMessageDeflate: true });

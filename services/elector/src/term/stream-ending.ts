@@ -7,7 +7,8 @@
  *
  * The first signal is that of `Term.open`, and the last that of `Term.held`. Handlers say goodbye at
  * either. While other work delays the last signal, a stream is cut as soon as it is done, because
- * that work may be waiting for it.
+ * that work may be waiting for it. Input brings the last signal forward, because it would be lost
+ * during the rounds.
  *
  * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their
  * writes were handed to the system, and before the key goes. From the first signal on its handler
@@ -15,7 +16,7 @@
  */
 import { promisify } from 'node:util';
 import { deflate } from 'node:zlib';
-import { realTimers } from '../time/real-timers.ts';
+import { afterRealMs } from '../time/real-timers.ts';
 import { Changes } from '../time/wait.ts';
 
 export interface ResponseStream {
@@ -41,7 +42,7 @@ export interface ResponseStream {
 
 const roundMs = 50;
 
-/** Bounds the wait if the handlers of many compressed streams ignore the signal, and take turns in writing. */
+/** Bounds the wait for a thread pool that stays busy. */
 const roundsMax = 100;
 
 /** A compressed goodbye queues for the thread pool this often: to be written, flushed and ended. */
@@ -54,7 +55,8 @@ interface Progress {
   written: number;
   rounds: number;
   isDone: boolean;
-  hasLostInput: boolean;
+  /** Whether the thread pool has passed on all that the stream was given before its last write. */
+  isFlushed: boolean;
 }
 
 export class Streams {
@@ -63,12 +65,10 @@ export class Streams {
   #stage: 'open' | 'dismissed' | 'awaited' | 'cut' = 'open';
   /** Set while the last signal waits only for the rounds. */
   #lastSignal: (() => void) | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelRound: (() => void) | undefined;
   #rounds = 0;
-  /** Whether a compressed stream has been dismissed, or has closed, since the last round. */
-  #hasUsedPool = false;
-  /** Jobs of our own in the pool's queue, which serves its jobs in order. */
-  #probes = 0;
+  /** The compressed streams that the present probe of the thread pool will show to be flushed. */
+  #probed: Set<Progress> | undefined;
 
   get isEmpty(): boolean {
     return this.#open.size === 0;
@@ -79,14 +79,11 @@ export class Streams {
     if (this.#stage === 'cut') {
       stream.cut();
     } else {
-      const progress = { written: 0, rounds: 0, isDone: false, hasLostInput: false };
+      const progress = { written: 0, rounds: 0, isDone: false, isFlushed: false };
       this.#open.set(stream, progress);
       if (this.#stage !== 'open') this.#dismiss(stream, progress);
     }
-    return () => {
-      if (this.#delete(stream))
-        this.#hasUsedPool ||= this.#stage !== 'open' && isCompressed(stream);
-    };
+    return () => this.#delete(stream);
   }
 
   /** Begins the rounds. Call it right before the first signal aborts. */
@@ -111,7 +108,7 @@ export class Streams {
     if (this.isEmpty) return;
     this.#giveLastSignal();
     // Node hands the listeners' writes to the system only after they have returned.
-    await new Promise((resolve) => realTimers.setTimeout(resolve));
+    await new Promise<void>((resolve) => afterRealMs(0, resolve));
     this.#cutAll(cutGently);
   }
 
@@ -134,20 +131,17 @@ export class Streams {
     }
   }
 
-  #delete(stream: ResponseStream): boolean {
-    if (!this.#open.delete(stream)) return false;
-    if (this.isEmpty) {
-      this.#stopRounds();
-      this.#emptied.notify();
-    }
-    return true;
+  #delete(stream: ResponseStream): void {
+    if (!this.#open.delete(stream) || !this.isEmpty) return;
+    this.#stopRounds();
+    this.#emptied.notify();
   }
 
   #dismiss(stream: ResponseStream, progress: Progress): void {
     stream.mute(() => {
-      progress.hasLostInput = true;
-      // Only the rounds show when a compressed goodbye has left.
-      if (progress.isDone || !isCompressed(stream)) stream.stopSender?.();
+      this.#giveLastSignal();
+      // Only the rounds show when a compressed goodbye has left. Any other is written in this turn.
+      if (!isCompressed(stream)) afterRealMs(0, () => stream.stopSender?.());
     });
     this.#expectGoodbye(stream, progress);
   }
@@ -165,57 +159,74 @@ export class Streams {
     stream.expectGoodbye?.();
     progress.written = stream.written();
     progress.isDone = false;
-    this.#hasUsedPool ||= isCompressed(stream);
+    this.#awaitFlush(stream, progress);
     // The rounds begin in a later turn, so the time that the listeners take does not count.
-    this.#timer ??= realTimers.setTimeout(() => this.#beginRound());
+    this.#cancelRound ??= afterRealMs(0, () => this.#beginRound());
   }
 
   #beginRound(): void {
-    this.#timer = realTimers.setTimeout(() => this.#endRound(), roundMs);
+    this.#cancelRound = afterRealMs(roundMs, () => this.#endRound());
   }
 
   #stopRounds(): void {
-    realTimers.clearTimeout(this.#timer);
-    this.#timer = undefined;
+    this.#cancelRound?.();
+    this.#cancelRound = undefined;
   }
 
   #endRound(): void {
     const mayWait = ++this.#rounds < roundsMax;
-    const writers = new Set(mayWait ? this.#writers() : []);
-    if (this.#hasUsedPool || [...writers].some(isCompressed)) void this.#probePool();
-    this.#hasUsedPool = false;
-    // Compressed streams wait until none has written, and the thread pool has emptied its queue.
-    const waitsForPool = mayWait && this.#probes > 0;
     this.#beginRound();
     for (const [stream, progress] of this.#open) {
-      progress.isDone ||= !writers.has(stream) && !(waitsForPool && isCompressed(stream));
-      if (!progress.isDone) continue;
-      if (this.#lastSignal === undefined) {
-        this.#delete(stream);
-        cutGently(stream);
-      } else if (progress.hasLostInput) {
-        stream.stopSender?.();
-      }
+      progress.isDone ||= !mayWait || this.#isDone(stream, progress);
+      if (!progress.isDone || this.#lastSignal !== undefined) continue;
+      this.#delete(stream);
+      cutGently(stream);
     }
     if ([...this.#open.values()].every(({ isDone }) => isDone)) this.#giveLastSignal();
+    else if (this.#probed === undefined) void this.#probePool();
   }
 
+  #isDone(stream: ResponseStream, progress: Progress): boolean {
+    const written = stream.written();
+    const hasWritten = written !== progress.written && ++progress.rounds <= roundsPerStream;
+    progress.written = written;
+    if (hasWritten) this.#awaitFlush(stream, progress);
+    return !hasWritten && progress.isFlushed;
+  }
+
+  #awaitFlush(stream: ResponseStream, progress: Progress): void {
+    progress.isFlushed = !isCompressed(stream);
+    this.#probed?.delete(progress);
+  }
+
+  /**
+   * Sends jobs of our own through the thread pool, which serves its jobs in order. `ws` queues most
+   * goodbyes in front of the pool, so this is repeated until no stream has written or closed meanwhile.
+   */
   async #probePool(): Promise<void> {
-    this.#probes++;
-    // A probe that fails has passed through the queue too.
-    for (let pass = 0; pass < poolPasses; pass++)
-      await promisify(deflate)('').catch(() => undefined);
-    this.#probes--;
+    const probed = new Set([...this.#open.values()].filter(({ isFlushed }) => !isFlushed));
+    if (probed.size === 0) return;
+    this.#probed = probed;
+    let before: string;
+    do {
+      before = this.#compressedOutput();
+      // A probe that fails has passed through the queue too.
+      for (let pass = 0; pass < poolPasses; pass++)
+        await promisify(deflate)('').catch(() => undefined);
+    } while (this.#compressedOutput() !== before);
+    for (const progress of probed) progress.isFlushed = true;
+    this.#probed = undefined;
   }
 
-  /** The streams that have written since the last round, and may still delay the cut. */
-  *#writers(): Iterable<ResponseStream> {
-    for (const [stream, progress] of this.#open) {
-      if (progress.isDone) continue;
-      const written = stream.written();
-      if (written !== progress.written && ++progress.rounds <= roundsPerStream) yield stream;
-      progress.written = written;
+  /** Changes when a compressed stream that may be saying goodbye writes or closes. */
+  #compressedOutput(): string {
+    let [count, written] = [0, 0];
+    for (const [stream, { isDone, rounds }] of this.#open) {
+      if (isDone || rounds > roundsPerStream || !isCompressed(stream)) continue;
+      count++;
+      written += stream.written();
     }
+    return `${count} ${written}`;
   }
 }
 
