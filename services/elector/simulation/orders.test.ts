@@ -165,6 +165,42 @@ test('if all checks hang, each replica has only one, and the first that answers 
   assert.equal(a.runs.length, 1);
 });
 
+test('a slow check that makes progress keeps the run, however long it takes', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  candidacyOf(a.machine).checkBeforeRuns(async (onProgress) => {
+    for (let step = 0; step < 3; step++) {
+      await a.machine.life.process.sleep(12_000);
+      onProgress();
+    }
+    return undefined;
+  });
+  const { epoch } = candidacyOf(a.machine);
+  await world.until('a runs the job', () => a.runs.length === 2, 60_000);
+  assert.deepEqual([b.runs.length, candidacyOf(a.machine).epoch], [0, epoch]);
+});
+
+test("a leader that cannot do the work does not fail the run while its standby's disk stalls", async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  candidacyOf(a.machine).checkBeforeRuns(() => Promise.resolve('its command is gone'));
+  const disk = diskOf(b);
+  await world.until('b checks', () => disk.checks === 1, 13_000);
+  await world.run(38_000);
+  disk.answer();
+  await world.until('b runs the job', () => b.runs.length === 1, 5_000);
+  assert.equal(a.runs.length, 1);
+});
+
+test('a leader that has been alone for a while does not check', async () => {
+  const { world, a, b } = await running(100);
+  void candidacyOf(b.machine).close();
+  await world.run(1_000);
+  const disk = diskOf(a);
+  await world.until('a runs the job', () => a.runs.length === 2, 13_000);
+  assert.equal(disk.checks, 0);
+});
+
 test('a job still runs if every check takes longer than its interval', async () => {
   const { world, a, b } = await running(100);
   await world.run(1_000);

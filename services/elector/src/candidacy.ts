@@ -212,7 +212,7 @@ export class Candidacy {
   }
 
   /** @internal Before each claim, `obstacle` returns why this machine should leave the run to a standby. */
-  checkBeforeRuns(obstacle: () => Promise<string | undefined>): void {
+  checkBeforeRuns(obstacle: (onProgress: () => void) => Promise<string | undefined>): void {
     this.#job.obstacle = obstacle;
   }
 

@@ -177,8 +177,8 @@ export const pace = {
    */
   jobGraceMs: 30_000,
   /**
-   * How long a leader waits for the check of its job's command, before it leaves the run to a
-   * standby. The check makes several calls, and a busy disk can take 6 s for each.
+   * How long the check of a job's command may make no progress, before the leader leaves the run to
+   * a standby. A step of it makes up to three calls, and a busy disk can take 6 s for each.
    */
   workCheckMsMax: 25_000,
   /**

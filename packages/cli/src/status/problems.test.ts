@@ -195,7 +195,7 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
   ],
   troubledCommands: [
     [
-      withB({ state: 'waiting', trouble: 'its command is crash-looping' }),
+      withB({ trouble: 'its command is crash-looping (exit code 1 within 10 s of its start)' }),
       /^b stands for payments, but .* log of its command$/,
     ],
     [

@@ -376,8 +376,8 @@ function troubledServices(state: ClusterState): readonly Problem[] {
 
 function troubledCommands(state: ClusterState): readonly Problem[] {
   const remedy = 'find the cause in the log of its command';
-  return troubledBy(state, 'command').map(({ elector, election, state: standing, trouble }) =>
-    standing === 'leading' || standing === 'waiting'
+  return troubledBy(state, 'command').map(({ elector, election, trouble }) =>
+    trouble.endsWith('of its start)')
       ? { problem: `${elector.electorId} stands for ${election}, but ${trouble}`, remedy }
       : {
           problem: `${elector.electorId} cannot lead ${election}: ${trouble}`,

@@ -234,7 +234,8 @@ export const runCommand = defineCommand({
     const { finishTimeoutMs } = options;
     const candidacy = elector.election(election);
     candidacy.checkBeforeRuns(
-      async () => (await programProblem(command[0] ?? '', process.env))?.message,
+      async (onProgress) =>
+        (await programProblem(command[0] ?? '', process.env, onProgress))?.message,
     );
     candidacy.schedule(schedule, work, { finishTimeoutMs, retry, since, timezone });
     await left;

@@ -22,6 +22,7 @@ import { jobLogger, withReports } from './run-failures.ts';
 import { runOnce } from './run-once.ts';
 import type { OnceOptions } from './run-once.ts';
 import { Schedule } from './schedule.ts';
+import type { Obstacle } from './work-check.ts';
 
 export interface ScheduleOptions {
   /**
@@ -54,7 +55,7 @@ const checkNames = optionCheck<ScheduleOptions>('schedule', {
 
 export class ElectionJob {
   /** See `JobPlan`. */
-  obstacle: () => Promise<string | undefined> = () => Promise.resolve(undefined);
+  obstacle: Obstacle = () => Promise.resolve(undefined);
   readonly #context: JobContext;
   readonly #state: JobState;
   #ended: AbortSignal | undefined;
@@ -109,7 +110,7 @@ export class ElectionJob {
     const job = new Job(this.#context, this.#state, {
       finishMs,
       logger,
-      obstacle: () => this.obstacle(),
+      obstacle: (onProgress) => this.obstacle(onProgress),
       onEnd,
       retry,
       schedule,

@@ -328,7 +328,7 @@ export class Job {
       begunDueMs: Math.max(record?.runs.at(-1)?.dueMs ?? 0, orders.runs.at(-1)?.dueMs ?? 0),
     };
     const over = AbortSignal.any([signal, term.open.signal]);
-    const reason = await this.#workCheck.reasonToLeave(run, over);
+    const reason = await this.#workCheck.reasonToLeave(run, term.ticket.ledForMs(), over);
     if (reason === undefined) return;
     this.#plan.logger.warn({ reason }, 'the run is left to a standby');
     void term.handOver({ ending: 'stepped-down', reason, waitsFor: 'none' });

@@ -11,10 +11,13 @@ import { pace } from '../config.ts';
 import type { Clock } from '../time/clock.ts';
 import { untilAborted } from '../time/wait.ts';
 
+/** A leader that has left a run is a standby again within this time. */
+const rejoinedMs = 5_000;
+
 const noAnswer = `the check of its command has not answered within ${pace.workCheckMsMax / 1_000} s`;
 
 /** Why the work cannot begin on this machine now; undefined if it can. */
-export type Obstacle = () => Promise<string | undefined>;
+export type Obstacle = (onProgress: () => void) => Promise<string | undefined>;
 
 export interface CheckedRun {
   readonly dueMs: number | undefined;
@@ -25,13 +28,13 @@ export interface CheckedRun {
 interface Check extends Pick<CheckedRun, 'begunDueMs'> {
   readonly answer: Promise<string | undefined>;
   isAnswered: boolean;
+  progressAtMs: number;
 }
 
 export interface WorkCheckOptions {
   readonly obstacle: Obstacle;
-  /** Asked only after the check, because a leader that has just stepped down needs a moment to rejoin. */
   readonly hasStandby: () => boolean;
-  readonly clock: Pick<Clock, 'timeout'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'timeout'>;
   readonly logger: Logger;
 }
 
@@ -39,40 +42,70 @@ export class WorkCheck {
   readonly #options: WorkCheckOptions;
   /** A check whose answer has not been used yet. */
   #check: Check | undefined;
-  /** The due time of the last run that was left because of an answer. */
-  #leftDueMs: number | undefined;
+  /** The last run that was left because of an answer. */
+  #left: (Pick<CheckedRun, 'dueMs'> & { readonly atMs: number }) | undefined;
 
   constructor(options: WorkCheckOptions) {
     this.#options = options;
   }
 
   /** @returns undefined if the run may be claimed here, or if `signal` has aborted */
-  async reasonToLeave(run: CheckedRun, signal: AbortSignal): Promise<string | undefined> {
-    // The run has come back, so no standby could do it either. It begins, and its failure is recorded.
-    if (run.dueMs === this.#leftDueMs) return undefined;
+  async reasonToLeave(
+    run: CheckedRun,
+    ledForMs: number,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
     const { clock, hasStandby, logger } = this.#options;
+    if (this.#hasComeBack(run) || (!hasStandby() && ledForMs > rejoinedMs)) return undefined;
     const check = (this.#check = this.#checkFor(run));
-    for (let isFirst = true; ; isFirst = false) {
-      using late = clock.timeout(pace.workCheckMsMax, signal);
-      await untilAborted(Promise.allSettled([check.answer]), late.signal);
-      if (signal.aborted) return undefined;
-      if (check.isAnswered) break;
+    for (let isFirst = true; await this.#hangs(check, signal); isFirst = false) {
       if (hasStandby()) return noAnswer;
       if (isFirst) logger.warn({ reason: noAnswer }, 'the run waits, because there is no standby');
     }
+    if (signal.aborted) return undefined;
     this.#check = undefined;
     const reason = await check.answer;
-    if (reason === undefined || !hasStandby()) return undefined;
-    this.#leftDueMs = run.dueMs;
+    // If this run was left before, the standby that has just given it back is about to rejoin.
+    if (reason === undefined || !(hasStandby() || this.#left?.dueMs === run.dueMs))
+      return undefined;
+    this.#left = { dueMs: run.dueMs, atMs: clock.nowMs() };
     return reason;
+  }
+
+  /**
+   * Whether no standby could do the run either, so that it begins here and its failure is recorded.
+   * If it took long to come back, a standby's check may only have hung, and may yet pass.
+   */
+  #hasComeBack({ dueMs }: CheckedRun): boolean {
+    const [left, nowMs] = [this.#left, this.#options.clock.nowMs()];
+    return left !== undefined && left.dueMs === dueMs && nowMs - left.atMs < pace.workCheckMsMax;
+  }
+
+  /** Resolves with false when the check has answered, or `signal` has aborted. */
+  async #hangs(check: Check, signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#options;
+    const startMs = clock.nowMs();
+    while (!check.isAnswered && !signal.aborted) {
+      const leftMs = Math.max(startMs, check.progressAtMs) + pace.workCheckMsMax - clock.nowMs();
+      if (leftMs <= 0) return true;
+      using late = clock.timeout(leftMs, signal);
+      await untilAborted(Promise.allSettled([check.answer]), late.signal);
+    }
+    return false;
   }
 
   /** A late answer counts until any replica begins a run. Otherwise a job whose disks are all slow would never run. */
   #checkFor({ begunDueMs }: CheckedRun): Check {
     const last = this.#check;
     if (last !== undefined && (!last.isAnswered || last.begunDueMs === begunDueMs)) return last;
-    const answer = this.#options.obstacle().finally(() => (check.isAnswered = true));
-    const check: Check = { answer, begunDueMs, isAnswered: false };
+    const { clock, obstacle } = this.#options;
+    const answer = obstacle(() => (check.progressAtMs = clock.nowMs()));
+    const check: Check = {
+      answer: answer.finally(() => (check.isAnswered = true)),
+      begunDueMs,
+      isAnswered: false,
+      progressAtMs: -Infinity,
+    };
     return check;
   }
 }

@@ -23,22 +23,30 @@ export interface ProgramProblem {
   readonly exitCode: 126 | 127;
 }
 
+/** Called whenever the disk has answered. */
+type OnAnswer = () => void;
+
 /** The file that a shell would execute. */
-export function findProgram(name: string, env: NodeJS.ProcessEnv): Promise<string | undefined> {
-  return firstThat(isExecutable, placesOf(name, env));
+export function findProgram(
+  name: string,
+  env: NodeJS.ProcessEnv,
+  onAnswer?: OnAnswer,
+): Promise<string | undefined> {
+  return firstThat(isExecutable, placesOf(name, env), onAnswer);
 }
 
 /** Why the program cannot be started; undefined if no problem is found. */
 export async function programProblem(
   name: string,
   env: NodeJS.ProcessEnv,
+  onAnswer?: OnAnswer,
 ): Promise<ProgramProblem | undefined> {
-  const file = await findProgram(name, env);
+  const file = await findProgram(name, env, onAnswer);
   if (file !== undefined) {
-    const lack = await interpreterProblem(await startOf(file), env);
+    const lack = await interpreterProblem(await startOf(file).finally(onAnswer), env, onAnswer);
     return lack === undefined ? undefined : { message: `${name} needs ${lack}`, exitCode: 127 };
   }
-  const found = name === '' ? undefined : await firstThat(exists, placesOf(name, env));
+  const found = name === '' ? undefined : await firstThat(exists, placesOf(name, env), onAnswer);
   if (found !== undefined) {
     return { message: `${found} is not an executable file; see chmod +x`, exitCode: 126 };
   }
@@ -51,15 +59,18 @@ export async function programProblem(
 async function interpreterProblem(
   start: string,
   env: NodeJS.ProcessEnv,
+  onAnswer: OnAnswer | undefined,
 ): Promise<string | undefined> {
   const describe = (name: string, lack: string, fix: string): string =>
     `${JSON.stringify(name)}, which ${lack}; ${name.endsWith('\r') ? 'save it with Unix line ends' : fix}`;
   const path = /^#![ \t]*([^ \t\n]+)/.exec(start)?.[1];
   if (path === undefined) return undefined;
-  if (!(await exists(path))) return describe(path, 'does not exist', 'correct its first line');
+  if (!(await exists(path).finally(onAnswer)))
+    return describe(path, 'does not exist', 'correct its first line');
   const [, alone, split] = throughEnv.exec(start) ?? [];
   const name = alone ?? split;
-  if (name === undefined || (await findProgram(name, env)) !== undefined) return undefined;
+  if (name === undefined || (await findProgram(name, env, onAnswer)) !== undefined)
+    return undefined;
   return describe(
     name,
     `is not found in ${env['PATH'] ?? defaultPath}`,
@@ -77,8 +88,9 @@ function placesOf(
 async function firstThat(
   fits: (file: string) => Promise<boolean>,
   files: readonly string[],
+  onAnswer: OnAnswer | undefined,
 ): Promise<string | undefined> {
-  for (const file of files) if (await fits(file)) return file;
+  for (const file of files) if (await fits(file).finally(onAnswer)) return file;
   return undefined;
 }
 
