@@ -9,7 +9,7 @@
 import type { Logger } from '@herald/program/log';
 import { pace } from '../config.ts';
 import type { Clock } from '../time/clock.ts';
-import { untilAborted } from '../time/wait.ts';
+import { isAborted, untilAborted } from '../time/wait.ts';
 
 /** A leader that has left a run is a standby again within this time. */
 const rejoinedMs = 5_000;
@@ -34,7 +34,7 @@ interface Check extends Pick<CheckedRun, 'begunDueMs'> {
 export interface WorkCheckOptions {
   readonly obstacle: Obstacle;
   readonly hasStandby: () => boolean;
-  readonly clock: Pick<Clock, 'nowMs' | 'timeout'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'sleep' | 'timeout'>;
   readonly logger: Logger;
 }
 
@@ -43,7 +43,7 @@ export class WorkCheck {
   /** A check whose answer has not been used yet. */
   #check: Check | undefined;
   /** The last run that was left because of an answer. */
-  #left: (Pick<CheckedRun, 'dueMs'> & { readonly atMs: number }) | undefined;
+  #left: (CheckedRun & { readonly atMs: number }) | undefined;
 
   constructor(options: WorkCheckOptions) {
     this.#options = options;
@@ -65,10 +65,12 @@ export class WorkCheck {
     if (signal.aborted) return undefined;
     this.#check = undefined;
     const reason = await check.answer;
-    // If this run was left before, the standby that has just given it back is about to rejoin.
-    if (reason === undefined || !(hasStandby() || this.#left?.dueMs === run.dueMs))
-      return undefined;
-    this.#left = { dueMs: run.dueMs, atMs: clock.nowMs() };
+    if (reason === undefined) return undefined;
+    // If no run has begun since this elector left one, a standby has given it back, and is about to rejoin.
+    const isGivenBack = this.#left?.begunDueMs === run.begunDueMs;
+    if (isGivenBack && !hasStandby()) await clock.sleep(rejoinedMs, signal);
+    if (isAborted(signal) || !hasStandby()) return undefined;
+    this.#left = { ...run, atMs: clock.nowMs() };
     return reason;
   }
 
