@@ -43,7 +43,7 @@ export class WorkCheck {
   /** A check whose answer has not been used yet. */
   #check: Check | undefined;
   /** The last run that was left because of an answer. */
-  #left: (CheckedRun & { readonly atMs: number }) | undefined;
+  #left: (CheckedRun & { readonly atMs: number; readonly isAgain: boolean }) | undefined;
 
   constructor(options: WorkCheckOptions) {
     this.#options = options;
@@ -70,17 +70,18 @@ export class WorkCheck {
     const isGivenBack = this.#left?.begunDueMs === run.begunDueMs;
     if (isGivenBack && !hasStandby()) await clock.sleep(rejoinedMs, signal);
     if (isAborted(signal) || !hasStandby()) return undefined;
-    this.#left = { ...run, atMs: clock.nowMs() };
+    this.#left = { ...run, atMs: clock.nowMs(), isAgain: this.#left?.dueMs === run.dueMs };
     return reason;
   }
 
   /**
    * Whether no standby could do the run either, so that it begins here and its failure is recorded.
-   * If it took long to come back, a standby's check may only have hung, and may yet pass.
+   * If it took long to come back, a standby's check may only have hung, so it gets one more turn.
    */
   #hasComeBack({ dueMs }: CheckedRun): boolean {
     const [left, nowMs] = [this.#left, this.#options.clock.nowMs()];
-    return left !== undefined && left.dueMs === dueMs && nowMs - left.atMs < pace.workCheckMsMax;
+    if (left === undefined || left.dueMs !== dueMs) return false;
+    return left.isAgain || nowMs - left.atMs < pace.workCheckMsMax;
   }
 
   /** Resolves with false when the check has answered, or `signal` has aborted. */
