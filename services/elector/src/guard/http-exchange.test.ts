@@ -68,7 +68,6 @@ test('P12.3: only a response of server-sent events is a stream, which a hand-ove
     [undefined, false],
   ] as const) {
     const response = {
-      write: () => true,
       writeHead: () => undefined,
       getHeader: () => undefined,
     } as unknown as ServerResponse;

@@ -50,33 +50,25 @@ export function socketOf(request: AnyRequest, response: ServerResponse): Socket 
  * Wraps `writeHead` to detect server-sent events. Node emits no event when the headers are written,
  * and `getHeader` does not see those that were passed to `writeHead`.
  *
- * @param then Gets a function that tells whether a call of `write` is in progress. The first one sends the headers.
+ * @param then Gets a function that tells whether a first `write` may be sending the headers just now.
  */
 export function onEventStream(
   response: ServerResponse,
   then: (isWriting: () => boolean) => void,
 ): void {
-  const write = response.write.bind(response) as (...args: unknown[]) => boolean;
-  let isWriting = false;
   const writeHead = response.writeHead.bind(response) as (...args: unknown[]) => ServerResponse;
   // V8 puts a function that is assigned directly to a property into the old generation, from where
   // it would keep each request alive until a full collection.
   const watching = (...args: unknown[]): ServerResponse => {
     const written = writeHead(...args);
     const type = contentTypeIn(args.at(-1)) ?? response.getHeader('content-type');
+    // Node passes only the status if it sends the headers by itself.
+    let isWriting = args.length === 1;
     if (typeof type === 'string' && /^text\/event-stream\b/i.test(type)) then(() => isWriting);
+    isWriting = false;
     return written;
   };
-  const writing = (...args: unknown[]): boolean => {
-    isWriting = true;
-    try {
-      return write(...args);
-    } finally {
-      isWriting = false;
-    }
-  };
   response.writeHead = watching;
-  response.write = writing;
 }
 
 /** @param headers An object, a list of pairs, or a list of names and values in turn. */

@@ -312,6 +312,24 @@ describe('P12.8: an event stream', () => {
     }
   }
 
+  it('may finish its goodbye if input on another stream brings the last signal forward', async () => {
+    const { first, handOver, read, response, term } = await newEventStream();
+    let onInput = (): void => undefined;
+    term.streams.add({
+      mute: (given) => (onInput = given),
+      written: () => 0,
+      cut: () => undefined,
+    });
+    first.open = () => response.write('bye ');
+    const all = read();
+    const handingOver = handOver();
+    onInput();
+    assert.ok(term.held.signal.aborted);
+    response.end();
+    await handingOver;
+    assert.equal(await all, 'hello bye (complete)');
+  });
+
   it('that begins after the signal is complete only if its handler writes', async () => {
     for (const writes of [true, false]) {
       const { guard, handOver } = await newLeader();
@@ -323,9 +341,8 @@ describe('P12.8: an event stream', () => {
       ];
       guard.middleware()(request, response, () => undefined);
       const handingOver = handOver();
-      response.setHeader('content-type', 'text/event-stream');
-      if (writes) response.write('all');
-      else response.flushHeaders();
+      if (writes) response.setHeader('content-type', 'text/event-stream').write('all');
+      else response.writeHead(200, { 'content-type': 'text/event-stream' });
       response.end();
       assert.equal(await answer.catch(() => 'broken'), writes ? 'all' : 'broken');
       await handingOver;

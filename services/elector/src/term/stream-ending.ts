@@ -139,24 +139,28 @@ export class Streams {
 
   #dismiss(stream: ResponseStream, progress: Progress): void {
     stream.mute(() => {
-      this.#giveLastSignal();
+      this.#giveLastSignal({ isEarly: true });
       // Only the rounds show when a compressed goodbye has left. Any other is written in this turn.
       if (!isCompressed(stream)) afterRealMs(0, () => stream.stopSender?.());
     });
-    this.#expectGoodbye(stream, progress);
+    stream.expectGoodbye?.();
+    this.#awaitGoodbye(stream, progress);
   }
 
-  #giveLastSignal(): void {
+  /** @param isEarly The rounds are not over, so a stream may be in the middle of its goodbye. */
+  #giveLastSignal({ isEarly = false } = {}): void {
     const lastSignal = this.#lastSignal;
     if (lastSignal === undefined) return;
     this.#lastSignal = undefined;
     this.#stopRounds();
-    for (const [stream, progress] of this.#open) this.#expectGoodbye(stream, progress);
+    for (const [stream, progress] of this.#open) {
+      if (progress.isDone || !isEarly) stream.expectGoodbye?.();
+      this.#awaitGoodbye(stream, progress);
+    }
     lastSignal();
   }
 
-  #expectGoodbye(stream: ResponseStream, progress: Progress): void {
-    stream.expectGoodbye?.();
+  #awaitGoodbye(stream: ResponseStream, progress: Progress): void {
     progress.written = stream.written();
     progress.isDone = false;
     this.#awaitFlush(stream, progress);
