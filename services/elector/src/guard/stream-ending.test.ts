@@ -192,7 +192,10 @@ describe('P12.7: server-sent events', () => {
         stepDown: handOver,
         pause: () => runtime.pause(),
       };
+      const clearReal = clearTimeout;
       mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'setImmediate'] });
+      // The fake would leave the elector's earlier timers running, and these keep the process alive.
+      globalThis.clearTimeout = clearReal;
       disposals.push(() => mock.timers.reset());
       await changes[change]();
       assert.ok(response.destroyed);
