@@ -63,7 +63,7 @@ export function onEventStream(
     const written = writeHead(...args);
     const type = contentTypeIn(args.at(-1)) ?? response.getHeader('content-type');
     // Node passes only the status if it sends the headers by itself.
-    let isWriting = args.length === 1;
+    let isWriting = args.slice(1).every((each) => each === undefined);
     if (typeof type === 'string' && /^text\/event-stream\b/i.test(type)) then(() => isWriting);
     isWriting = false;
     return written;

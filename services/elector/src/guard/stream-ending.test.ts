@@ -315,7 +315,7 @@ describe('P12.8: an event stream', () => {
     }
   }
 
-  it('may finish its goodbye if input on another stream brings the last signal forward', async () => {
+  it('looks broken after a clean-up at a last signal that input on another stream has brought forward', async () => {
     const { first, handOver, read, response, term } = await newEventStream();
     let onInput = (): void => undefined;
     term.streams.add({
@@ -323,14 +323,14 @@ describe('P12.8: an event stream', () => {
       written: () => 0,
       cut: () => undefined,
     });
-    first.open = () => response.write('bye ');
+    first.open = () => response.write('row ');
     const all = read();
     const handingOver = handOver();
     onInput();
     assert.ok(term.held.signal.aborted);
     response.end();
     await handingOver;
-    assert.equal(await all, 'hello bye (complete)');
+    assert.match(await all, /\(broken\)$/);
   });
 
   it('that begins after the signal is complete only if its handler writes', async () => {

@@ -58,7 +58,7 @@ export const lists = [
       [
         'P12.7',
         'input overtakes a goodbye at the last signal',
-        'this.#giveLastSignal({ isEarly: true });\n      // Only',
+        'this.#giveLastSignal();\n      // Only',
         '// Only',
       ],
       [

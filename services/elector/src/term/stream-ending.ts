@@ -139,28 +139,24 @@ export class Streams {
 
   #dismiss(stream: ResponseStream, progress: Progress): void {
     stream.mute(() => {
-      this.#giveLastSignal({ isEarly: true });
+      this.#giveLastSignal();
       // Only the rounds show when a compressed goodbye has left. Any other is written in this turn.
       if (!isCompressed(stream)) afterRealMs(0, () => stream.stopSender?.());
     });
-    stream.expectGoodbye?.();
-    this.#awaitGoodbye(stream, progress);
+    this.#expectGoodbye(stream, progress);
   }
 
-  /** @param isEarly The rounds are not over, so a stream may be in the middle of its goodbye. */
-  #giveLastSignal({ isEarly = false } = {}): void {
+  #giveLastSignal(): void {
     const lastSignal = this.#lastSignal;
     if (lastSignal === undefined) return;
     this.#lastSignal = undefined;
     this.#stopRounds();
-    for (const [stream, progress] of this.#open) {
-      if (progress.isDone || !isEarly) stream.expectGoodbye?.();
-      this.#awaitGoodbye(stream, progress);
-    }
+    for (const [stream, progress] of this.#open) this.#expectGoodbye(stream, progress);
     lastSignal();
   }
 
-  #awaitGoodbye(stream: ResponseStream, progress: Progress): void {
+  #expectGoodbye(stream: ResponseStream, progress: Progress): void {
+    stream.expectGoodbye?.();
     progress.written = stream.written();
     progress.isDone = false;
     this.#awaitFlush(stream, progress);
