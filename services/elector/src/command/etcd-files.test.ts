@@ -7,7 +7,6 @@ import { lockFile, needsLinux, startEtcd, startHerald, temporaryFolder } from '@
 import { KeyFiles } from '@herald/wire';
 import { Etcd } from '../etcd/etcd.ts';
 import { etcdAccess } from './etcd-files.ts';
-import type { EtcdCommandOptions } from './etcd-options.ts';
 
 const user = { username: 'herald', password: 'secret' };
 const skip = needsLinux('the locks of file servers');
