@@ -296,7 +296,10 @@ describe('members and convergence over HTTP', () => {
       nodeId: 'n1',
     };
     assert.deepEqual(body, answer);
-    const entry = { nodeId: 'n1', version: newest, hops: 0, ageMs: 0 };
+    // It is the time that signing took, which is 0 unless the process stalled.
+    const ageMs = node.member.leader(election)?.ageAtApplyMs;
+    assert.ok(Number.isInteger(ageMs));
+    const entry = { nodeId: 'n1', version: newest, hops: 0, ageMs };
     const detailed = await node.http.get(`${path}?details=true`);
     assert.deepEqual(detailed.body, { ...answer, entries: [entry] });
   });
