@@ -2,6 +2,7 @@
  * Three processes in many elections: Herald's electors with three nodes, with keys and in plain text, or programs with
  * etcd's own `concurrency` package.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
@@ -14,7 +15,8 @@ import {
 import type { EtcdServer, Program } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
-import { percent, sum, tableOf, unknown, withUnit } from '../figures.ts';
+import { grouped, median, percent, sum, tableOf, unknown, withUnit } from '../figures.ts';
+import type { Table } from '../figures.ts';
 import { buildGoProgram } from '../go-program.ts';
 import { makeKeys } from '../keys.ts';
 import { costsAtRest, electionNames, ElectionsCluster, ttlSeconds, warmUp } from './fleet.ts';
@@ -26,10 +28,13 @@ interface Contender {
   readonly program: Program;
   /** How many elections it leads. */
   readonly leading: () => Promise<number>;
+  readonly vouched?: () => Promise<number>;
 }
 
 type Plan = BenchContext<{ readonly elections: number }>;
 type Measured = Awaited<ReturnType<typeof measure>>;
+type Runs = readonly Measured[];
+type Figure = (run: Measured, index: number) => number | undefined;
 
 export const elections = defineBenchmark({
   name: 'elections',
@@ -38,42 +43,73 @@ export const elections = defineBenchmark({
     "it plain text, and etcd's own concurrency package if there is Go",
   options: {
     elections: countOption('elections', 1_000, 'How many elections', { max: 1_024 }),
+    runs: countOption('runs', 1, 'How often each side is measured'),
   },
   run: async (bench) => {
     await using folder = await temporaryFolder('herald-bench');
     const concurrency = buildGoProgram('.', `${folder.path}/concurrency`);
     await makeKeys(`${folder.path}/keys`);
-    bench.log('with keys');
-    const keys = await measureHerald(bench, `${folder.path}/keys`);
-    bench.log('plain text');
-    const plain = await measureHerald(bench, undefined);
-    bench.log('concurrency');
-    const direct = concurrency && (await measureConcurrency(bench, concurrency));
-
-    const cpuOf = (who: 'leader' | 'node' | 'standby') => (side: Measured) => {
-      const [share, plainShare] = [side[who]?.cpu, plain[who]?.cpu];
-      if (side !== keys || !share || !plainShare) return percent(share);
-      return `${percent(share)} (${(share / plainShare).toFixed(1)} × plain)`;
+    const [keys, plain, direct]: [Measured[], Measured[], Measured[]] = [[], [], []];
+    const note = (name: string, side: Measured[], measured: Measured): void => {
+      side.push(measured);
+      bench.log(`run ${side.length}, ${name}: taken over after ${formatMs(measured.takeoverMs)}`);
     };
-    return tableOf(
-      { 'Herald, keys': keys, 'plain text': plain, ...(direct && { '`concurrency`': direct }) },
-      {
-        'all have a leader after': ({ allLeadMs }) => formatMs(allLeadMs),
-        'requests to etcd, each second': ({ requests }) => requests.toFixed(1),
-        'CPU of etcd at rest': ({ etcd }) => percent(etcd?.cpu),
-        'CPU of the leader': cpuOf('leader'),
-        'CPU of a standby': cpuOf('standby'),
-        'CPU of the busier standby': ({ standby }) => percent(standby?.most?.cpu),
-        'CPU of a node': cpuOf('node'),
-        'CPU of the busiest node': ({ node }) => percent(node?.most?.cpu),
-        'memory of a node': ({ node }) => withUnit(node?.rssMiB, 0, 'MiB'),
-        'memory of the largest node': ({ node }) => withUnit(node?.most?.rssMiB, 0, 'MiB'),
-        'all taken over, after `kill -9`': ({ takeoverMs }) => formatMs(takeoverMs),
-        'all nodes know it': ({ knownMs }) => (knownMs === undefined ? unknown : formatMs(knownMs)),
-      },
-    );
+    for (let run = 0; run < bench.options.runs; run++) {
+      note('with keys', keys, await measureHerald(bench, `${folder.path}/keys`));
+      note('plain text', plain, await measureHerald(bench, undefined));
+      if (concurrency) note('concurrency', direct, await measureConcurrency(bench, concurrency));
+    }
+    return report(keys, plain, direct);
   },
 });
+
+function report(keys: Runs, plain: Runs, direct: Runs): Table {
+  const cpuOf = (who: 'leader' | 'node' | 'standby') => (side: Runs) => {
+    const [share, plainShare] = [side, plain].map((runs) => middle(runs, (run) => run[who]?.cpu));
+    if (side !== keys || !share || !plainShare) return percent(share);
+    return `${percent(share)} (${(share / plainShare).toFixed(1)} × plain)`;
+  };
+  const row = (figure: Figure, format: (value: number) => string) => (side: Runs) => {
+    const value = middle(side, figure);
+    return value === undefined ? unknown : format(value);
+  };
+  const mebibytes = (value: number): string => withUnit(value, 0, 'MiB');
+  const ratio: Figure = ({ takeoverMs }, index) =>
+    direct[index] && takeoverMs / direct[index].takeoverMs;
+  return tableOf(
+    {
+      'Herald, keys': keys,
+      'plain text': plain,
+      ...(direct.length > 0 && { '`concurrency`': direct }),
+    },
+    {
+      'from its start, the first leads all': row(({ allLeadMs }) => allLeadMs, formatMs),
+      'requests to etcd, each second': row(
+        ({ requests }) => requests,
+        (value) => value.toFixed(1),
+      ),
+      'CPU of etcd at rest': row(({ etcd }) => etcd?.cpu, percent),
+      'CPU of the leader': cpuOf('leader'),
+      'CPU of a standby': cpuOf('standby'),
+      'CPU of the busier standby': row(({ standby }) => standby?.most?.cpu, percent),
+      'CPU of a node': cpuOf('node'),
+      'CPU of the busiest node': row(({ node }) => node?.most?.cpu, percent),
+      'memory of a node': row(({ node }) => node?.rssMiB, mebibytes),
+      'memory of the largest node': row(({ node }) => node?.most?.rssMiB, mebibytes),
+      'all taken over, after `kill -9`': row(({ takeoverMs }) => takeoverMs, formatMs),
+      'the same, times `concurrency`': row(ratio, (value) => value.toFixed(2)),
+      'all nodes know it': row(({ knownMs }) => knownMs, formatMs),
+      'records vouched for, in all runs': (side) =>
+        side === direct ? unknown : grouped(sum(side.map(({ vouched }) => vouched))),
+    },
+  );
+}
+
+/** The median of the runs; undefined if none has that figure. */
+function middle(runs: Runs, figure: Figure): number | undefined {
+  const values = runs.flatMap((run, index) => figure(run, index) ?? []);
+  return values.length === 0 ? undefined : median(values);
+}
 
 async function measureHerald(bench: Plan, keys: string | undefined): Promise<Measured> {
   await using etcd = await startEtcd({ signal: bench.signal });
@@ -82,7 +118,11 @@ async function measureHerald(bench: Plan, keys: string | undefined): Promise<Mea
   const start = async (id: string): Promise<Contender> => {
     const program = fleet.startWorker(id);
     await fleet.startElector(program, { id, elections, lastWill: true });
-    return { program, leading: () => program.call('leading') };
+    return {
+      program,
+      leading: () => program.call('leading'),
+      vouched: () => program.call('vouched'),
+    };
   };
   return await measure(bench, etcd, start, fleet);
 }
@@ -124,17 +164,17 @@ async function measure(
     fleet && timeUntil(sinceMs, 'all nodes to know', () => fleet.haveNodesHeardOf(count));
 
   const beganMs = monotonicNowMs();
-  for (let index = 1; index <= contenderCount; index++) contenders.push(await start(`e${index}`));
+  contenders.push(await start('e1'));
   const allLeadMs = await untilAllLead(beganMs);
+  for (let index = 2; index <= contenderCount; index++) contenders.push(await start(`e${index}`));
   await fleet?.startNodes();
   await untilNodesHeardOf(wanted, beganMs);
   await warmUp(signal);
 
-  const counts = await countLed();
-  const first = contenders[counts.indexOf(Math.max(...counts))];
+  const [first, ...others] = contenders;
   const groups = [
-    contenders.filter((each) => each === first).map(({ program }) => program),
-    contenders.filter((each) => each !== first).map(({ program }) => program),
+    first === undefined ? [] : [first.program],
+    others.map(({ program }) => program),
     fleet?.nodes ?? [],
     server.members,
   ].map((group) => group.map(({ pid }) => pid ?? 0));
@@ -142,17 +182,23 @@ async function measure(
   const [leader, standby, node, etcd] = await costsAtRest(groups, signal);
   const restSeconds = (monotonicNowMs() - restSinceMs) / 1_000;
   const requests = ((await requestsOf(server)) - requestsBefore) / restSeconds;
-  if ((await countLed()).join() !== counts.join() || fleet?.haveNodesHeardOf(wanted + 1) === true) {
+  if ((await first?.leading()) !== wanted || fleet?.haveNodesHeardOf(wanted + 1) === true) {
     throw new TestbedError('failed', 'leaders changed at rest');
   }
 
+  const countVouched = async (): Promise<number> =>
+    sum(await Promise.all(others.map(async ({ vouched }) => (await vouched?.()) ?? 0)));
+  const vouchedBefore = await countVouched();
   const killedMs = monotonicNowMs();
   await first?.program.kill();
   const [takeoverMs, knownMs] = await Promise.all([
     untilAllLead(killedMs),
-    untilNodesHeardOf(wanted + Math.max(...counts), killedMs),
+    untilNodesHeardOf(2 * wanted, killedMs),
   ]);
-  return { allLeadMs, takeoverMs, knownMs, requests, leader, standby, node, etcd };
+  // The first records have to be renewed in time, too.
+  await delay(ttlSeconds * 1_000, undefined, { signal });
+  const vouched = (await countVouched()) - vouchedBefore;
+  return { allLeadMs, takeoverMs, knownMs, vouched, requests, leader, standby, node, etcd };
 }
 
 /**

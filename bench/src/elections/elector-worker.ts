@@ -18,6 +18,7 @@ export interface ElectorPlan {
 }
 
 const electors: Elector[] = [];
+let vouchedCount = 0;
 
 const functions = {
   /** Resolves with the elector's address once it has joined. */
@@ -31,11 +32,19 @@ const functions = {
       elections: Object.fromEntries(elections.map((name) => [name, '127.0.0.1:9'])),
     });
     electors.push(elector);
+    elector.member.observers.add({
+      applied: ({ sealed: { record } }) => {
+        if (record.kind !== 'leader' || record.issuer !== elector.id) return;
+        if (record.leader.id !== elector.id) vouchedCount++;
+      },
+    });
     return elector.address;
   },
   /** How many elections they lead. */
   leading: (): number =>
     electors.flatMap(({ elections }) => elections).filter((each) => each.isLeader()).length,
+  /** How many records they have published on behalf of another leader. */
+  vouched: (): number => vouchedCount,
 };
 
 export type ElectorWorker = typeof functions;

@@ -35,6 +35,9 @@ const operatorIntervalMs = 2_000;
 const stopTimeoutMs = 3_000;
 /** Every third seed also has the job in two crontabs. */
 const crontabSeeds = 3;
+/** Every tenth seed has so many elections that their leaderships begin before their records (P13.9). */
+const shardSeeds = 10;
+const shards = Array.from({ length: 10 }, (_, index) => `shard-${index}`);
 /** The `--wait` time of `herald once`. Some runs deliberately take longer. */
 const onceWaitMs = 5_000;
 /** Makes the random settings independent of the run's other random choices. */
@@ -92,11 +95,12 @@ class Run {
     const chance = (share: number): boolean => random() < share;
     const password = chance(0.4) ? 'first' : undefined;
     this.#isStatusForRoot = password !== undefined && chance(0.3);
+    const elections = chance(0.6) ? ['payments'] : ['payments', 'reports'];
     const world = new World({
       seed,
       log,
       password,
-      elections: chance(0.6) ? ['payments'] : ['payments', 'reports'],
+      elections: seed % shardSeeds === 0 ? [...elections, ...shards] : elections,
       ttlSeconds: chance(0.8) ? 3 : 10,
       etcd: {
         isStatusForRoot: this.#isStatusForRoot,

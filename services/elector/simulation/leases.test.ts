@@ -4,8 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { LeaderRecord } from '@herald/core';
-import type { ITxnRequest } from 'etcd3';
 import { clusterPath } from './lines.ts';
 import { endpoints } from './machine.ts';
 import type { Machine } from './machine.ts';
@@ -82,86 +80,6 @@ describe('a lease', () => {
     a.call(() => (answer = isLeader()));
     await world.run(6_000);
     assert.deepEqual([answer, world.leaderOf(election)], [false, b]);
-  });
-
-  /** `a` is killed, and `b` needs 200 ms to begin each leadership, as it would with fifty times as many elections. */
-  async function slowTakeover() {
-    const world = new World({ elections: Array.from({ length: 20 }, (_, n) => `shard-${n}`) });
-    const areAll = (machine: Machine, state: string) => (): boolean =>
-      world.elections.every((each) => machine.candidacy(each)?.state === state);
-    const a = world.add('a');
-    await world.until('a leads', areAll(a, 'leading'));
-    const b = world.add('b');
-    await world.until('b is on standby', areAll(b, 'waiting'));
-    const c = world.add('c');
-    await world.until('c is on standby', areAll(c, 'waiting'));
-    // Nobody vouches for a leader during etcd's first two leases.
-    const sinceMs = world.time.nowMs;
-    await world.until('etcd is settled', () => world.time.nowMs > sinceMs + 7_000, 10_000);
-
-    const { process } = b.life;
-    const led = (): number => world.elections.filter((each) => world.leaderOf(each) === b).length;
-    process.inSlices = async (items, act) => {
-      for (const item of items) {
-        const before = led();
-        act(item);
-        if (led() > before) await process.sleep(200);
-      }
-    };
-    a.crash(60_000);
-    const vouched = () =>
-      c.life.gossip.published.filter(
-        (each) => each.issuer === c.id && each.kind === 'leader' && each.leader.id === b.id,
-      );
-    return { b, led, vouched, world };
-  }
-
-  test('P13.8: a successor renews its lease during a takeover that takes longer than the lease, and needs no help', async () => {
-    const { led, vouched, world } = await slowTakeover();
-    await world.until('b leads everywhere', () => led() === 20, 15_000);
-    assert.deepEqual(vouched(), []);
-  });
-
-  test('P4.3: another elector vouches for a successor that falls silent in the middle of its takeover', async () => {
-    const { b, led, vouched, world } = await slowTakeover();
-    await world.until('b leads five elections', () => led() === 5, 15_000);
-    b.life.process.pause(1_500, true);
-    await world.until('c vouches for the rest', () => vouched().length >= 15, 700);
-  });
-
-  test('P4.3: a successor that is still taking over is vouched for in the elections whose renewals are lost', async (t) => {
-    const { b, led, vouched, world } = await slowTakeover();
-    const { gossip } = b.life;
-    const publish = gossip.publish.bind(gossip);
-    t.mock.method(gossip, 'publish', (record: LeaderRecord) =>
-      record.version.renewal === 0 ? publish(record) : true,
-    );
-    await world.until('c vouches', () => vouched().length > 0, 15_000);
-    assert.equal(vouched()[0]?.election, 'shard-0');
-    assert.ok(led() < 20, 'before the takeover has ended');
-  });
-
-  test('P13.8: a renewal that has waited for a takeover leaves out the records that were published meanwhile', async () => {
-    const { b, led, world } = await slowTakeover();
-    const renewed = () =>
-      b.life.gossip.published.filter(
-        ({ issuer, version }) => issuer === b.id && version.renewal > 0,
-      );
-    await world.until('b renews records', () => renewed().length > 0, 15_000);
-    await world.run(100);
-    assert.ok(renewed().length <= led() - 2, `${renewed().length} of ${led()} records`);
-  });
-
-  test('P13.8: the history is written after a takeover, and not during it', async () => {
-    const { b, led, world } = await slowTakeover();
-    let ledAtFirstRead: number | undefined;
-    b.network.disturb((call) => {
-      const keys = (call.request as ITxnRequest).success?.map((each) => each.request_range?.key);
-      if (String(keys).includes('.history')) ledAtFirstRead ??= led();
-      return undefined;
-    });
-    await world.until('b turns to the history', () => ledAtFirstRead !== undefined, 15_000);
-    assert.equal(ledAtFirstRead, 20);
   });
 
   test('a lease that has expired when its grant is answered is revoked, and a new one is requested', async () => {

@@ -25,6 +25,8 @@ const firstDayMs = Date.UTC(2030, 0, 1);
 const readingsPerStepMax = 20_000;
 
 export class VirtualProcess extends Clock {
+  /** For how long the program blocks the process whenever the elector lets its callbacks run. */
+  workMs = 0;
   readonly #time: VirtualTime;
   readonly #errors: ClockErrors;
   readonly #report: (broken: Error) => void;
@@ -82,6 +84,11 @@ export class VirtualProcess extends Clock {
   after(delayMs: number, then: () => void): () => void {
     const virtualMs = delayMs <= 0 ? 0.05 : Math.max(1, delayMs) / this.#errors.rate;
     return this.#enqueue(virtualMs, then, true);
+  }
+
+  override afterPromises(): Promise<void> {
+    this.pause(this.workMs, true);
+    return this.sleep(0);
   }
 
   /** Delivers an event from outside the process. */

@@ -114,11 +114,13 @@ export const pace = {
    * dies within them, the failover takes this much longer.
    */
   bystanderDelayMs: 150,
+  /** How much longer a successor may need for its first record, if its read shows this many changed elections. */
+  takeoverReadMs: (electionCount: number): number => electionCount / 2,
   /**
-   * The longest pause between two new records of a successor that still counts as one takeover. Its
-   * records leave in batches of about 200, each of which can take 200 ms on a busy machine.
+   * The longest pause between two new records of a successor that still counts as one takeover.
+   * Many records leave in batches, and queue behind renewals at both ends.
    */
-  takeoverPauseMs: 500,
+  takeoverPauseMs: (electionCount: number): number => 500 + electionCount,
   /** An elector without a lease reads its elections this often, even if the watch reports nothing. */
   rereadIntervalMs: (ttlMs: number): number => (ttlMs * 2) / 3,
   /** A warning of trouble that may pass by itself waits this long: thirty times the limit for a write to the state folder. */

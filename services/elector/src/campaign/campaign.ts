@@ -73,7 +73,8 @@ export class Campaign {
   #unsavedTicket: Ticket | undefined;
   /** The earliest time at which this elector may become a candidate again. */
   #standAtMs = 0;
-  #publishedAtMs = -Infinity;
+  /** Undefined while the latest leadership has had no record. */
+  #publishedAtMs: number | undefined;
 
   constructor(
     election: ElectionName,
@@ -278,8 +279,15 @@ export class Campaign {
    * the epoch is not saved yet.
    */
   lead(): void {
+    this.begin();
+    this.announce();
+  }
+
+  /** The first half of `lead`: the leadership begins, but has no record yet. */
+  begin(): void {
     const { ticket } = this;
     if (ticket?.phase !== 'waiting' || ticket === this.#unsavedTicket || !ticket.lead()) return;
+    this.#publishedAtMs = undefined;
     const { changeLevel = 'info', clock, conditions, recorder, stopTimeoutMs } = this.#context;
     const { election } = this;
     const logger = this.#context.logger.child({ election });
@@ -287,14 +295,22 @@ export class Campaign {
     const formerLeaderId = recorder?.began(this.election, ticket);
     const level = formerLeaderId === undefined ? 'info' : changeLevel;
     this.#log(level, 'leadership started', ticket, { formerLeaderId });
-    this.publishRenewal();
     this.#changes.notify();
   }
 
-  /** If this elector leads, publishes a renewal of its leader record, unless it has done so after `sinceMs`. */
-  publishRenewal(sinceMs = Infinity): void {
+  /** Publishes the first record of the leadership, unless it has one. */
+  announce(): void {
+    if (this.#publishedAtMs === undefined) this.#publish();
+  }
+
+  /** Renews the record of the leadership, if it has one that is no newer than `sinceMs`. */
+  publishRenewal(sinceMs: number): void {
+    if (this.#publishedAtMs !== undefined && this.#publishedAtMs <= sinceMs) this.#publish();
+  }
+
+  #publish(): void {
     const ticket = this.#ticket;
-    if (ticket?.isLeader() !== true || this.#publishedAtMs > sinceMs) return;
+    if (ticket?.isLeader() !== true) return;
     this.#publishedAtMs = this.#context.clock.nowMs();
     this.publisher.renew(ticket.version, this.#named, ticket.lease.validityMs());
   }
@@ -396,7 +412,7 @@ export class Campaign {
         if (isElectorError(error, 'FENCED')) ticket.end('key-lost');
         throw error;
       }
-      this.publishRenewal();
+      this.#publish();
     });
   }
 

@@ -31,6 +31,7 @@ import { Reconciler } from './reconciler.ts';
 import { Renewer } from './renewer.ts';
 import type { RenewerParts } from './renewer.ts';
 import { Strangers } from './strangers.ts';
+import { takeOverIfMany } from './takeover.ts';
 
 export interface Refusals {
   /** Why etcd refuses the keys of one election. */
@@ -118,7 +119,7 @@ export class ControlLoop implements LoopHandle {
         reconciler.endIfSucceeded();
         const { record } = sealed;
         if (record.kind === 'leader' && record.leader.id === record.issuer) {
-          this.#takeovers.set(record.issuer, clock.nowMs() + pace.takeoverPauseMs);
+          this.#takeovers.set(record.issuer, clock.nowMs() + pace.takeoverPauseMs(profiles.size));
         }
         // The next read of etcd has to confirm the change that this record reports.
         this.#due.add(reconciler.election);
@@ -270,7 +271,6 @@ export class ControlLoop implements LoopHandle {
     const parts: RenewerParts = {
       campaigns: this.#all,
       reader: this.#reader,
-      acting: () => this.acting,
       onRenewed: (keys) => {
         if (this.#hasWork || !this.#reader.cache.agreesWith(keys)) this.#passSoon();
         else for (const { twins } of this.#all) twins.confirm(lease.renewedAtMs, lease.ttlMs);
@@ -304,17 +304,23 @@ export class ControlLoop implements LoopHandle {
       if (!this.#isSetAside(each)) each.twins.confirm(sentAtMs, this.#keeper.lease?.ttlMs);
     this.#renewer?.endLostTickets();
     for (const { election } of due) this.#reviewStrangers(election);
-    this.#acting = this.#context.clock.inSlices(due, (reconciler) => {
-      reconciler.act();
-      const { election } = reconciler;
-      const own = this.campaigns.get(election)?.profile.electorAddress;
-      this.#seeds.update(election, this.#reader.cache.of(election).candidates, own);
-    });
+    this.#acting = this.#act(due);
     try {
       await this.#acting;
     } finally {
       this.#acting = undefined;
     }
+  }
+
+  async #act(due: readonly Reconciler[]): Promise<void> {
+    const { clock } = this.#context;
+    await takeOverIfMany(due, clock);
+    await clock.inSlices(due, (reconciler) => {
+      reconciler.act();
+      const { election } = reconciler;
+      const own = this.campaigns.get(election)?.profile.electorAddress;
+      this.#seeds.update(election, this.#reader.cache.of(election).candidates, own);
+    });
   }
 
   /** @returns the read, and the elections that need a decision */

@@ -450,12 +450,14 @@ test('P4.3: an elector vouches for a silent leader, but lets a successor publish
     ['foreign', 8n],
   ];
   const [a, b, foreign] = viewOf({ revision: 9n, line }).candidates;
-  const usual = { leader: b!, leaderBefore: b, atMs: 1_000, isClosing: false, mayVouch: undefined };
+  const times = { atMs: 1_000, changedCount: 0 };
+  const usual = { ...times, leader: b!, leaderBefore: b, isClosing: false, mayVouch: undefined };
   // The read, the tier's epoch, the end of the takeover; then the step now, and the next read.
   for (const [name, change, epoch, takesOverUntilMs, expected] of [
     ['silent', {}, 5n, 0, 'vouch 7, 1500'],
     ['first read', { leaderBefore: undefined }, 5n, 0, 'vouch 7, 1500'],
     ['new', { leaderBefore: a }, 5n, 0, 'wait, 1150'],
+    ['new in a thousand', { leaderBefore: a, changedCount: 1_000 }, 5n, 0, 'wait, 1650'],
     ['new and foreign', { leader: foreign! }, 5n, 0, 'vouch 8, 1500'],
     ['new, while closing', { leaderBefore: a, isClosing: true }, 5n, 1_400, 'vouch 7, 1500'],
     ['busy', {}, 5n, 1_400, 'wait, 1400'],

@@ -182,6 +182,8 @@ export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): 
 export interface LeaderRead {
   readonly leader: CandidateKey;
   readonly leaderBefore: CandidateKey | undefined;
+  /** How many elections had changed in that read. */
+  readonly changedCount: number;
   readonly atMs: number;
   readonly isClosing: boolean;
   /** What `planVouch` answered when the read arrived; undefined until then. */
@@ -209,7 +211,8 @@ export function planVouch(
   // A candidate that is not Herald's publishes nothing.
   const isExpected = (isNew && leader.proposal.kind === 'herald') || busyUntilMs > read.atMs;
   const mayVouch = read.mayVouch ?? (!isExpected || read.isClosing);
-  const retryAtMs = read.atMs + (mayVouch ? pace.vouchRetryMs : pace.bystanderDelayMs);
+  const firstRecordMs = pace.bystanderDelayMs + pace.takeoverReadMs(read.changedCount);
+  const retryAtMs = read.atMs + (mayVouch ? pace.vouchRetryMs : firstRecordMs);
   return { mayVouch, atMs: Math.max(retryAtMs, silentAtMs, busyUntilMs) };
 }
 

@@ -9,7 +9,7 @@ const simulationTests = [
 export const lists = [
   {
     file: 'decide.ts',
-    tests: ['./decide', '../../simulation/leases'],
+    tests: ['./decide', '../../simulation/takeover'],
     edits: [
       [
         'P4.3',

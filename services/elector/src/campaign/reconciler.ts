@@ -55,7 +55,7 @@ export class Reconciler {
    * Decides what to do after a read. Refusals and resignations take effect at once, and the other
    * steps wait for `act`.
    */
-  decide({ lineage, revision, gossipBefore }: ElectionsRead): void {
+  decide({ changed, lineage, revision, gossipBefore }: ElectionsRead): void {
     const { clock, lineageTracker } = this.#context;
     const campaign = this.#campaign;
     const leaderBefore = this.#view?.candidates[0];
@@ -69,8 +69,14 @@ export class Reconciler {
     this.#silence = undefined;
     campaign.findOwnKey(view);
     const [leader] = view.candidates;
-    const [atMs, isClosing] = [clock.nowMs(), campaign.closing.aborted];
-    const read = leader && { leader, leaderBefore, atMs, isClosing, mayVouch: undefined };
+    const read = leader && {
+      leader,
+      leaderBefore,
+      changedCount: changed.size,
+      atMs: clock.nowMs(),
+      isClosing: campaign.closing.aborted,
+      mayVouch: undefined,
+    };
     const mayVouch = read !== undefined && this.#plan(view, read).mayVouch;
     this.#read = read && { ...read, mayVouch };
     this.#steps = decide(this.#situation(view)).filter((step) => {
@@ -88,6 +94,21 @@ export class Reconciler {
   suspend(): void {
     this.#view = undefined;
     this.#steps = [];
+  }
+
+  /** Whether `act` would begin a leadership. */
+  get isAboutToLead(): boolean {
+    const isWaiting = this.#campaign.ticket?.phase === 'waiting';
+    return isWaiting && this.#steps.some((step) => step.do === 'lead') && !this.#isSucceeded();
+  }
+
+  /** Begins that leadership ahead of `act`, and leaves its record to `announce`. */
+  begin(): void {
+    if (this.isAboutToLead) this.#campaign.begin();
+  }
+
+  announce(): void {
+    this.#campaign.announce();
   }
 
   act(): void {
@@ -154,9 +175,16 @@ export class Reconciler {
    */
   async #vouch(leader: CandidateKey): Promise<void> {
     const life = await this.#reader.lifeOf(leader.leaseId);
-    // The leader's own record may have arrived meanwhile.
-    if (this.#view === undefined || silentInMs(this.#situation(this.#view)) > 0) return;
-    const ageMs = this.#context.clock.nowMs() - life.askedAtMs;
+    if (this.#view === undefined || this.#read === undefined) return;
+    // The leader's own record may have arrived meanwhile, or another one of its takeover.
+    const nowMs = this.#context.clock.nowMs();
+    const { mayVouch } = this.#plan(this.#view, {
+      ...this.#read,
+      atMs: nowMs,
+      mayVouch: undefined,
+    });
+    if (!mayVouch || silentInMs(this.#situation(this.#view)) > 0) return;
+    const ageMs = nowMs - life.askedAtMs;
     const validityMs = vouchedForMs(leader.proposal, life, life.termAgeMs) - ageMs;
     const [first] = this.#campaign.candidates;
     if (validityMs < 1 || first?.createRevision !== leader.createRevision) return;

@@ -85,9 +85,7 @@ function start(...phases: readonly ('entering' | 'waiting' | 'leading' | 'none')
     return Promise.resolve({ raftTerm: '0', ttlMs: 3_000 });
   };
   const onFailure = ({ code }: ElectorError) => seen.failures.push(code);
-  const loop: { acting?: Promise<void> } = {};
-  const acting = () => loop.acting;
-  const parts = { acting, campaigns, reader: { readOwnKeys }, onRenewed: ignore, onFailure };
+  const parts = { campaigns, reader: { readOwnKeys }, onRenewed: ignore, onFailure };
   const renewer = new Renewer(
     lease,
     parts as never,
@@ -108,7 +106,7 @@ function start(...phases: readonly ('entering' | 'waiting' | 'leading' | 'none')
     assert.ok(sent[count] !== undefined, 'a renewal is sent');
     return sent[count];
   };
-  return { campaigns, clock, lease, loop, next, renewer, running, seen, sent };
+  return { campaigns, clock, lease, next, renewer, running, seen, sent };
 }
 
 test('P6.1: an elector renews twice as often if it leads at least half of its elections', async () => {
@@ -266,20 +264,4 @@ test('renewals go on while many records are published, and start no second round
   finish();
   await (await next()).answer();
   assert.equal(rounds, 2);
-});
-
-test('P13.8: records wait for a takeover, but only while they have half of the lease left', async () => {
-  for (const [answeredAtMs, takeoverEndsMs, expectedMs] of [
-    [1_000, 1_200, 1_200],
-    [1_000, 9_000, 1_500],
-    [2_000, 9_000, 2_000],
-  ] as const) {
-    const { clock, loop, next, seen } = start('waiting');
-    loop.acting = clock.sleep(takeoverEndsMs);
-    let renewal = await next();
-    while (renewal.atMs < answeredAtMs) renewal = await next();
-    await renewal.answer();
-    await clock.advance(600);
-    assert.deepEqual(seen.publishedAtMs, [expectedMs]);
-  }
 });

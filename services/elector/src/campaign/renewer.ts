@@ -15,7 +15,7 @@ import { ElectorError, isElectorError } from '../errors.ts';
 import { isEarlierTerm } from '../etcd/lease-calls.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import { pace } from '../config.ts';
-import { Changes, untilAborted } from '../time/wait.ts';
+import { Changes } from '../time/wait.ts';
 import type { Campaign } from './campaign.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionReader, RenewalRead } from './election-reader.ts';
@@ -28,8 +28,6 @@ import { RenewalReport } from './renewal-report.ts';
 export interface RenewerParts {
   readonly campaigns: readonly Campaign[];
   readonly reader: Pick<ElectionReader, 'readOwnKeys'>;
-  /** See `ControlLoop.acting`. */
-  readonly acting: () => Promise<unknown> | undefined;
   /** Called about every third of the lease, after a renewal. */
   readonly onRenewed: (keys: OwnKeys) => void;
   readonly onFailure: (error: unknown) => void;
@@ -178,19 +176,12 @@ export class Renewer {
     // Half a beat of tolerance, because timers are not exact.
     const pauseMs = pace.publishIntervalMs(ttlMs) - pace.renewIntervalMs(ttlMs) / 2;
     if (this.#isPublishing || renewedAtMs - this.#publishedAtMs < pauseMs) return;
-    const latestMs = this.#publishedAtMs + ttlMs / 2;
     this.#publishedAtMs = renewedAtMs;
     this.#parts.onRenewed(keys);
     this.#isPublishing = true;
     const { clock } = this.#context;
     const sinceMs = clock.nowMs();
     try {
-      // Elections without a leader come first. But no record waits once half of its lease has passed.
-      const acting = this.#parts.acting();
-      if (acting !== undefined && sinceMs < latestMs) {
-        using limit = clock.timeout(latestMs - sinceMs, this.#lease.signal);
-        await untilAborted(acting, limit.signal);
-      }
       await clock.inSlices(this.#parts.campaigns, (campaign) => {
         campaign.publishRenewal(sinceMs);
         campaign.repairProfile();

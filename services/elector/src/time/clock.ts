@@ -10,7 +10,7 @@ import { firstOf } from './wait.ts';
 import type { Changes } from './wait.ts';
 
 /** How long `inSlices` may block the event loop at a time. */
-const sliceMs = 5;
+const usualSliceMs = 5;
 
 export abstract class Clock implements LeaseClock {
   /** Monotonic time in milliseconds, including time during which the machine was suspended. */
@@ -44,8 +44,20 @@ export abstract class Clock implements LeaseClock {
     return timeLimit(delayMs, signal, (ms, then) => this.after(ms, then));
   }
 
-  /** Calls `act` for each item, and yields to the event loop between time slices. */
-  async inSlices<Item>(items: Iterable<Item>, act: (item: Item) => void): Promise<void> {
+  /**
+   * Resolves when all pending promise callbacks have run, and those that they cause, but in the same
+   * turn of the event loop. `nextTick` waits for them if it is called from such a callback.
+   */
+  afterPromises(): Promise<void> {
+    return new Promise((resolve) => process.nextTick(resolve));
+  }
+
+  /** Calls `act` for one item after the other, and yields to the event loop between time slices. */
+  async inSlices<Item>(
+    items: Iterable<Item>,
+    act: (item: Item) => Promise<void> | void,
+    sliceMs = usualSliceMs,
+  ): Promise<void> {
     let sinceMs: number | undefined;
     for (const item of items) {
       if (sinceMs !== undefined && this.nowMs() - sinceMs >= sliceMs) {
@@ -53,7 +65,8 @@ export abstract class Clock implements LeaseClock {
         sinceMs = undefined;
       }
       sinceMs ??= this.nowMs();
-      act(item);
+      const acting = act(item);
+      if (acting instanceof Promise) await acting;
     }
   }
 }

@@ -1,0 +1,135 @@
+/** `a` leads all elections and is killed. `b` takes them over, and `c` is the other standby. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { LeaderRecord } from '@herald/core';
+import type { ITxnRequest } from 'etcd3';
+import type { Machine } from './machine.ts';
+import { reads } from './scene.ts';
+import { World } from './world.ts';
+
+/** @param workMs How long the program of `b` works when a leadership begins. */
+async function takeover({ count = 20, workMs = 200 } = {}) {
+  const world = new World({ elections: Array.from({ length: count }, (_, n) => `shard-${n}`) });
+  const areAll = (machine: Machine, state: string) => (): boolean =>
+    world.elections.every((each) => machine.candidacy(each)?.state === state);
+  const a = world.add('a');
+  await world.until('a leads', areAll(a, 'leading'));
+  const b = world.add('b');
+  await world.until('b is on standby', areAll(b, 'waiting'));
+  const c = world.add('c');
+  await world.until('c is on standby', areAll(c, 'waiting'));
+  // Nobody vouches for a leader during etcd's first two leases.
+  const sinceMs = world.time.nowMs;
+  await world.until('etcd is settled', () => world.time.nowMs > sinceMs + 7_000, 10_000);
+
+  b.life.process.workMs = workMs;
+  a.crash(60_000);
+  const issuedBy = ({ id, life }: Machine) =>
+    life.gossip.published.filter(
+      (each) => each.issuer === id && each.kind === 'leader' && each.leader.id === b.id,
+    );
+  return {
+    b,
+    c,
+    world,
+    led: () => world.elections.filter((each) => b.candidacy(each)?.isLeader()).length,
+    announced: () => issuedBy(b).filter(({ version }) => version.renewal === 0).length,
+    vouched: () => issuedBy(c),
+  };
+}
+
+test('P13.9: a successor begins many leaderships before it publishes more than one record', async () => {
+  const { announced, led, world } = await takeover({ workMs: 1 });
+  await world.until('b leads everywhere', () => led() === 20);
+  assert.equal(announced(), 1);
+  await world.until('b has published all', () => announced() === 20, 10);
+});
+
+test('P13.9: a few leaderships begin together, and with their records', async () => {
+  const { announced, led, world } = await takeover({ count: 8 });
+  await world.until('b leads', () => led() > 0);
+  assert.deepEqual([led(), announced()], [8, 8]);
+});
+
+test('P13.9: slow beginnings hold no record back for much longer than a second', async () => {
+  const { announced, led, world } = await takeover({ count: 40, workMs: 50 });
+  await world.until('b leads', () => led() > 0);
+  await world.run(900);
+  assert.ok(announced() < led() / 2, `a renewal publishes none: ${announced()} of ${led()}`);
+  await world.run(400);
+  assert.ok(led() < 40 && announced() >= led() - 3, `${announced()} of ${led()}`);
+});
+
+test('P13.9: a leadership that ends before its turn to be published gets no record', async () => {
+  const { b, led, world } = await takeover({ workMs: 5 });
+  await world.until('b leads five elections', () => led() === 5);
+  const election = world.elections[3]!;
+  b.call(() => b.candidacy(election)?.stepDown());
+  await world.until('c leads there', () => world.leaderOf(election)?.id === 'c');
+  const own = b.life.gossip.published.filter(({ issuer }) => issuer === b.id);
+  assert.ok(!own.some((each) => each.election === election && each.kind === 'leader'));
+});
+
+test('P13.8: a successor renews its lease and its records during a takeover that outlasts the lease, and needs no help', async () => {
+  const { led, vouched, world } = await takeover();
+  await world.until('b leads everywhere', () => led() === 20, 15_000);
+  await world.run(3_000);
+  assert.deepEqual([led(), vouched()], [20, []]);
+});
+
+test('P4.3: nobody vouches for a successor whose first record arrives while etcd is asked about its lease', async () => {
+  const { b, c, led, vouched, world } = await takeover();
+  b.network.disturb((call) => (reads(call) ? { replyMs: 450 } : undefined));
+  let isAsked = false;
+  c.network.disturb(({ method }) => {
+    if (method !== 'leaseTimeToLive') return undefined;
+    isAsked ||= led() === 0;
+    return { replyMs: 600 };
+  });
+  await world.until('b leads everywhere', () => led() === 20, 15_000);
+  assert.deepEqual([isAsked, vouched()], [true, []]);
+});
+
+test('P4.3: another elector vouches for a successor that falls silent in the middle of its takeover', async () => {
+  const { b, led, vouched, world } = await takeover();
+  await world.until('b leads five elections', () => led() === 5, 15_000);
+  b.life.process.pause(1_500, true);
+  await world.until('c vouches for the rest', () => vouched().length >= 15, 700);
+});
+
+test('P4.3: a successor that is still taking over is vouched for in the elections whose renewals are lost', async (t) => {
+  const { b, led, vouched, world } = await takeover();
+  const { gossip } = b.life;
+  const publish = gossip.publish.bind(gossip);
+  t.mock.method(gossip, 'publish', (record: LeaderRecord) =>
+    record.version.renewal === 0 ? publish(record) : true,
+  );
+  await world.until('c vouches', () => vouched().length > 0, 15_000);
+  assert.equal(vouched()[0]?.election, 'shard-0');
+  assert.ok(led() < 20, 'before the takeover has ended');
+});
+
+test('a successor that dies with unpublished leaderships is replaced when its lease ends', async () => {
+  const { announced, b, c, led, world } = await takeover({ workMs: 5 });
+  await world.until('b leads ten elections', () => led() === 10);
+  assert.equal(announced(), 1);
+  b.crash(60_000);
+  const isNamed = (): boolean =>
+    world.elections.every((each) => {
+      const record = c.life.gossip.leader(each)?.sealed.record;
+      return world.leaderOf(each) === c && record?.kind === 'leader' && record.leader.id === c.id;
+    });
+  await world.until('c leads everywhere, and says so', isNamed, 3_600);
+});
+
+test('P13.8: the history is written after a takeover, and not during it', async () => {
+  const { b, led, world } = await takeover();
+  let ledAtFirstRead: number | undefined;
+  b.network.disturb((call) => {
+    const keys = (call.request as ITxnRequest).success?.map((each) => each.request_range?.key);
+    if (String(keys).includes('.history')) ledAtFirstRead ??= led();
+    return undefined;
+  });
+  await world.until('b turns to the history', () => ledAtFirstRead !== undefined, 15_000);
+  assert.equal(ledAtFirstRead, 20);
+});
