@@ -16,9 +16,10 @@ import type { Leadership } from '#src/term/leadership';
 
 /**
  * P6.1: the limit on an elector's calls to etcd within one window. At rest it makes ten, and a few
- * dozen during heavy faults.
+ * dozen during heavy faults. Each election beyond the second adds a few, because leaderships whose
+ * work ends at different times are handed over one by one.
  */
-export const callBound = { windowMs: 5_000, callsMax: 250 } as const;
+const callBound = { windowMs: 5_000, callsMax: 250, perElection: 8 } as const;
 /** How far the rate of a clock may be from 1. */
 export const driftMax = 0.03;
 const roundingMs = 1;
@@ -28,16 +29,23 @@ export class Checks {
   readonly #around: Pick<Surroundings, 'etcd' | 'report' | 'time'>;
   readonly #lines: Lines;
   readonly #ttlMs: number;
+  readonly #callsMax: number;
   /** All leaderships so far, by election and token. */
   readonly #leaderships = new Map<string, AbortSignal>();
   readonly #highest = new Map<ElectionName, FencingToken>();
   readonly #contents = new Map<string, string>();
   readonly #calls = new Map<NodeId, { readonly sinceMs: number; count: number }>();
 
-  constructor(around: Pick<Surroundings, 'etcd' | 'report' | 'time'>, lines: Lines, ttlMs: number) {
+  constructor(
+    around: Pick<Surroundings, 'etcd' | 'report' | 'time'>,
+    lines: Lines,
+    ttlMs: number,
+    electionCount: number,
+  ) {
     this.#around = around;
     this.#lines = lines;
     this.#ttlMs = ttlMs;
+    this.#callsMax = callBound.callsMax + callBound.perElection * Math.max(0, electionCount - 2);
   }
 
   afterStep(machines: readonly Machine[]): void {
@@ -95,7 +103,7 @@ export class Checks {
     this.#calls.set(id, window);
     this.figures.calls++;
     this.figures.busiestCalls = Math.max(this.figures.busiestCalls, ++window.count);
-    if (window.count <= callBound.callsMax) return;
+    if (window.count <= this.#callsMax) return;
     this.#break(
       'BOUND',
       `${id} called etcd ${window.count} times in ${(nowMs - window.sinceMs).toFixed(0)} ms`,

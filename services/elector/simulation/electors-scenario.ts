@@ -35,9 +35,6 @@ const operatorIntervalMs = 2_000;
 const stopTimeoutMs = 3_000;
 /** Every third seed also has the job in two crontabs. */
 const crontabSeeds = 3;
-/** Every tenth seed has so many elections that their leaderships begin before their records (P13.9). */
-const shardSeeds = 10;
-const shards = Array.from({ length: 10 }, (_, index) => `shard-${index}`);
 /** The `--wait` time of `herald once`. Some runs deliberately take longer. */
 const onceWaitMs = 5_000;
 /** Makes the random settings independent of the run's other random choices. */
@@ -80,6 +77,12 @@ function leaderMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
  */
 const settleMsMax = 20_000;
 
+/** Every tenth seed has a takeover in steps, and every hundredth holds its records back (P13.9). */
+function shardsOf(seed: number): readonly string[] {
+  const count = seed % 100 === 0 ? 101 : 10;
+  return seed % 10 === 0 ? Array.from({ length: count }, (_, index) => `shard-${index}`) : [];
+}
+
 class Run {
   readonly world: World;
   readonly #applications: readonly Application[];
@@ -100,7 +103,7 @@ class Run {
       seed,
       log,
       password,
-      elections: seed % shardSeeds === 0 ? [...elections, ...shards] : elections,
+      elections: [...elections, ...shardsOf(seed)],
       ttlSeconds: chance(0.8) ? 3 : 10,
       etcd: {
         isStatusForRoot: this.#isStatusForRoot,

@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { clusterPath } from './lines.ts';
 import { endpoints } from './machine.ts';
-import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import {
   candidacyOf,

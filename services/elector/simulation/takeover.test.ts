@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import type { LeaderRecord } from '@herald/core';
 import type { ITxnRequest } from 'etcd3';
 import type { Machine } from './machine.ts';
-import { reads } from './scene.ts';
 import { World } from './world.ts';
 
 /** @param workMs How long the program of `b` works when a leadership begins. */
@@ -39,10 +38,18 @@ async function takeover({ count = 20, workMs = 200 } = {}) {
 }
 
 test('P13.9: a successor begins many leaderships before it publishes more than one record', async () => {
-  const { announced, led, world } = await takeover({ workMs: 1 });
-  await world.until('b leads everywhere', () => led() === 20);
+  const { announced, led, world } = await takeover({ count: 101, workMs: 1 });
+  await world.until('b leads everywhere', () => led() === 101);
   assert.equal(announced(), 1);
-  await world.until('b has published all', () => announced() === 20, 10);
+  await world.until('b has published all', () => announced() === 101, 10);
+});
+
+test('P13.9: up to a hundred leaderships have their record when they begin', async () => {
+  const { announced, led, world } = await takeover({ count: 100, workMs: 1 });
+  await world.until('b leads everywhere', () => {
+    assert.equal(announced(), led());
+    return led() === 100;
+  });
 });
 
 test('P13.9: a few leaderships begin together, and with their records', async () => {
@@ -51,17 +58,19 @@ test('P13.9: a few leaderships begin together, and with their records', async ()
   assert.deepEqual([led(), announced()], [8, 8]);
 });
 
-test('P13.9: slow beginnings hold no record back for much longer than a second', async () => {
-  const { announced, led, world } = await takeover({ count: 40, workMs: 50 });
+test('P13.9: slow beginnings hold no record back for much longer than a second, and need no help', async () => {
+  const { announced, led, vouched, world } = await takeover({ count: 101, workMs: 50 });
   await world.until('b leads', () => led() > 0);
   await world.run(900);
   assert.ok(announced() < led() / 2, `a renewal publishes none: ${announced()} of ${led()}`);
   await world.run(400);
-  assert.ok(led() < 40 && announced() >= led() - 3, `${announced()} of ${led()}`);
+  assert.ok(led() < 101 && announced() >= led() - 3, `${announced()} of ${led()}`);
+  await world.until('b has published all', () => announced() === 101);
+  assert.deepEqual(vouched(), []);
 });
 
 test('P13.9: a leadership that ends before its turn to be published gets no record', async () => {
-  const { b, led, world } = await takeover({ workMs: 5 });
+  const { b, led, world } = await takeover({ count: 101, workMs: 1 });
   await world.until('b leads five elections', () => led() === 5);
   const election = world.elections[3]!;
   b.call(() => b.candidacy(election)?.stepDown());
@@ -79,15 +88,17 @@ test('P13.8: a successor renews its lease and its records during a takeover that
 
 test('P4.3: nobody vouches for a successor whose first record arrives while etcd is asked about its lease', async () => {
   const { b, c, led, vouched, world } = await takeover();
-  b.network.disturb((call) => (reads(call) ? { replyMs: 450 } : undefined));
-  let isAsked = false;
+  const isFirst = (): boolean => world.lines.of(world.elections[0]!).length === 2;
+  await world.until('the key of a is gone', isFirst);
+  b.life.process.pause(500, true);
+  let ledWhenAsked: number | undefined;
   c.network.disturb(({ method }) => {
     if (method !== 'leaseTimeToLive') return undefined;
-    isAsked ||= led() === 0;
-    return { replyMs: 600 };
+    ledWhenAsked ??= led();
+    return { replyMs: 800 };
   });
   await world.until('b leads everywhere', () => led() === 20, 15_000);
-  assert.deepEqual([isAsked, vouched()], [true, []]);
+  assert.deepEqual([ledWhenAsked, vouched()], [0, []]);
 });
 
 test('P4.3: another elector vouches for a successor that falls silent in the middle of its takeover', async () => {
@@ -110,7 +121,7 @@ test('P4.3: a successor that is still taking over is vouched for in the election
 });
 
 test('a successor that dies with unpublished leaderships is replaced when its lease ends', async () => {
-  const { announced, b, c, led, world } = await takeover({ workMs: 5 });
+  const { announced, b, c, led, world } = await takeover({ count: 101, workMs: 1 });
   await world.until('b leads ten elections', () => led() === 10);
   assert.equal(announced(), 1);
   b.crash(60_000);

@@ -60,7 +60,7 @@ export class World implements Surroundings {
     this.password = password;
     if (password !== undefined) this.etcd.model.setPassword(password);
     this.lines = new Lines(this.etcd.model, this.elections, () => this.time.nowMs);
-    this.checks = new Checks(this, this.lines, this.ttlMs);
+    this.checks = new Checks(this, this.lines, this.ttlMs, elections.length);
     this.jobChecks = new JobChecks(this, this.elections, this.machines);
     const round = (): void => {
       for (const from of this.machines) for (const each of this.elections) this.#spread(from, each);

@@ -21,7 +21,7 @@ for (const workMs of [10, 100]) {
     const each = {
       isAboutToLead: true,
       begin: () => void program(),
-      announce: () => void announced++,
+      announce: () => (announced += 1),
     };
     await takeOverIfMany(Array<typeof each>(200).fill(each), clock);
     assert.deepEqual([nowMs, Math.max(...workOfTurns), announced], [200 * workMs, workMs, 200]);
