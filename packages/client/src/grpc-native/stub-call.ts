@@ -43,6 +43,24 @@ export interface StubCallSettings {
 
 type State = 'new' | 'running' | 'accepted' | 'refused' | 'ended';
 
+interface Attempt {
+  readonly call: LowerCall;
+  readonly number: number;
+  /** Tells the search of a refusal, or without one of any other outcome. The first attempt precedes the search. */
+  readonly report?: (refusal?: NotLeaderError) => void;
+  sentAtMs: number;
+  /** Set if a unary call got no answer. grpc-js signals this with a `null` message. */
+  lacksAnswer?: true;
+}
+
+/** The search for the leader, which the first refusal begins. */
+interface Search {
+  readonly controller: AbortController;
+  lastRefusal: StatusObject;
+  /** Set once the search has failed. Turns a refusal into the call's final status. */
+  finalStatusOf?: (refused: StatusObject) => StatusObject;
+}
+
 /**
  * Whether the client has seen this epoch. Without this check, a server could invent an epoch, and
  * make the client ask the nodes for a leader that does not exist.
@@ -67,26 +85,13 @@ export class StubCall implements LowerCall {
   readonly #messages = new ReplayBuffer<KeptMessage>();
   #state: State = 'new';
   /** The current attempt, or the previous one between two attempts. */
-  #call: LowerCall;
+  #attempt: Attempt;
+  #search: Search | undefined;
+  // What the caller has given and asked for, which holds for all attempts.
   #metadata = new Metadata();
   #listener: Partial<InterceptingListener> = {};
-  /** A reader waits for a message. */
   #isReadDue = false;
-  /** Set if a unary call got no answer. grpc-js signals this with a `null` message. */
-  #lacksAnswer = false;
   #isCancelled = false;
-  /** Set once the search for the leader has failed. Turns a refusal into the call's final status. */
-  #finalStatusOf: ((refused: StatusObject) => StatusObject) | undefined;
-  #attempts = 0;
-  /** The last refusal that led to a retry. */
-  #refused: StatusObject | undefined;
-  #sentAtMs = 0;
-  /** Ends the search for the leader, which the first refusal begins. */
-  #searching: AbortController | undefined;
-  /**
-   * Reports the outcome of the current attempt to the search: a refusal, or nothing if it was accepted or has ended.
-   */
-  #report: (refusal?: NotLeaderError) => void = () => undefined;
 
   constructor(options: InterceptorOptions, nextCall: NextCall, settings: StubCallSettings) {
     const { deadline } = options;
@@ -95,18 +100,18 @@ export class StubCall implements LowerCall {
       deadline instanceof Date ? { ...options, deadline: new Date(deadline) } : options;
     this.#nextCall = nextCall;
     this.#settings = settings;
-    this.#call = nextCall(options);
+    this.#attempt = { call: nextCall(options), number: 1, sentAtMs: 0 };
   }
 
   start(metadata: Metadata, listener: Partial<InterceptingListener> = {}): void {
     this.#metadata = metadata.clone();
     this.#metadata.setOptions({ ...metadata.getOptions() });
     this.#listener = listener;
-    this.#run();
+    this.#run(this.#attempt);
   }
 
   sendMessageWithContext(context: MessageContext, message: unknown): void {
-    const kept = new KeptMessage(message, this.#options.method_definition, this.#call);
+    const kept = new KeptMessage(message, this.#options.method_definition, this.#attempt.call);
     this.#messages.push(context, kept);
     kept.release();
   }
@@ -121,34 +126,33 @@ export class StubCall implements LowerCall {
 
   startRead(): void {
     this.#isReadDue = true;
-    if (this.#isUnderWay()) this.#call.startRead();
+    if (this.#isUnderWay()) this.#attempt.call.startRead();
   }
 
   cancelWithStatus(code: status, details: string): void {
     this.#isCancelled = true;
     if (this.#state === 'refused') {
       this.#end({ code, details, metadata: new Metadata() });
-      if (this.#searching !== undefined) abort(this.#searching);
+      if (this.#search !== undefined) abort(this.#search.controller);
     } else {
-      this.#call.cancelWithStatus(code, details);
+      this.#attempt.call.cancelWithStatus(code, details);
     }
   }
 
   getPeer(): string {
-    return this.#call.getPeer();
+    return this.#attempt.call.getPeer();
   }
 
   getAuthContext(): ReturnType<LowerCall['getAuthContext']> {
-    return this.#call.getAuthContext();
+    return this.#attempt.call.getAuthContext();
   }
 
-  #run(): void {
-    const call = this.#call;
+  #run(attempt: Attempt): void {
+    const { call } = attempt;
     this.#state = 'running';
-    this.#attempts++;
-    this.#lacksAnswer = false;
-    this.#sentAtMs = systemClock.nowMs();
-    call.start(this.#callerMetadata(), this.#listenerOf(call));
+    this.#attempt = attempt;
+    attempt.sentAtMs = systemClock.nowMs();
+    call.start(this.#callerMetadata(), this.#listenerOf(attempt));
     if (this.#isReadDue) call.startRead();
     this.#messages.attach({
       sendMessageWithContext: (context, message) => message.sendTo(call, context),
@@ -172,8 +176,8 @@ export class StubCall implements LowerCall {
   }
 
   /** Events of an earlier attempt are ignored. */
-  #listenerOf(call: LowerCall): InterceptingListener {
-    const isPresent = (): boolean => this.#call === call && this.#isUnderWay();
+  #listenerOf(attempt: Attempt): InterceptingListener {
+    const isPresent = (): boolean => this.#attempt === attempt && this.#isUnderWay();
     return {
       onReceiveMetadata: (metadata) => {
         if (!isPresent()) return;
@@ -183,7 +187,7 @@ export class StubCall implements LowerCall {
       onReceiveMessage: (message: unknown) => {
         if (!isPresent()) return;
         if (message === null) {
-          this.#lacksAnswer = true;
+          attempt.lacksAnswer = true;
           return;
         }
         this.#accept();
@@ -200,7 +204,7 @@ export class StubCall implements LowerCall {
   #accept(): void {
     this.#state = 'accepted';
     this.#messages.stopKeeping();
-    this.#report();
+    this.#attempt.report?.();
   }
 
   #onStatus(ended: StatusObject): void {
@@ -210,9 +214,9 @@ export class StubCall implements LowerCall {
       return;
     }
     const election = this.#settings.source.peek();
-    const peer = this.#call.getPeer();
+    const peer = this.#attempt.call.getPeer();
     if (refusal.known !== undefined) {
-      const roundTripMs = systemClock.nowMs() - this.#sentAtMs;
+      const roundTripMs = systemClock.nowMs() - this.#attempt.sentAtMs;
       election?.hear({ carried: refusal.known, endpoint: peer, roundTripMs });
     }
     const mayFollow = this.#state === 'running' && this.#messages.canReplay && !this.#isCancelled;
@@ -226,22 +230,21 @@ export class StubCall implements LowerCall {
       record?.kind === 'leader' && isKnown(election, record.version) ? record.version.epoch : null;
     const error = new NotLeaderError(ended.details, { retryAfterMs, epoch });
     this.#state = 'refused';
-    this.#refused = ended;
     this.#messages.detach();
-    if (this.#finalStatusOf !== undefined) this.#end(this.#finalStatusOf(ended));
-    else if (this.#searching === undefined) void this.#search(election, peer, error);
-    else this.#report(error);
+    const search = (this.#search ??= { controller: new AbortController(), lastRefusal: ended });
+    search.lastRefusal = ended;
+    if (search.finalStatusOf !== undefined) this.#end(search.finalStatusOf(ended));
+    else if (this.#attempt.report !== undefined) this.#attempt.report(error);
+    else void this.#follow(search, election, peer, error);
   }
 
   /** Sends the call to the leader, until a server accepts it or the time is up. */
-  async #search(election: Election, refusedBy: string, refusal: NotLeaderError): Promise<void> {
+  async #follow(search: Search, election: Election, peer: string, refusal: Error): Promise<void> {
     const leftMs = timeLeftMs(this.#options);
     const hasDeadline = leftMs <= clientLimits.durationMsMax;
     const timeoutMs = hasDeadline ? Math.max(1, leftMs) : limitWithoutDeadline(election);
-    const searching = new AbortController();
-    this.#searching = searching;
     const work: Work<void> = async ({ address }, { attempt, signal }) => {
-      if (attempt === 1 && address === refusedBy) throw refusal;
+      if (attempt === 1 && address === peer) throw refusal;
       // After one turn of the event loop, all channels have switched to this leader.
       await nextTurn();
       // The leader may have resigned meanwhile, and a channel without a leader would fail the call.
@@ -254,13 +257,13 @@ export class StubCall implements LowerCall {
         // Repeating this work is safe, because it fails only if a server refuses the call. As
         // idempotent work, it also has its signal aborted without a delay.
         idempotent: true,
-        signal: searching.signal,
+        signal: search.controller.signal,
         ...(timeoutMs !== undefined && { timeoutMs }),
       });
     } catch {
       // The error of `withLeader` is not passed on, because it would report an attempt in progress as work that may
       // have run.
-      this.#finalStatusOf = (refused) => {
+      search.finalStatusOf = (refused) => {
         if (election.isClosed) return refused;
         if (!hasDeadline) return { ...refused, details: `${refused.details} (${this.#sent()})` };
         const details = 'Deadline exceeded while the leader was looked for';
@@ -268,9 +271,7 @@ export class StubCall implements LowerCall {
       };
       // In any other state, the call was cancelled already, or its last attempt is still in
       // progress and will supply the status.
-      if (this.#state === 'refused' && this.#refused !== undefined) {
-        this.#end(this.#finalStatusOf(this.#refused));
-      }
+      if (this.#state === 'refused') this.#end(search.finalStatusOf(search.lastRefusal));
     }
   }
 
@@ -282,20 +283,17 @@ export class StubCall implements LowerCall {
       return Promise.resolve();
     }
     return new Promise((resolve, reject) => {
-      this.#report = (refusal) => {
-        if (refusal === undefined) resolve();
-        else reject(refusal);
-      };
-      this.#call = this.#nextCall(this.#options);
-      this.#run();
+      const report: Attempt['report'] = (refusal) => (refusal ? reject(refusal) : resolve());
+      const number = this.#attempt.number + 1;
+      this.#run({ call: this.#nextCall(this.#options), number, report, sentAtMs: 0 });
     });
   }
 
   #end(ended: StatusObject): void {
     this.#state = 'ended';
     this.#messages.detach();
-    this.#report();
-    if (this.#lacksAnswer) this.#listener.onReceiveMessage?.(null);
+    this.#attempt.report?.();
+    if (this.#attempt.lacksAnswer) this.#listener.onReceiveMessage?.(null);
     this.#listener.onReceiveStatus?.(explainUnresolved(this.#explained(ended)));
   }
 
@@ -309,13 +307,13 @@ export class StubCall implements LowerCall {
     const hosts =
       leader === undefined || leader.status === 'vacant' ? [] : [hostOf(leader.address)];
     const details = withSlowName(ended.details, hosts);
-    if (this.#refused === undefined) return { ...ended, details };
-    const history = `${this.#sent()}, refused last with: ${this.#refused.details}`;
+    if (this.#search === undefined) return { ...ended, details };
+    const history = `${this.#sent()}, refused last with: ${this.#search.lastRefusal.details}`;
     return { ...ended, details: `${details} (${history})` };
   }
 
   #sent(): string {
-    return this.#attempts === 1 ? 'sent once' : `sent ${this.#attempts} times`;
+    return this.#attempt.number === 1 ? 'sent once' : `sent ${this.#attempt.number} times`;
   }
 
   #isUnderWay(): boolean {
