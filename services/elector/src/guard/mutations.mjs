@@ -43,7 +43,7 @@ export const lists = [
     file: 'http-stream.ts',
     tests: ['./stream-ending'],
     edits: [
-      ['P12.8', 'a bare end looks complete', '(owesGoodbye = true)', 'undefined'],
+      ['P12.8', 'a bare end looks complete', '(owesGoodbye = !isWriting())', 'undefined'],
       [
         'P12.8',
         'a goodbye that is written before the end is cut',
@@ -52,6 +52,12 @@ export const lists = [
       ],
       ['P12.8', 'a clean-up after the goodbye cuts it', ' && !hasEnded', ''],
       ['P12.7', 'an open WebSocket swallows messages', 'onInput?.();', ''],
+      [
+        'P12.7',
+        'a part of an upload passes for the whole',
+        "(request, 'hide-end')",
+        "(request, 'show-end')",
+      ],
     ],
   },
   {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { pbkdf2, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, ServerResponse } from 'node:http';
+import { createServer, request as httpRequest, ServerResponse } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
@@ -20,6 +20,7 @@ import { createTestElector } from '../memory/index.ts';
 import { election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { planned } from '../term/hand-over-mode.ts';
+import { eventStream } from './http-stream.ts';
 import { leaderGuard } from './leader-guard.ts';
 
 let etcd: EtcdServer;
@@ -161,6 +162,25 @@ describe('P12.7: server-sent events', () => {
     term.ticket.signal.addEventListener('abort', () => note('key'));
     await handOver();
     assert.deepEqual(steps, ['rounds', 'last signal', 'cut, key']);
+  });
+
+  it('do not let a part of an upload pass for the whole', async () => {
+    const server = createServer();
+    const upload = httpRequest(`http://${await listen(server)}`, { method: 'POST' });
+    upload.on('error', () => undefined).write('first half');
+    const [request, response] = (await once(server, 'request')) as [
+      IncomingMessage,
+      ServerResponse,
+    ];
+    const heard: string[] = [];
+    request.on('data', (data: Buffer) => heard.push(data.toString()));
+    request.on('end', () => heard.push('(complete)'));
+    await eventually('the handler has the first half', () => heard.length > 0);
+    // Not by a hand-over, whose rounds could cut the stream before the second half arrives.
+    eventStream(request, response, () => false).mute(() => undefined);
+    upload.end('second half');
+    await eventually('the second half has arrived', () => request.complete);
+    assert.deepEqual(heard, ['first half']);
   });
 
   it('cost no time if none is open', async () => {
