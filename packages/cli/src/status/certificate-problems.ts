@@ -1,5 +1,5 @@
 /** Reports the certificates of a cluster that have expired, or soon will. */
-import { describeExpiry, endsSoon, renewalOf } from '@herald/wire';
+import { describeExpiry, endsSoon, groupedBy, renewalOf } from '@herald/wire';
 import type { MemberCondition } from '@herald/wire';
 import { listNames } from '../output.ts';
 import type { HeldExpiry } from './certificates.ts';
@@ -56,14 +56,8 @@ type Group = readonly [HeldExpiry, ...HeldExpiry[]];
 
 /** A certificate that many members hold is reported once. The earliest comes first. */
 function alike(expiries: readonly HeldExpiry[]): readonly Group[] {
-  const groups = new Map<string, [HeldExpiry, ...HeldExpiry[]]>();
-  for (const each of expiries.toSorted((a, b) => a.expiresAtMs - b.expiresAtMs)) {
-    const key = `${each.file} ${each.expiresAtMs} ${each.subject}`;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [each]);
-    else group.push(each);
-  }
-  return [...groups.values()];
+  const sorted = expiries.toSorted((a, b) => a.expiresAtMs - b.expiresAtMs);
+  return groupedBy(sorted, ({ expiresAtMs, file, subject }) => `${file} ${expiresAtMs} ${subject}`);
 }
 
 function describe(group: Group, nowMs: number): Problem {

@@ -35,14 +35,10 @@ export function groupConditions(
   });
 }
 
-type Alike = [MemberCondition, ...MemberCondition[]];
-
-function groupedBy(
-  conditions: readonly MemberCondition[],
-  keyOf: (condition: MemberCondition) => string,
-): readonly Alike[] {
-  const groups = new Map<string, Alike>();
-  for (const each of conditions) {
+/** Groups and their items keep the order of `items`. */
+export function groupedBy<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
+  const groups = new Map<string, [T, ...T[]]>();
+  for (const each of items) {
     const group = groups.get(keyOf(each));
     if (group === undefined) groups.set(keyOf(each), [each]);
     else group.push(each);
@@ -50,7 +46,10 @@ function groupedBy(
   return [...groups.values()];
 }
 
-function merged(alike: Alike, otherTexts: number): ConditionGroup {
+function merged(
+  alike: [MemberCondition, ...MemberCondition[]],
+  otherTexts: number,
+): ConditionGroup {
   const [{ code, remedy, severity, text }] = alike;
   const members = [...new Set(alike.map(({ member }) => member))];
   const elections = [...new Set(alike.flatMap((each) => each.elections))];
