@@ -2,7 +2,7 @@ import { formatMs } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { TestbedError } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
-import { tableOf, timeAt } from './figures.ts';
+import { median, tableOf } from './figures.ts';
 
 export const crashes = defineBenchmark({
   name: 'crashes',
@@ -34,10 +34,10 @@ export const crashes = defineBenchmark({
       await elector.start(signal);
     }
     return tableOf(
-      { median: 0.5, p99: 0.99 },
+      { median, maximum: (timesMs: readonly number[]) => Math.max(...timesMs) },
       {
-        'the next one leads': (share) => timeAt(share, leadsMs),
-        'all nodes know it': (share) => timeAt(share, allKnowMs),
+        'the next one leads': (figureOf) => formatMs(figureOf(leadsMs)),
+        'all nodes know it': (figureOf) => formatMs(figureOf(allKnowMs)),
       },
     );
   },

@@ -69,11 +69,14 @@ export function circumstancesOf(etcdVersion: string): Circumstances {
   };
 }
 
+/** Of an even number of values, the mean of the middle two. `quantile` would choose the lower one. */
 export function median(values: readonly number[]): number {
-  return quantile(values, 0.5) ?? Number.NaN;
+  const sorted = values.toSorted((a, b) => a - b);
+  const middle = (sorted.length - 1) / 2;
+  return ((sorted[Math.floor(middle)] ?? NaN) + (sorted[Math.ceil(middle)] ?? NaN)) / 2;
 }
 
-/** Formats the quantile `share` of the times. */
+/** Formats the time by which `share` of the observers knew. */
 export function timeAt(share: number, times: readonly number[]): string {
   const timeMs = quantile(times, share);
   return timeMs === undefined ? '–' : formatMs(timeMs);

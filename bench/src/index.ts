@@ -1,3 +1,3 @@
 /** The helpers that other measured documents share with docs/BENCHMARKS.md. */
-export { circumstancesOf, markdownTable } from './figures.ts';
+export { circumstancesOf, markdownTable, median } from './figures.ts';
 export type { Circumstances } from './figures.ts';

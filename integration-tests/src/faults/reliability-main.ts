@@ -18,7 +18,7 @@ const usage = 'npm run reliability -- [--row ID]… [--repeat N] [--electors N] 
 const { values } = readFlags(usage, {
   options: {
     row: { type: 'string', multiple: true, default: faultRows.map(({ id }) => id) },
-    repeat: { type: 'string', default: '3' },
+    repeat: { type: 'string', default: '5' },
     electors: { type: 'string', default: '3' },
     nodes: { type: 'string', default: '9' },
     document: { type: 'string' },

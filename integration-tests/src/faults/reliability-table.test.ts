@@ -62,6 +62,11 @@ describe('the table of docs/RELIABILITY.md', () => {
     assert.deepEqual(cellsOf('etcd is slow')?.slice(3), ['0.50 s from its end']);
   });
 
+  it('takes the median of an even number of runs from between the middle two', () => {
+    const runs = [9_000, 1_000, 3_000, 2_000].map((recoveryMs) => outcome(recoveryMs));
+    assert.match(withTable(document, runs, { ...circumstances, repeats: 4 }), / 2\.50 s, 9\.00 s /);
+  });
+
   it('stays between its markers, however often it is written', () => {
     const once = withTable(document, [outcome(1_000)], circumstances);
     assert.match(once, /^# Before\n/);

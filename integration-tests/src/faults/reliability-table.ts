@@ -2,8 +2,7 @@
  * Builds the table of docs/RELIABILITY.md from the outcomes of the rows. The table is written between two markers, and
  * the rest of the document is left unchanged.
  */
-import { markdownTable } from '@herald/bench';
-import { spreadOf } from '@herald/lab';
+import { markdownTable, median } from '@herald/bench';
 import type { Circumstances } from '@herald/bench';
 import type { RowOutcome } from './fault-row.ts';
 
@@ -56,7 +55,7 @@ function cells(runs: readonly RowOutcome[]): string[] {
 
 /** The median and the worst, or the only one. */
 function times(durationsMs: readonly number[]): string {
-  const { p50Ms = 0, maxMs = 0 } = spreadOf(durationsMs) ?? {};
-  const figuresMs = durationsMs.length === 1 ? [maxMs] : [p50Ms, maxMs];
+  const maxMs = Math.max(...durationsMs);
+  const figuresMs = durationsMs.length === 1 ? [maxMs] : [median(durationsMs), maxMs];
   return figuresMs.map((durationMs) => `${(durationMs / 1_000).toFixed(2)} s`).join(', ');
 }
