@@ -77,7 +77,17 @@ const rooms = {
   'packages/client': ['grpc-native', 'memory'],
   'packages/member': ['metrics', 'tls'],
   'services/gossip-node': ['dns', 'http', 'page', 'xds'],
-  'services/elector': ['guard', 'history', 'http', 'jobs', 'last-will', 'lineage', 'memory', 'run'],
+  'services/elector': [
+    'guard',
+    'history',
+    'http',
+    'jobs',
+    'last-will',
+    'lineage',
+    'memory',
+    'other-listeners',
+    'run',
+  ],
 };
 
 /**
@@ -103,7 +113,7 @@ const floors = {
     ['grpc-native', 'index.ts'],
   ],
   'services/elector': [
-    ['config.ts', 'errors.ts', 'gossip.ts', 'time'],
+    ['config.ts', 'errors.ts', 'gossip.ts', 'other-listeners', 'time'],
     ['etcd', 'lone-gossip.ts'],
     ['last-will', 'lineage', 'report', 'term'],
     ['campaign'],
@@ -373,7 +383,7 @@ export default defineConfig([
   {
     // The simulator runs these in virtual time.
     files: ['services/elector/src/{campaign,etcd,hand-over,history,jobs,lineage,term}/*.ts'],
-    ignores: ['**/*.test.ts', '**/grpc-channel.ts', '**/signals.ts', '**/other-listeners.ts'],
+    ignores: ['**/*.test.ts', '**/grpc-channel.ts', '**/signals.ts'],
     rules: {
       'no-restricted-globals': [
         'error',

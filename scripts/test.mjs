@@ -48,7 +48,7 @@ const GROUPS = [
   ['packages/program', 'packages/testbed'],
   ['packages/client', 'packages/wire'],
   // A dry run of a signal's listener walks the heap within its time limit, so these tests need a small one.
-  elector('hand-over/other-listeners.test.ts'),
+  elector('other-listeners'),
 ];
 
 /** Ends a file that hangs. Each test has its own deadlines. Slow files install and compile, which a busy machine stretches. */

@@ -1,4 +1,4 @@
-/** SIGTERM starts a planned change in each kind of process that leads. `signals.slow.test.ts` has other listeners too. */
+/** SIGTERM starts a planned change in each kind of process that leads. `signals.slow.test.ts` has programs with handlers. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -29,7 +29,7 @@ test("P1.7: Herald's listener runs before those that the program adds earlier or
   assert.deepEqual(order(), ['onSignal', 'later', 'earlier']);
 });
 
-test('P12.6: a listener that was not seen to count gets 20 s to drain, and then one warning', async (t) => {
+test('P12.6: Herald warns once if a handler has not ended the process after 20 s', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const handler = (): void => undefined;
   process.on('SIGTERM', handler);

@@ -11,8 +11,8 @@ import { isMainThread } from 'node:worker_threads';
 import type { Warn } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import { processLimits } from '@herald/program/embedding';
-import { whenLeftToHerald } from './other-listeners.ts';
-import type { RawListener } from './other-listeners.ts';
+import { OtherListeners } from '../other-listeners/index.ts';
+import type { RawListener } from '../other-listeners/index.ts';
 
 /**
  * Copies of Herald in one process call each other through this interface, so only optional members
@@ -29,24 +29,10 @@ interface Shutdown {
   readonly sinceMs: number;
   /** Resolves when all electors have closed. */
   readonly closed: Promise<void>;
-  readonly warn: Warn | undefined;
-  isPassedOn: boolean;
-  hasWarned: boolean;
+  readonly others: OtherListeners;
 }
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
-/**
- * How long to keep the process alive while other listeners pass the signal on. Listeners alone do
- * not keep it alive, so it could otherwise exit with code 0.
- */
-const passOnMs = 1_000;
-/** How long after the hand-over to warn of a process that stays. Docker kills it 10 s after the signal. */
-const staysMs = 5_000;
-/**
- * The same, if no listener was seen to count. It may have counted out of sight, but is more likely
- * a handler that drains. Kubernetes kills the process 30 s after the signal.
- */
-const drainsMs = 20_000;
 
 const open = new Set<Closable>();
 let shutdown: Shutdown | undefined;
@@ -126,36 +112,15 @@ function onSignal(signal: NodeJS.Signals): void {
   const nowMs = monotonicNowMs();
   const asked = (shutdown ??= {
     sinceMs: nowMs,
-    warn: [...open].find(({ warn }) => warn)?.warn,
+    others: new OtherListeners([...open].find(({ warn }) => warn)?.warn),
     closed: stopAll(),
-    isPassedOn: false,
-    hasWarned: false,
   });
   if (nowMs - asked.sinceMs > processLimits.repeatedSignalWindowMs) {
     for (const elector of open) elector.hurry();
   }
   // Do this for a repeated signal too, because a handler may end the program by removing itself and
   // sending the signal again.
-  whenLeftToHerald(signal, onSignal, asked.closed, {
-    onLeft: (emit, mayCleanUp) => {
-      if (asked.isPassedOn) return;
-      asked.isPassedOn = true;
-      endBy(signal, emit, mayCleanUp);
-    },
-    onDoubt: () => warnIfStaying(asked, signal, staysMs),
-  });
-  void asked.closed.then(() => warnIfStaying(asked, signal, drainsMs));
-}
-
-function warnIfStaying(asked: Shutdown, signal: NodeJS.Signals, afterMs: number): void {
-  const text =
-    `the process still runs ${afterMs / 1_000} s after the hand-over, because Herald leaves its end to a listener for ${signal}. ` +
-    'If that listener acts only when it is alone, add a handler that awaits elector.close() and then ends the process';
-  setTimeout(() => {
-    if (asked.isPassedOn || asked.hasWarned) return;
-    asked.hasWarned = true;
-    asked.warn?.('handleSignals', text);
-  }, afterMs).unref();
+  asked.others.unlessHandled(signal, onSignal, asked.closed, () => endBy(signal));
 }
 
 async function stopAll(): Promise<void> {
@@ -164,22 +129,9 @@ async function stopAll(): Promise<void> {
   shutdown = undefined;
 }
 
-/** Delivers the signal as if there had been no elector. */
-function endBy(signal: NodeJS.Signals, emit: () => boolean, mayCleanUp: boolean): void {
+/** Ends the process as the signal would have without an elector. */
+function endBy(signal: NodeJS.Signals): void {
   // Process 1 of a container ignores a signal that has no listener, so it exits explicitly.
-  const isInit = process.pid === 1;
-  const exit = (): never => process.exit(128 + constants.signals[signal]);
-  if (isInit && mayCleanUp) {
-    // Each runtime's `process.kill` ends here, also if it was imported by name or is given a number.
-    const inner = process as unknown as { _kill: (pid: number, sent: number) => number };
-    const kill = inner._kill.bind(process);
-    inner._kill = (pid, sent) =>
-      pid === 1 && sent === constants.signals[signal] && process.listenerCount(signal) === 0
-        ? exit()
-        : kill(pid, sent);
-  }
-  const hasListeners = emit();
-  if (isInit && !mayCleanUp) exit();
-  if (hasListeners) setTimeout(() => undefined, passOnMs);
-  else process.kill(process.pid, signal);
+  if (process.pid === 1) process.exit(128 + constants.signals[signal]);
+  process.kill(process.pid, signal);
 }

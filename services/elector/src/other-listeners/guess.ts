@@ -1,11 +1,6 @@
 /**
  * Finds out whether the other listeners of a signal leave it to Herald to end the process. Patterns
  * of source recognise the usual ones in every runtime, and dry runs recognise others in Node.
- *
- * Rule P12.6: Herald leaves the end of the process to a program's own signal handler. But some
- * listeners, such as that of `signal-exit`, end the process only if they are alone. If all others
- * are of that kind, Herald raises the signal again after its hand-over, once the electors of an
- * earlier Herald have closed.
  */
 import { whenAllCount } from './counting.ts';
 import { countsElsewhere, isIdle, isNode } from './dry-run.ts';

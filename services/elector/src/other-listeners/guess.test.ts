@@ -1,5 +1,5 @@
 /**
- * Which listeners leave the end of the process to Herald. `signals.slow.test.ts` and
+ * Which listeners leave the end of the process to Herald. `programs.slow.test.ts` and
  * `integration-tests/packaging/runtimes.slow.test.mjs` have real programs.
  */
 import assert from 'node:assert/strict';
@@ -9,7 +9,7 @@ import { afterEach, mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
 import { eventually } from '@herald/testbed';
-import { whenLeftToHerald } from './other-listeners.ts';
+import { whenLeftToHerald } from './guess.ts';
 
 /** No test runner listens for it. */
 const signal = 'SIGURG';
@@ -77,62 +77,64 @@ const signalExit = `function(t){log(),process.listeners(t).length===(state.count
 const prismaHook = `async n=>{cleanUp();await finished;log(),state&&process.listenerCount(n)===0&&process.exit(n)}`;
 const boundAlone = bound(`(s) => { if (process.listenerCount(s) === 1) cleanUp(); }`);
 
-const actOnlyAlone = [
-  `(s) => { log(); if (process.listenerCount(s) === 1) process.kill(process.pid, s); }`,
-  `() => process.listeners('SIGURG').length < 2 && process.exit(143)`,
-  `function(e){process.listenerCount(e)>1||cleanUp(()=>process.exit(0))}`,
-  `(s) => { const count = process.listenerCount(s); if (count === 1) cleanUp(); }`,
-  boundAlone,
-  bound(`(s) => { try { if (process.listeners(s).length === 1) cleanUp(); } catch {} }`),
-  `(s) => { if (Emitter.listenerCount(process, s) === 1) cleanUp(); }`,
-  `async (s) => { // Why\n /* and how */ if (process.listenerCount(s) > 1) return; await cleanUp(); }`,
-  `() => { if (isAlone()) cleanUp(); }`,
-  signalExit,
-];
+const actOnlyAlone = {
+  'logs, and raises the signal again if it is alone': `(s) => { log(); if (process.listenerCount(s) === 1) process.kill(process.pid, s); }`,
+  'exits if it is alone': `() => process.listeners('SIGURG').length < 2 && process.exit(143)`,
+  'is minified, and cleans up if it is alone': `function(e){process.listenerCount(e)>1||cleanUp(()=>process.exit(0))}`,
+  'keeps the count in a variable': `(s) => { const count = process.listenerCount(s); if (count === 1) cleanUp(); }`,
+  'is a bound function': boundAlone,
+  'is bound, and counts inside a try block': bound(
+    `(s) => { try { if (process.listeners(s).length === 1) cleanUp(); } catch {} }`,
+  ),
+  'counts through EventEmitter.listenerCount': `(s) => { if (Emitter.listenerCount(process, s) === 1) cleanUp(); }`,
+  'has comments before its early return': `async (s) => { // Why\n /* and how */ if (process.listenerCount(s) > 1) return; await cleanUp(); }`,
+  'counts in a helper, through getEventListeners': `() => { if (isAlone()) cleanUp(); }`,
+  'comes from signal-exit': signalExit,
+};
 
-const ownHandlers = [
-  `() => cleanUp()`,
-  `() => undefined`,
-  `() => cleanUp('SIGURG')`,
-  `() => { state.isStopping = true; }`,
-  `() => { if (state.listenerCount?.('order') === 0) process.exit(); cleanUp(); }`,
-  `function closeAll() { Promise.all([...[]].map(cleanUp)); }`,
-  `() => { if (process.listenerCount('message') > 9) process.exit(); cleanUp(); }`,
-  bound(`() => cleanUp()`),
+const ownHandlers = {
+  'cleans up': `() => cleanUp()`,
+  'does nothing': `() => undefined`,
+  'names the signal': `() => cleanUp('SIGURG')`,
+  'only sets a flag': `() => { state.isStopping = true; }`,
+  'counts the listeners of another emitter': `() => { if (state.listenerCount?.('order') === 0) process.exit(); cleanUp(); }`,
+  'has the name of the listener of Herald 0.2': `function closeAll() { Promise.all([...[]].map(cleanUp)); }`,
+  'counts the listeners of another event': `() => { if (process.listenerCount('message') > 9) process.exit(); cleanUp(); }`,
+  'is a bound function': bound(`() => cleanUp()`),
   // Node counts when a listener is removed.
-  `(s) => { const none = () => undefined; process.on(s, none).off(s, none); cleanUp(); }`,
-];
+  'adds and removes a listener': `(s) => { const none = () => undefined; process.on(s, none).off(s, none); cleanUp(); }`,
+};
 
-const countingHandlers = [
-  `(s) => void process.listenerCount(s)`,
-  `(s) => { log(process.listenerCount(s)); if (state.isSecond) process.exit(1); cleanUp(); }`,
-  `(s) => { if (process.listenerCount(s) > 1) log(); cleanUp(); }`,
-  `(s) => { state.isShared = process.listenerCount(s) > 1; }`,
-  `((s) => { state.isShared = process.listenerCount(s) > 1; }).bind(null)`,
-  `(s) => { if (process.listenerCount(s) > 1) log(); cleanUp(() => process.exit()); }`,
-  `async (s) => { await finished; if (process.listenerCount(s) === 0) process.exit(); }`,
-];
+const countingHandlers = {
+  'ignores the count': `(s) => void process.listenerCount(s)`,
+  'logs the count': `(s) => { log(process.listenerCount(s)); if (state.isSecond) process.exit(1); cleanUp(); }`,
+  'logs if it is not alone': `(s) => { if (process.listenerCount(s) > 1) log(); cleanUp(); }`,
+  'stores the count': `(s) => { state.isShared = process.listenerCount(s) > 1; }`,
+  'is bound, and stores the count': `((s) => { state.isShared = process.listenerCount(s) > 1; }).bind(null)`,
+  'exits after its clean-up': `(s) => { if (process.listenerCount(s) > 1) log(); cleanUp(() => process.exit()); }`,
+  'counts after an await': `async (s) => { await finished; if (process.listenerCount(s) === 0) process.exit(); }`,
+};
 
 /** Each begins its clean-up at the first call, and exits at a second one if it is alone. */
 const countsFirst = `(s) => { const isAlone = process.listenerCount(s) === 1; if (!state.isStopping) { state.isStopping = true; cleanUp(() => 0); } else if (isAlone) process.exit(1); }`;
 const countsAtSecond = `(s) => { if (!state.isStopping) { state.isStopping = true; cleanUp(); } else if (process.listenerCount(s) === 1) process.exit(1); () => 0; }`;
 const countsLast = `(s) => { const isSecond = state.isStopping; if (!isSecond) { state.isStopping = true; cleanUp(() => 0); } if (process.listenerCount(s) === 1 && isSecond) process.exit(1); }`;
 const countsInBoth = `(s) => { const isAlone = () => process.listenerCount(s) === 1; if (state.isStopping) { if (isAlone()) process.exit(1); return; } state.isStopping = true; cleanUp(isAlone()); }`;
-const exitAtSecondCall = [
-  bound(countsInBoth),
-  countsFirst,
-  countsAtSecond,
-  countsLast,
-  bound(countsFirst),
-  bound(countsAtSecond),
-];
+const exitAtSecondCall = {
+  'is bound, and counts in both calls': bound(countsInBoth),
+  'counts before it sets its flag': countsFirst,
+  'counts only in the second call': countsAtSecond,
+  'counts after it has set its flag': countsLast,
+  'is bound, and counts before it sets its flag': bound(countsFirst),
+  'is bound, and counts only in the second call': bound(countsAtSecond),
+};
 
-test('P12.6: without other listeners, the end is left to Herald', async () => {
+test('P12.6: without other listeners, Herald ends the process', async () => {
   assert.equal((await raise('on')).outcome, 'left');
 });
 
-for (const source of actOnlyAlone) {
-  test(`P12.6: acts once, after the hand-over: ${source}`, async () => {
+for (const [which, source] of Object.entries(actOnlyAlone)) {
+  test(`P12.6: a listener that waits to be alone acts once, after the hand-over, if it ${which}`, async () => {
     const { outcome, calls } = await raise('on', source);
     assert.equal(outcome, 'left');
     assert.equal(calls.filter((call) => call !== 'log').length, 1);
@@ -148,15 +150,15 @@ const countsTwice = bound(
   `(s) => process.listenerCount(s) > 1 && process.listeners(s).length > 1 || cleanUp()`,
 );
 
-for (const source of ownHandlers) {
-  test(`P12.6: ends the process itself, without a dry run or a warning: ${source}`, async () => {
+for (const [which, source] of Object.entries(ownHandlers)) {
+  test(`P12.6: the end is left to a program's handler, without a dry run, if it ${which}`, async () => {
     for (const how of ['on', 'once'] as const) {
       for (const beside of [
         [],
         [signalExit],
         [countsTwice],
         [bound(`() => log()`)],
-        actOnlyAlone,
+        Object.values(actOnlyAlone),
       ]) {
         for (const sources of [
           [source, ...beside],
@@ -174,23 +176,23 @@ for (const source of ownHandlers) {
   });
 }
 
-for (const source of countingHandlers) {
-  test(`P12.6: ends the process itself, though it counts listeners: ${source}`, async () => {
+for (const [which, source] of Object.entries(countingHandlers)) {
+  test(`P12.6: the end is left to a handler that counts listeners, if it ${which}`, async () => {
     assert.equal((await raise('on', source)).outcome, 'doubted');
     assert.equal((await raise('on', source, signalExit)).outcome, 'doubted');
-    assert.notEqual((await raise('on', source, ...actOnlyAlone)).outcome, 'left');
+    assert.notEqual((await raise('on', source, ...Object.values(actOnlyAlone))).outcome, 'left');
   });
 }
 
-for (const source of exitAtSecondCall) {
-  test(`P12.6: is not called a second time: ${source}`, async () => {
+for (const [which, source] of Object.entries(exitAtSecondCall)) {
+  test(`P12.6: a handler that would exit at a second signal is called only once, if it ${which}`, async () => {
     const { outcome, calls } = await raise('on', source);
     assert.notEqual(outcome, 'left');
     assert.deepEqual(calls, ['cleanUp']);
   });
 }
 
-test('P12.6: a listener that a pattern matches is not run dry', async () => {
+test('P12.6: a listener that is recognised by its source is not examined in the inspector', async () => {
   const guarded = `(s) => { if (process.listenerCount(s) > 1) return; cleanUp(); }`;
   const { outcome, dryRuns } = await raise('on', guarded, signalExit);
   assert.deepEqual({ outcome, dryRuns }, { outcome: 'left', dryRuns: 0 });
@@ -216,7 +218,7 @@ test("P12.6: Prisma's hook keeps its place after the program's own handler", asy
   ]);
 });
 
-test('P12.6: a dry run has no effect, and leaves the process as it was', async () => {
+test('P12.6: examining a listener in the inspector has no effect, and leaves the process as it was', async () => {
   const state = () => [
     Reflect.ownKeys(globalThis),
     Reflect.ownKeys(process),
@@ -230,7 +232,7 @@ test('P12.6: a dry run has no effect, and leaves the process as it was', async (
   assert.equal(process.listenerCount(signal), 1);
 });
 
-test('P12.6: after `once`, a listener is called again only if it has done nothing', async () => {
+test('P12.6: a listener that was added with `once` is called again only if it has done nothing', async () => {
   for (const [limit, outcome] of [
     [0, 'left'],
     [1, 'doubted'],
@@ -241,7 +243,7 @@ test('P12.6: after `once`, a listener is called again only if it has done nothin
   }
 });
 
-test("P12.6: the clean-up of Prisma's hook is waited for, and runs once", async () => {
+test("P12.6: Herald waits for the clean-up of Prisma's hook, which runs once", async () => {
   const seen = await raise('once', prismaHook);
   assert.equal(seen.outcome, 'stays');
   seen.finish();
@@ -249,7 +251,7 @@ test("P12.6: the clean-up of Prisma's hook is waited for, and runs once", async 
   assert.deepEqual(seen.calls, ['cleanUp', 'log', 'exit']);
 });
 
-test('P12.6: the electors of a minified Herald 0.2 are waited for', async () => {
+test('P12.6: Herald waits for the electors of a minified Herald 0.2', async () => {
   const seen = await raise(
     'on',
     `function n(e){let t=process.listenerCount(e)>1;Promise.all([...[]].map(c=>c.close())).then(()=>{t||log(e)})}`,
