@@ -1,6 +1,7 @@
 /**
  * Gives a gRPC channel the addresses from `lookUpHost`. The resolver of grpc-js starts a look-up of its own for each
- * channel, and discards the answer if the channel was closed meanwhile. This one keeps its pace and its error.
+ * channel, and discards the answer if the channel was closed meanwhile. This one has the same retry
+ * intervals and error message.
  *
  * The target still has the name, so TLS checks the name, and not an address.
  */

@@ -1,4 +1,4 @@
-/** Process warnings about keys, of which many clients of one process may hold the same. */
+/** Emits each warning about keys only once, because many clients of one process may use the same keys. */
 import { dropOldest } from './oldest.ts';
 
 const topics = new Set<string>();

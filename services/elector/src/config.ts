@@ -110,7 +110,7 @@ export const pace = {
   rejoinMs: 300,
   /**
    * How long an elector that does not take over lets the successor publish its record, before it
-   * reads the election itself. The tier's pushes take some tens of milliseconds; if the successor
+   * reads the election itself. Gossip's pushes take some tens of milliseconds; if the successor
    * dies within them, the failover takes this much longer.
    */
   bystanderDelayMs: 150,
@@ -224,13 +224,13 @@ export const defaults = {
   /** How long a starting elector waits for etcd. */
   etcdWaitMs: 10_000,
   /**
-   * How long a starting elector that joins a tier waits for its first connection to a member, and
-   * then for the tier's records.
+   * How long a starting elector that joins a cluster waits for its first connection to a member, and
+   * then for the cluster's records.
    */
   linkWaitMs: 1_000,
   linkSyncMs: 100,
   /**
-   * An elector that joins a tier and finds an etcd without a mark waits this long for records
+   * An elector that joins a cluster and finds an etcd without a mark waits this long for records
    * before it writes the mark, because a wiped etcd looks like a new one. This delays only the
    * first start of a cluster.
    */

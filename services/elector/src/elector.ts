@@ -1,4 +1,4 @@
-/** An elector is a member of the gossip tier that campaigns in elections on behalf of a service. */
+/** An elector is a gossip member that campaigns in elections on behalf of a service. */
 import { takeNumber, takeText, tryRead } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';

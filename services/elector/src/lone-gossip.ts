@@ -1,5 +1,5 @@
 /**
- * A gossip tier of one, in memory. It keeps the newest record of each election, as every member
+ * A cluster of one member, in memory. It keeps the newest record of each election, as every member
  * does, and sends it nowhere. `herald once`, `herald/testing` and the simulation use it.
  */
 import { isBehind, isNewer, isSameChange } from '@herald/core';

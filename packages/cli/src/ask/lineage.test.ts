@@ -14,7 +14,7 @@ test('lineage raise: explains the problem, and raises the lineage only with --ye
   assert.equal(look.code, exitCodes.ok);
   assert.match(look.stdout, /^elector elector-a, etcd cluster 1234 at revision 57$/m);
   assert.match(look.stdout, /^ {2}found {4}etcd's history was lost: its marker key is gone/m);
-  assert.match(look.stdout, /^ {2}lineage {2}none in etcd, 0 in the tier$/m);
+  assert.match(look.stdout, /^ {2}lineage {2}none in etcd, 0 among the members$/m);
   assert.match(look.stdout, /nothing was changed. With --yes, lineage 1 is written to this etcd/);
 
   const alone = await run(c, [...argv, '--yes']);
@@ -44,7 +44,7 @@ test("lineage raise: the new lineage is above any that members hold for this ele
   const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--join', 'b:1', '--yes'];
   const { code, stdout } = await run(c, argv);
   assert.equal(code, exitCodes.ok);
-  assert.match(stdout, /none in etcd, 5 in the tier/);
+  assert.match(stdout, /none in etcd, 5 among the members/);
   assert.match(stdout, /raised to lineage 6/);
 });
 

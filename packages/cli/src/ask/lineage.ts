@@ -306,11 +306,11 @@ function formatRaise(
 ): string {
   const { clusterId, electorId, lineageBefore, outcome, raisedTo, revision, tierLineage } = found;
   const isDirect = electorId === undefined;
-  const inTier = isDirect ? '' : `, ${tierLineage} in the tier`;
+  const amongMembers = isDirect ? '' : `, ${tierLineage} among the members`;
   const head = `${isDirect ? '' : `elector ${electorId}, `}etcd cluster ${clusterId} at revision ${revision}\n`;
   const rows: (readonly [string, string])[] = [
     ['found', found.trouble === '' ? 'nothing wrong' : found.trouble],
-    ['lineage', `${lineageBefore ?? 'none'} in etcd${inTier}`],
+    ['lineage', `${lineageBefore ?? 'none'} in etcd${amongMembers}`],
   ];
   if (found.waitMs > 0) {
     rows.push(['waits', `${found.waitFor}, for another ${formatSpan(found.waitMs, 'up')} at most`]);

@@ -1,4 +1,4 @@
-/** A client is no member and has no logger, so only a warning of the process tells that its certificate ends. */
+/** Warns that a client's certificate expires. It emits a process warning, because a client has no logger. */
 import { Conditions, warnOnce, watchExpiries } from '@herald/wire';
 import type { TlsKeeper } from '@herald/wire';
 import { systemClock } from '../base/clock.ts';

@@ -133,11 +133,13 @@ export class Belief {
   }
 
   /**
-   * Infers the lineage of an epoch that came without one, or `undefined` while no record is known.
+   * The lineage to assume for an epoch that came without one, as a caller's `minEpoch` can. It is `undefined` while no
+   * record is known.
    *
-   * Normally this is the current lineage. But epochs can restart when the lineage is raised, and a call must not wait
-   * for an epoch from before. If the last one was 900, then 900 and 901 mean the former lineage, until the new
-   * lineage's epoch is at most one below them.
+   * Normally this is the current lineage. But a restore of etcd can set epochs back, say from 900 to 5. A caller that
+   * still asks for 900, or for its successor with 901, would then wait until the new lineage got that far. So these
+   * two epochs count as the former lineage's, which any current leader satisfies. The exception ends when the current
+   * epoch is at most one below the requested one, because the caller may then mean the current leader or the next.
    */
   lineageOf(epoch: bigint): number | undefined {
     const current = this.#known?.sealed.record.version;

@@ -1,6 +1,6 @@
 /**
- * What the records of one leadership show of its leader, and how long a caller therefore waits for that leader once it
- * is replaced. Pure.
+ * Infers from a leadership's records whether its leader is still alive. That decides how long a caller waits for the
+ * leader's answer after it was replaced. Pure.
  */
 import type { HeldRecord, LeaderClaim } from '@herald/core';
 import { defaults } from '../base/tuning.ts';

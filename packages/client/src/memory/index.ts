@@ -1,4 +1,4 @@
-/** `@herald/client/testing`: a tier in memory, for the tests of programs that use the client. */
+/** `@herald/client/testing`: a cluster in memory, for the tests of programs that use the client. */
 export { createTestTier } from './test-tier.ts';
 export type { TestLeader, TestTier, TestTierOptions } from './test-tier.ts';
 export { VirtualClock } from './virtual-clock.ts';

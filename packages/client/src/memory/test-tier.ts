@@ -77,7 +77,7 @@ export class TestTier {
     this.seeds = Array.from({ length: nodes }, (_, index) => `node-${String(index + 1)}.test:7400`);
   }
 
-  /** Creates a client of this tier. The caller must close it. */
+  /** Creates a client of this cluster. The caller must close it. */
   createClient(options: Partial<Omit<ClientOverOptions, 'election' | 'transport'>> = {}): Client {
     return createClientOver({
       seeds: this.seeds,

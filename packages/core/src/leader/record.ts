@@ -1,10 +1,12 @@
 /**
  * The leader record, which is what Herald spreads: a version, and either a leader or a vacancy.
  *
- * Rule P4.1: Its age needs no common clock: each hop adds how long it held the record and how long the record was on
- * its way, including waits in queues and sockets. It is never less than the true age if clocks run at the same rate.
+ * Rule P4.1: A record's age needs no common clock: each hop adds how long it held the record and how long the record
+ * was on its way, including waits in queues and sockets. It is never less than the true age if clocks run at the same
+ * rate.
  *
- * Rule P4.2: It is valid for the stated validity less its age. Watchers are told when it expires, and when it revives.
+ * Rule P4.2: A record is valid until its age reaches `validityMs`. Watchers are told when it expires, and when a late
+ * renewal makes it valid again.
  */
 import type { Address, ElectionName, NodeId } from '../ids.ts';
 import type { Version } from '../version.ts';

@@ -4,8 +4,9 @@
  * expire.
  *
  * Rule P3.5: A member's record does not expire if, throughout the last lease, the member had a path to the living
- * leader that lost no message and ran through no member that was paused or far behind. No validity is lengthened for
- * this. So in an overload, a renewal that seems to have used over 60 % of its validity can expire before the next one.
+ * leader that lost no message and ran through no member that was paused or far behind. A repair only fetches a renewal
+ * sooner, and never extends the time for which a record is valid. So in an overload, if over 60 % of a renewal's
+ * validity seems to have passed when it arrives, it can expire before the next one comes.
  *
  * Rule P14.5: Late renewals do not multiply the traffic. A member that is itself far behind asks only one link per
  * round for them, and a digest never makes a peer repeat a renewal.

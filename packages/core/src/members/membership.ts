@@ -4,7 +4,7 @@
  *
  * A new state travels along the broadcast tree, but a member sends its own state to all its links.
  * A suspicion or refutation takes 12 bytes and goes to all links. A death is never sent. Each
- * member that holds a suspicion concludes it by itself if no refutation arrives in time.
+ * member that holds a suspicion declares the suspect dead by itself if no refutation arrives in time.
  */
 import type { Contact } from '../contact.ts';
 import type { MemberContext } from '../context.ts';

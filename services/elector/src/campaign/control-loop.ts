@@ -225,7 +225,7 @@ export class ControlLoop implements LoopHandle {
       this.#passAtMs = Math.min(this.#passAtMs, nextAtMs);
       if (!isLast) await this.#untilDue(hasFailed);
     }
-    // P1.7: no pass follows that would repeat a failed release.
+    // P1.7: this is the last chance to repeat a failed release, because no pass follows.
     if (this.#keeper.isStuck) await this.#release();
     await Promise.all(this.#background);
   }
@@ -233,8 +233,9 @@ export class ControlLoop implements LoopHandle {
   async #pass(): Promise<void> {
     if (this.#membership.refusal !== undefined) this.#keeper.lease?.end('refused');
     const ending = this.#all.filter(({ isLeaving }) => isLeaving);
-    // P5.8: a service that hangs may never answer. Other changes retract only if they
-    // take long, because a stub of an earlier release fails its calls until the successor leads.
+    // P5.8: a service that hangs may never answer. After other changes the record is
+    // retracted only if the release is slow, because a retraction makes the gRPC stubs of earlier
+    // versions of Herald fail their calls until the successor leads.
     for (const campaign of ending) if (campaign.hasEndedByHang) campaign.retract();
     // P4.3: callers must not be sent here while a slow or silent etcd is awaited.
     const cancelRetraction = this.#context.clock.after(pace.retractAfterMs, () => {
@@ -286,7 +287,7 @@ export class ControlLoop implements LoopHandle {
     this.inBackground(this.#renewer.run());
   }
 
-  /** Whether a pass is needed for something that triggers none by itself. */
+  /** Whether there is work for a pass that no event will trigger. */
   get #hasWork(): boolean {
     return (
       this.#due.size > 0 ||
@@ -424,7 +425,7 @@ export class ControlLoop implements LoopHandle {
       }
       const waitMs = dueAtMs - this.#context.clock.nowMs();
       if (waitMs <= 0) return;
-      // A record can also bring the time forward, so no sleep is longer than the pause between two.
+      // A record can also bring the time forward, so no sleep outlasts the interval between records.
       const { clock, ttlSeconds } = this.#context;
       const stepMs = Math.min(waitMs, pace.publishIntervalMs(ttlSeconds * 1_000));
       await clock.sleep(stepMs, undefined, this.#passAtChanges);

@@ -1,10 +1,10 @@
 /**
- * Decides what an elector does about an election, from one read of etcd and the record that the
- * gossip tier holds. Pure: `reconciler.ts` calls it after each read, and carries out the result.
+ * Decides what an elector does about an election, from one read of etcd and the record that its
+ * member holds. Pure: `reconciler.ts` calls it after each read, and carries out the result.
  *
- * | etcd shows                                   | the tier holds                   | then                           |
+ * | etcd shows                                   | the member holds                 | then                           |
  * | -------------------------------------------- | -------------------------------- | ------------------------------ |
- * | less than the tier knew before the read      |                                  | refuse: history was lost       |
+ * | less than the member knew before the read    |                                  | refuse: history was lost       |
  * | the own key is gone, or the lineage raised   |                                  | resign                         |
  * | the own key is the lowest                    |                                  | lead                           |
  * | another elector's key is the lowest          | its record, renewed recently     | (wait)                         |
@@ -14,9 +14,9 @@
  * | a key that is not Herald's, and not allowed  | something older, or nothing      | publish: the holder is unknown |
  * | no key                                       | a leader                         | publish: nobody leads          |
  * | a key without a lease                        |                                  | (wait until it is deleted)     |
- * | less than the tier knows by now              |                                  | (wait for the next read)       |
+ * | less than the member knows by now            |                                  | (wait for the next read)       |
  *
- * To *vouch* is to publish a leader's record on its behalf. The tier can be *ahead* of a read,
+ * To *vouch* is to publish a leader's record on its behalf. The member can be *ahead* of a read,
  * because another elector may have read later.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
@@ -39,7 +39,7 @@ export interface ElectionView extends ElectionKeys {
   readonly lineage: number;
   /** etcd's revision at the read. */
   readonly revision: bigint;
-  /** The record that the tier held before the read began. */
+  /** The record that the member held before the read began. */
   readonly gossipBefore: HeldRecord | undefined;
 }
 
@@ -65,7 +65,7 @@ export interface Situation {
   readonly self: ThisElector;
   readonly view: ElectionView;
   readonly own: OwnKey | undefined;
-  /** The record that the tier holds now. `nowMs` is on the tier's clock. */
+  /** The record that the member holds now. `nowMs` is on the member's clock. */
   readonly gossip: HeldRecord | undefined;
   readonly nowMs: number;
   /**
@@ -115,7 +115,7 @@ function judgeOwnKey(view: ElectionView, own: OwnKey | undefined): readonly Step
   return position === 0 ? [{ do: 'lead' }] : [];
 }
 
-/** The step that brings the tier up to date with etcd; undefined if none is needed. */
+/** The step that brings the cluster up to date with etcd; undefined if none is needed. */
 function correctGossip(situation: Situation): Step | undefined {
   const { self, view, gossip } = situation;
   const { deletedAt } = view;
@@ -194,7 +194,7 @@ export interface LeaderRead {
  * Whether this elector may vouch after this read, and when it has to read again in order to vouch.
  * A new leader gets time to publish its own record, unless this elector is closing and cannot wait.
  *
- * @param known The version that the tier holds now.
+ * @param known The version that the member holds now.
  * @param silentAtMs See `silentInMs`.
  * @param takesOverUntilMs A successor publishes many leaderships one after the other, and each
  *   postpones this time. Vouching for the remaining ones earlier would double the work of all members.
@@ -269,8 +269,8 @@ export function hasSuccessor(
 }
 
 /**
- * Returns the version with its next renewal number: 0 if the tier does not hold this change yet, or
- * else the tier's renewal number plus one.
+ * Returns the version with its next renewal number: 0 if the member does not hold this change yet, or
+ * else the held renewal number plus one.
  */
 export function renewalOf(version: Version, gossip: HeldRecord | undefined): Version {
   const known = gossip?.sealed.record.version;
@@ -307,16 +307,16 @@ export function contradiction(
   const { lineage } = view;
   if (version.lineage < lineage) return undefined;
   if (version.lineage > lineage) {
-    return `the tier is at lineage ${version.lineage}, etcd at ${lineage}`;
+    return `the members are at lineage ${version.lineage}, etcd at ${lineage}`;
   }
   const newest = version.sequence > version.epoch ? version.sequence : version.epoch;
   if (newest > view.revision) {
-    return `the tier knows of revision ${newest}, but etcd is only at revision ${view.revision}`;
+    return `the members know of revision ${newest}, but etcd is only at revision ${view.revision}`;
   }
   const leader = view.candidates[0];
   if (leader === undefined || !isNewer(version, leader)) return undefined;
   return (
-    `the tier knows of epoch ${version.epoch} (sequence ${version.sequence}), but etcd's leader ` +
+    `the members know of epoch ${version.epoch} (sequence ${version.sequence}), but etcd's leader ` +
     `has epoch ${leader.createRevision} (sequence ${leader.modRevision})`
   );
 }

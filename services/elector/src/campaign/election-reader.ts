@@ -33,7 +33,7 @@ export interface ElectionsRead {
   readonly revision: bigint;
   /** Elections whose keys have changed since the last read. */
   readonly changed: ReadonlySet<ElectionName>;
-  /** The records that the gossip tier held before the read began. */
+  /** The records that the member held before the read began. */
   readonly gossipBefore: ReadonlyMap<ElectionName, HeldRecord | undefined>;
 }
 
@@ -246,7 +246,7 @@ export class ElectionReader {
   }
 
   /**
-   * A read can show a leader whose successor the gossip tier already knows, either because the read
+   * A read can show a leader whose successor the member already knows, either because the read
    * is stale or because etcd was restored. To tell these apart, the read is repeated after etcd's
    * current revision has been confirmed.
    */

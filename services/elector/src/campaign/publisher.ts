@@ -1,6 +1,6 @@
 /**
- * Publishes the records of one election to the gossip tier. Several electors issue the same version
- * on purpose, so that an update enters the tier at several places. Records of equal version have
+ * Publishes the records of one election to the cluster. Several electors issue the same version
+ * on purpose, so that an update enters the cluster at several places. Records of equal version have
  * equal content.
  */
 import { formatVersion, isSameChange } from '@herald/core';
@@ -31,7 +31,7 @@ export class Publisher {
 
   /**
    * Publishes a leader's record, either as a new version or as the next renewal of the version that
-   * the tier holds.
+   * the member holds.
    *
    * @param validityMs How long the leader's lease can still last.
    */

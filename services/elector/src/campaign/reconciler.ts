@@ -1,6 +1,6 @@
 /**
  * Brings one election in line with what a read of etcd shows: this elector leads or resigns, and
- * the gossip tier learns who leads. `decide.ts` decides, and this class carries out the steps.
+ * the cluster learns who leads. `decide.ts` decides, and this class carries out the steps.
  */
 import { assertNever } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId } from '@herald/core';
@@ -27,7 +27,7 @@ export class Reconciler {
   #steps: readonly Step[] = [];
   #read: LeaderRead | undefined;
   /**
-   * The time from which the leader counts as silent. It is cached until the tier holds another
+   * The time from which the leader counts as silent. It is cached until the member holds another
    * record, because the control loop asks for it often, in all elections.
    */
   #silence: { readonly held: HeldRecord | undefined; readonly atMs: number } | undefined;
@@ -136,7 +136,7 @@ export class Reconciler {
   }
 
   /**
-   * Ends the leadership at once if the gossip tier knows a successor, because etcd has then elected
+   * Ends the leadership at once if the member knows a successor, because etcd has then elected
    * another candidate.
    */
   endIfSucceeded(): void {

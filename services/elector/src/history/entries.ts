@@ -28,7 +28,7 @@ export interface Entry {
   readonly stored?: object;
 }
 
-/** What an elector has seen of a leadership in the gossip tier. */
+/** What an elector has seen of a leadership through gossip. */
 export interface Sighting {
   readonly token: FencingToken;
   /** Undefined if it has seen only the vacancy afterwards. */

@@ -1,4 +1,4 @@
-/** Follows the records of the gossip tier, so that a new leader can tell what it saw of the former one. */
+/** Follows the records of the cluster, so that a new leader can tell what it saw of the former one. */
 import type { ElectionName, FencingToken, HeldRecord, MemberView } from '@herald/core';
 import type { Sighting } from './entries.ts';
 
@@ -17,7 +17,7 @@ type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 export class Sightings {
   /**
-   * The last two leaderships of each election, newest first, with times on the tier's clock. One is
+   * The last two leaderships of each election, newest first, with times on the member's clock. One is
    * not enough, because others may vouch for a new leader before it knows that it leads.
    */
   readonly #last = new Map<ElectionName, readonly Mutable<LiveSighting>[]>();

@@ -52,7 +52,7 @@ test('an etcd without a mark is new if no earlier history is known', () => {
 
 test('P2: an etcd without a mark was wiped if the tier holds any record', () => {
   const verdict = judgeLineage(read(9_000n), { accepted: undefined, gossip: tierAt(3, 2n) });
-  assertLost(verdict, /has no marker key, but the tier knows version 3\.2\.2\.0/, 3);
+  assertLost(verdict, /has no marker key, but the members know version 3\.2\.2\.0/, 3);
 });
 
 test('P2: a mark that has disappeared means that the history was lost', () => {
@@ -125,7 +125,7 @@ test('P2.4: an etcd that is behind the records of the members has lost its histo
     assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
     assert.equal(judgeLineage(read(7n, marked(3)), before).kind, 'accepted');
     const raised = { accepted: known, gossip: tierAt(3, 5n) };
-    assertLost(judgeLineage(read(9n, marked(2)), raised), /tier is at lineage 3, etcd at 2/, 3);
+    assertLost(judgeLineage(read(9n, marked(2)), raised), /members are at lineage 3, etcd at 2/, 3);
   }
 });
 

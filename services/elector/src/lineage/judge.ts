@@ -1,10 +1,11 @@
 /**
- * Decides whether etcd still has the history that this elector and the tier know. A pure function
+ * Decides whether etcd still has the history that this elector and the members know. A pure function
  * of one linearizable read, and of what was known before that read began.
  *
  * Electors identify a history by its *mark*, the key `.lineage`. A wipe removes the mark, and a
- * restore can contradict its cluster id or its surplus. An etcd whose disk was rolled back looks
- * just as it did earlier, so only an elector that knows a later revision can notice that loss.
+ * restore can change the cluster id, or leave a raft log that is too short (`Mark.surplus`). An etcd
+ * whose disk was rolled back looks just as it did earlier, so only an elector that knows a later
+ * revision can notice that loss.
  *
  * An elector leaves an accepted history only for a higher lineage, which only an operator can
  * write. A stale read looks like a loss too, so `tracker.ts` confirms the verdict before it acts.
@@ -95,9 +96,9 @@ export interface AcceptedLineage extends KnownLineage {
 export interface KnownBefore {
   /** The accepted history; undefined if the elector has just started and has no saved state. */
   readonly accepted: KnownLineage | undefined;
-  /** The newest version that the tier holds of any of this elector's elections. */
+  /** The newest version that the member holds of any of this elector's elections. */
   readonly gossip: Version | undefined;
-  /** The highest revision in the tier's records of that lineage. */
+  /** The highest revision in the cluster's records of that lineage. */
   readonly gossipRevision?: bigint;
 }
 
@@ -131,11 +132,11 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
 
   const acceptUnlessBehindTier = (marked: number, revisionBefore: bigint): LineageVerdict => {
     if (gossip !== undefined && gossip.lineage > marked) {
-      return lost(`the tier is at lineage ${gossip.lineage}, etcd at ${marked}`);
+      return lost(`the members are at lineage ${gossip.lineage}, etcd at ${marked}`);
     }
     if (gossip?.lineage === marked && gossipRevision > revision) {
       return lost(
-        `the tier knows of revision ${gossipRevision}, but etcd is only at revision ${revision}`,
+        `the members know of revision ${gossipRevision}, but etcd is only at revision ${revision}`,
       );
     }
     return accept(read, marked, revisionBefore);
@@ -154,7 +155,7 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
   if (markKey === undefined) {
     if (accepted !== undefined) return lost('its marker key is gone, so it was wiped');
     if (gossip === undefined) return { kind: 'unmarked' };
-    const known = `the tier knows version ${formatVersion(gossip)}`;
+    const known = `the members know version ${formatVersion(gossip)}`;
     return lost(`it has no marker key, but ${known}, so it was wiped or replaced`);
   }
   if (mark === undefined) return lost(`${markKey.key} holds a value that Herald did not write`);

@@ -83,7 +83,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await scene.join('a');
     const last = await rollBack(scene, { keepTier: true });
     const b = await scene.join('b');
-    await scene.untilAllRefuse(/the tier knows of revision/);
+    await scene.untilAllRefuse(/the members know of revision/);
     await goOn(scene, b, last);
   });
 

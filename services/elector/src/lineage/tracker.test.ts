@@ -104,7 +104,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     const a = await scene.join('a');
     await scene.leader();
     scene.gossip.publish(claimOf(0, 1_000_000n));
-    await scene.untilAllRefuse(/the tier knows of revision 1000000, but etcd is only at/);
+    await scene.untilAllRefuse(/the members know of revision 1000000, but etcd is only at/);
     assert.equal(scene.gossip.describe(election), 'leader 0.1000000.1000000.0 z');
     assert.equal((await scene.raise(a)).raisedTo, 1);
     await scene.leader();
@@ -116,7 +116,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await using scene = await Scene.start();
     scene.gossip.publish(claimOf(4, 9n));
     const a = await scene.join('a');
-    await scene.untilAllRefuse(/it has no marker key, but the tier knows version 4\.9/);
+    await scene.untilAllRefuse(/it has no marker key, but the members know version 4\.9/);
     const known = await a.runtime.raiseLineage({ ...order, dryRun: true, knownLineage: 6 });
     assert.deepEqual([known.tierLineage, known.raisedTo], [6, 7]);
     assert.equal((await scene.raise(a)).raisedTo, 5);
@@ -130,11 +130,11 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await scene.leader();
     const { revision } = await a.runtime.raiseLineage({ ...order, dryRun: true });
     scene.gossip.publish(claimOf(0, revision + 10n));
-    await scene.untilAllRefuse(/the tier knows of revision/);
+    await scene.untilAllRefuse(/the members know of revision/);
     await scene.etcd.advance(20);
     const look = await a.runtime.raiseLineage({ ...order, dryRun: true });
     assert.ok(look.revision > revision + 10n);
-    assert.match(look.trouble, /the tier knows of revision/);
+    assert.match(look.trouble, /the members know of revision/);
     assert.equal(a.candidacy.state, 'refusing');
   });
 });

@@ -152,7 +152,7 @@ export class LineageTracker {
     this.#listeners.add(listener);
   }
 
-  /** The newest version that the tier holds of this elector's elections. */
+  /** The newest version that the member holds of this elector's elections. */
   newestInGossip(): Version | undefined {
     let newest: Version | undefined;
     for (const election of this.elections) {
@@ -213,7 +213,7 @@ export class LineageTracker {
   }
 
   /**
-   * Refuses etcd because an election contradicts the tier's records of `lineage`. Call this only
+   * Refuses etcd because an election contradicts the cluster's records of `lineage`. Call this only
    * for a read made after `catchUp`.
    */
   lose(detail: string, lineage: number): void {
@@ -251,7 +251,7 @@ export class LineageTracker {
    * The first read of etcd. Writes a mark if etcd is new, and refuses etcd if it contradicts what
    * is already known.
    *
-   * @param foundingDelayMs How long to wait for the tier's records before an unmarked etcd counts
+   * @param foundingDelayMs How long to wait for the cluster's records before an unmarked etcd counts
    *   as new.
    * @throws ElectorError when etcd cannot be reached
    */

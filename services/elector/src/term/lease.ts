@@ -30,7 +30,7 @@ export class Lease {
   /** The TTL that etcd granted. */
   readonly ttlMs: number;
   readonly clock: Clock;
-  /** Why this lease is not being renewed. Its renewer knows that. */
+  /** Reports why this lease is not being renewed. The renewer replaces this default. */
   whyLate = (): Cause => ({ code: 'etcd-unreachable' });
   readonly #tickets = new Set<Attached>();
   readonly #ended = new AbortController();

@@ -10,7 +10,7 @@ import { pace } from '../config.ts';
  * The retry delay in whole milliseconds. It is 0 if the record names another elector that can lead,
  * so the caller should go there at once.
  *
- * @param best the tier's answer to the caller
+ * @param best the member's answer to the caller
  * @param self the answering elector, and the TTL of its leases
  */
 export function retryAfterMs(
@@ -25,7 +25,7 @@ export function retryAfterMs(
   if (record?.kind === 'vacancy' && record.unknownHolder !== true) return pace.retryVacantMs;
   if (best.status !== 'current' || record?.kind !== 'leader') return publishIntervalMs;
   if (record.leader.id !== self.id) return 0;
-  // The tier still names this elector although it no longer leads. The successor's record is on its
+  // The member still names this elector although it no longer leads. The successor's record is on its
   // way.
   return Math.ceil(Math.min(Math.max(best.validForMs, pace.retryVacantMs), publishIntervalMs));
 }

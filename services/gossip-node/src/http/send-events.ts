@@ -15,7 +15,7 @@ export function sendEvents(
   if (reply.request.method === 'HEAD') return reply.type('text/event-stream; charset=utf-8').send();
   if (streams.isFull) {
     reply.header('retry-after', '1');
-    return sendProblem(reply, 503, 'too-many-watches', 'ask another member of the tier');
+    return sendProblem(reply, 503, 'too-many-watches', 'ask another member of the cluster');
   }
   streams.serve(reply, source);
   return reply;
