@@ -1,6 +1,7 @@
 /** The output and exit codes of `herald lineage raise`, against a cluster in memory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseAddress, parseElectionName } from '@herald/core';
 import { exitCodes } from '@herald/program';
 import { cluster, leader, raiseAnswer, run } from '../test-support/memory-cluster.ts';
@@ -92,4 +93,19 @@ test('lineage raise leaves out a dead entry of --join, unless only that member c
   assert.match(done.stdout, /raised to lineage 6/);
   assert.match(done.stderr, /^note: a member is left out: .*dead:1/);
   assert.equal((await run(c, [...argv, 'dead:1', '--alone'])).code, exitCodes.unavailable);
+});
+
+test('lineage raise gives the members of --join the whole time if all of them are slow', async () => {
+  const c = cluster();
+  const transport = c.network.transport();
+  const unasked = new Set<string>(['a:1', 'b:1']);
+  const members: typeof transport.members = async (address, call, ...more) => {
+    // The first question to each witness outlasts its share of the time.
+    if (unasked.delete(address)) await delay(60_000, undefined, { signal: call.signal });
+    return transport.members(address, call, ...more);
+  };
+  const operator = { ...c.operator, members };
+  const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--yes', '--join', 'a:1,b:1'];
+  const { code, stderr } = await run({ ...c, operator }, [...argv, '--timeout', '6s']);
+  assert.equal(code, exitCodes.ok, stderr);
 });

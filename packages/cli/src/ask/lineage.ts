@@ -246,12 +246,14 @@ async function chooseElector(
  */
 async function askWitnesses(
   asking: Asking,
-  { note, options }: RaiseContext,
+  context: RaiseContext,
   signal: AbortSignal,
+  mayLeaveOut = context.options.join.length > 1,
 ): Promise<readonly { readonly endpoint: string; readonly list: MemberList }[]> {
+  const { note, options } = context;
   // Half of the time is left for the raise. A single witness has no stand-in, so it gets all of it.
   const shareMs = Math.min(answerMs, Math.ceil(options.timeoutMs / 2));
-  const limited = options.join.length > 1 ? { ...options, timeoutMs: shareMs } : options;
+  const limited = mayLeaveOut ? { ...options, timeoutMs: shareMs } : options;
   const silences: HeraldClientError[] = [];
   const answers = options.join.map(async (endpoint) => {
     try {
@@ -263,7 +265,11 @@ async function askWitnesses(
     }
   });
   const witnesses = (await Promise.all(answers)).flat();
-  if (silences[0] !== undefined && witnesses.length === 0) throw silences[0];
+  if (silences[0] !== undefined && witnesses.length === 0) {
+    // All of them may only be slow, for example because a name server has failed.
+    if (mayLeaveOut) return askWitnesses(asking, context, signal, false);
+    throw silences[0];
+  }
   for (const error of silences) note(`note: a member is left out: ${describeClientError(error)}\n`);
   return witnesses;
 }
