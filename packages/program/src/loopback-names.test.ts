@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
+import { hostname } from 'node:os';
 import { test } from 'node:test';
 import { addressesFor, warnOfLoopbackNames } from './loopback-names.ts';
 
@@ -44,6 +45,14 @@ test('another machine gets the address at which it asked in place of a loopback 
   assert.deepEqual(addressesFor(asker, 'app-2', ['10.0.0.2']), ['10.0.0.2']);
   const onLink = { remoteAddress: 'fe80::9%eth0', localAddress: 'fe80::1%eth0' };
   assert.deepEqual(addressesFor(onLink, 'app-1', ['127.0.1.1']), []);
+});
+
+test('the name of a local proxy keeps its loopback address, unlike the name of the machine', () => {
+  const asker = { remoteAddress: '10.0.0.9', localAddress: '10.0.0.1' };
+  assert.deepEqual(addressesFor(asker, 'payments-1.mesh', ['127.0.0.5']), ['127.0.0.5']);
+  // A machine may be called localhost, which always means loopback.
+  const expected = /localhost/i.test(hostname()) ? '127.0.0.1' : '10.0.0.1';
+  assert.deepEqual(addressesFor(asker, hostname(), ['127.0.0.1']), [expected]);
 });
 
 test('a loopback address stays for this machine, and if the leader has asked for one', () => {

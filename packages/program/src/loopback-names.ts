@@ -3,6 +3,7 @@
  * /etc/hosts, so a machine's own name is such a name, while other machines know its real address by it.
  */
 import { isIP } from 'node:net';
+import { hostname } from 'node:os';
 import { bareHost, hostKind, hostOf, joinAddress, plainPeer } from '@herald/core';
 import type { Warn } from '@herald/core';
 import { lookUpHost } from '@herald/wire/look-up-host';
@@ -40,8 +41,9 @@ export async function warnOfLoopbackNames(
 }
 
 /**
- * The addresses of `host` that the asker can use. If the name means this machine, another machine
- * gets the address at which its question arrived.
+ * The addresses of `host` that the asker can use. If it is this machine's own name, another
+ * machine gets the address at which its question arrived. Any other name for loopback may lead to a
+ * proxy on each machine, so its addresses stay.
  *
  * @param addresses What the name means on this machine.
  */
@@ -50,11 +52,18 @@ export function addressesFor(asker: Asker, host: string, addresses: Addresses): 
     plainPeer(asker.remoteAddress ?? ''),
     plainPeer(asker.localAddress ?? ''),
   ];
-  if (isExplicit(host) || remote === local || hostKind(remote) === 'loopback') return addresses;
+  const isHere = remote === local || hostKind(remote) === 'loopback';
+  if (isHere || isExplicit(host) || !isOwnName(host, addresses)) return addresses;
   const others = addresses.filter((address) => hostKind(address) !== 'loopback');
   if (others.length > 0 || addresses.length === 0) return others;
   // The zone of a link-local address has no meaning on another machine.
   return hostKind(local) === 'other' && !local.includes('%') ? [local] : [];
+}
+
+/** Debian's address also marks the aliases of the machine's name. */
+function isOwnName(host: string, addresses: Addresses): boolean {
+  const [given, own] = [host, hostname()].map((name) => name.toLowerCase().split('.')[0]);
+  return given === own || addresses.includes('127.0.1.1');
 }
 
 /** Whether the text itself shows what is meant: an IP address, or a name for loopback such as `db.localhost`. */
