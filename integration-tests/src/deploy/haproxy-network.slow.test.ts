@@ -232,7 +232,7 @@ describe('P12: HAProxy in HTTP mode', () => {
     assert.match(await eventually('its end', () => answer, { timeoutMs: 15_000 }), /^50[24] /);
   });
 
-  test('streams outlast slow checks and a hand-over, and a plain 503 by half a second', async () => {
+  test('streams outlast slow checks and any 503, but end if the service is unhealthy', async () => {
     let answer = { status: 200, headers: {}, afterMs: 0 };
     let checks = 0;
     await using server = await startLoneServer(beginStream, (_request, response) => {
@@ -244,15 +244,52 @@ describe('P12: HAProxy in HTTP mode', () => {
     for (answer of [
       { status: 200, headers: {}, afterMs: 500 },
       { status: 503, headers: { 'herald-handing-over': 'true' }, afterMs: 0 },
+      { status: 503, headers: {}, afterMs: 0 },
     ]) {
       checks = 0;
       await eventually('many checks', () => checks >= manyChecks, { timeoutMs: 30_000 });
       assert.ok(!streams.some(({ closed }) => closed), `after many answers of ${answer.status}`);
     }
-    answer = { status: 503, headers: {}, afterMs: 0 };
-    const refusedAtMs = performance.now();
+    answer = { status: 503, headers: { 'herald-unhealthy': 'true' }, afterMs: 0 };
     await untilEnded(streams);
-    assert.ok(performance.now() - refusedAtMs > 500);
+  });
+
+  test('after a plain 503, a new stream waits for the next leader', async () => {
+    let [status, checks] = [200, 0];
+    const begunAt: number[] = [];
+    await using server = await startLoneServer(
+      (request, response) => {
+        begunAt.push(status);
+        beginStream(request, response);
+      },
+      (_request, response) => {
+        checks++;
+        response.writeHead(status).end();
+      },
+    );
+    await eventually('many checks', () => checks >= 10);
+    [status, checks] = [503, 0];
+    await eventually('checks of both backends', () => checks >= 6);
+    const streams = holdStreams(server.haproxy);
+    await eventually('further checks', () => checks >= 12);
+    status = 200;
+    await streams;
+    assert.deepEqual(begunAt, [200, 200]);
+  });
+
+  test('a leader that is too slow for the checks of streams is asked at most once a second', async (t) => {
+    const abandonedAtMs: number[] = [];
+    const server = await startLoneServer(beginStream, (_request, response) => {
+      const answering = setTimeout(() => response.end(), 1_400);
+      response.on('close', () => {
+        clearTimeout(answering);
+        if (!response.writableEnded) abandonedAtMs.push(performance.now());
+      });
+    });
+    t.after(() => server[Symbol.asyncDispose]());
+    await eventually('three abandoned checks', () => abandonedAtMs.length >= 3);
+    // Each takes 800 ms itself.
+    assert.ok(Math.max(...abandonedAtMs) - Math.min(...abandonedAtMs) > 3_000);
   });
 
   /** By default the server passes every check, as a former leader does until the next one. */

@@ -87,13 +87,15 @@ backend {{ $backend }}
   default-server check port 9400 inter {{ $intervalMs }}ms fall 1 rise 1 tcp-ut 3s
   {{- else }}
   http-check disable-on-404
-  http-check expect error-status L7OKC ! hdr name herald-handing-over
-  http-check expect status 200
   {{- if $isHttp }}
+  http-check expect ! hdr name herald-unhealthy
+  http-check expect error-status L7OKC status 200
   option http-no-delay
   timeout check 800ms
-  default-server check port 9400 inter {{ $intervalMs }}ms fastinter 450ms fall 4 rise 1 tcp-ut 3s on-marked-down shutdown-sessions
+  default-server check port 9400 inter {{ $intervalMs }}ms fastinter 450ms downinter 1s fall 4 rise 1 tcp-ut 3s on-marked-down shutdown-sessions
   {{- else }}
+  http-check expect error-status L7OKC ! hdr name herald-handing-over
+  http-check expect status 200
   timeout check 200ms
   default-server check port 9400 inter {{ $intervalMs }}ms fastinter 1ms fall 20 rise 1 on-marked-down shutdown-sessions
   {{- end }}

@@ -26,6 +26,7 @@ function candidacy(election = payments, standing: { epoch: bigint | undefined })
   const electorAddress = parseAddress('10.0.0.1:7400');
   return {
     election,
+    conditions: { find: () => undefined },
     state: standing.epoch === undefined ? 'waiting' : 'leading',
     profile: {
       id,
@@ -104,15 +105,18 @@ describe('P9: GET /leader', () => {
     assert.equal((await http.ask('/leader', { method: 'HEAD' })).status, 503);
   });
 
-  test('P12: marks its 503 while the leader is handing over', async () => {
+  test('P12: marks its 503 while the leader is handing over, or its service is unhealthy', async () => {
     const standby = candidacy(payments, { epoch: undefined });
-    for (const [state, expected] of [
-      ['leading', 'true'],
-      ['waiting', null],
+    for (const [state, failure, expected] of [
+      ['leading', { text: 'its port is closed' }, ['herald-handing-over']],
+      ['joining', { text: 'it hangs' }, ['herald-unhealthy']],
+      ['waiting', undefined, []],
     ] as const) {
-      await using http = await serve(new MemoryGossip(id), { ...standby, state });
+      const conditions = { find: () => failure };
+      await using http = await serve(new MemoryGossip(id), { ...standby, conditions, state });
       const { status, headers } = await http.ask('/leader');
-      assert.deepEqual([status, headers.get('herald-handing-over')], [503, expected]);
+      const marks = [...headers.keys()].filter((name) => name.startsWith('herald-'));
+      assert.deepEqual([status, marks], [503, expected]);
     }
   });
 

@@ -29,7 +29,7 @@ export interface AskedElector {
 export type AskedCandidacy = Pick<
   Candidacy,
   'election' | 'currentLeadership' | 'profile' | 'state'
->;
+> & { readonly conditions: Pick<Candidacy['conditions'], 'find'> };
 
 const leadingSchema = z.object({
   election: z.string(),
@@ -66,6 +66,7 @@ export function addLeaderRoute(routes: HttpRoutes, elector: AskedElector): void 
         headers: {
           'retry-after': 'In seconds',
           'herald-handing-over': 'Present while its work in progress may still finish',
+          'herald-unhealthy': 'Present while its service fails the health check',
         },
       },
     },
@@ -113,6 +114,9 @@ function refuse(reply: HttpReply, elector: AskedElector, candidacy: AskedCandida
   reply.header('retry-after', String(Math.max(1, Math.ceil(waitMs / 1_000))));
   // Tells a proxy not to close its connections yet, because calls are still finishing.
   if (state === 'leading') reply.header('herald-handing-over', 'true');
+  // Tells a proxy to end the streams of a service that may hang, and so cannot end them itself.
+  else if (candidacy.conditions.find('checking health', election))
+    reply.header('herald-unhealthy', 'true');
   const detail =
     state === 'leading'
       ? `this elector is handing ${election} over: nothing new may begin`
