@@ -1,7 +1,10 @@
 /** Tests which expiry dates a process reports for its files. The test is in this package because it needs a CA. */
 import assert from 'node:assert/strict';
+import { createPrivateKey, webcrypto } from 'node:crypto';
 import { test } from 'node:test';
 import { Conditions, expiriesOf, watchExpiries } from '@herald/wire';
+import 'reflect-metadata';
+import { X509CertificateGenerator } from '@peculiar/x509';
 import { CertificateAuthority } from './authority.ts';
 
 const dayMs = 24 * 3_600_000;
@@ -34,6 +37,27 @@ test('the expiries of the files for etcd are reported, including the chain of th
   const etcd = { ca: ofEtcd.ca, cert: cert + issuer.ca };
   assert.deepEqual(expiriesOn(10, { etcd }), ['etcd-cert CN=issuer 7', 'etcd-ca CN=etcd 3']);
   assert.deepEqual(expiriesOn(10, {}), []);
+});
+
+test("two CAs of one name with different kinds of key do not make the program's next signature fail", async () => {
+  const authority = await CertificateAuthority.create('etcd', until(900));
+  const key = await authority.exportKey();
+  const rsa = {
+    name: 'RSASSA-PKCS1-v1_5',
+    hash: 'SHA-256',
+    modulusLength: 2048,
+    publicExponent: Uint8Array.of(1, 0, 1),
+  };
+  const former = await X509CertificateGenerator.createSelfSigned({
+    name: 'CN=etcd',
+    keys: await webcrypto.subtle.generateKey(rsa, true, ['sign', 'verify']),
+    signingAlgorithm: rsa,
+    notBefore: new Date(startMs),
+    notAfter: new Date(until(30).expiresAtMs),
+  });
+  const etcd = { ca: authority.ca + former.toString('pem') };
+  assert.deepEqual(expiriesOn(1, { etcd }), ['etcd-ca CN=etcd 30']);
+  assert.doesNotThrow(() => createPrivateKey(key));
 });
 
 /** Returns a function that lists the codes on a day, and the warnings so far. */

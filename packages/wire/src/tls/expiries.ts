@@ -71,10 +71,16 @@ function withoutRenewed(certificates: readonly X509Certificate[]): readonly X509
     .filter((each, index, all) =>
       all
         .slice(index + 1)
-        .every(
-          (later) => later.subject !== each.subject || !later.publicKey.equals(each.publicKey),
-        ),
+        .every((later) => later.subject !== each.subject || !keyOf(later).equals(keyOf(each))),
     );
+}
+
+/**
+ * Keys are compared as bytes. For keys of different kinds, `KeyObject.equals` leaves an error behind
+ * in OpenSSL, which Node throws when the program next reads a private key.
+ */
+function keyOf({ publicKey }: X509Certificate): Buffer {
+  return publicKey.export({ format: 'der', type: 'spki' });
 }
 
 function hasSigned(issuer: X509Certificate, subject: X509Certificate): boolean {
