@@ -77,7 +77,7 @@ function leaderMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
  */
 const settleMsMax = 20_000;
 
-/** Every tenth seed has a takeover in steps, and every hundredth holds its records back (P13.9). */
+/** Every tenth seed has several elections, and every hundredth so many that a takeover holds records back (P13.9). */
 function shardsOf(seed: number): readonly string[] {
   const count = seed % 100 === 0 ? 101 : 10;
   return seed % 10 === 0 ? Array.from({ length: count }, (_, index) => `shard-${index}`) : [];

@@ -7,7 +7,7 @@ import type { Machine } from './machine.ts';
 import { World } from './world.ts';
 
 /** @param workMs How long the program of `b` works when a leadership begins. */
-async function takeover({ count = 20, workMs = 200 } = {}) {
+async function takeover({ count = 101, workMs = 40 } = {}) {
   const world = new World({ elections: Array.from({ length: count }, (_, n) => `shard-${n}`) });
   const areAll = (machine: Machine, state: string) => (): boolean =>
     world.elections.every((each) => machine.candidacy(each)?.state === state);
@@ -38,28 +38,22 @@ async function takeover({ count = 20, workMs = 200 } = {}) {
 }
 
 test('P13.9: a successor begins many leaderships before it publishes more than one record', async () => {
-  const { announced, led, world } = await takeover({ count: 101, workMs: 1 });
+  const { announced, led, world } = await takeover({ workMs: 1 });
   await world.until('b leads everywhere', () => led() === 101);
   assert.equal(announced(), 1);
   await world.until('b has published all', () => announced() === 101, 10);
 });
 
 test('P13.9: up to a hundred leaderships have their record when they begin', async () => {
-  const { announced, led, world } = await takeover({ count: 100, workMs: 1 });
+  const { announced, led, world } = await takeover({ count: 100 });
   await world.until('b leads everywhere', () => {
     assert.equal(announced(), led());
     return led() === 100;
   });
 });
 
-test('P13.9: a few leaderships begin together, and with their records', async () => {
-  const { announced, led, world } = await takeover({ count: 8 });
-  await world.until('b leads', () => led() > 0);
-  assert.deepEqual([led(), announced()], [8, 8]);
-});
-
 test('P13.9: slow beginnings hold no record back for much longer than a second, and need no help', async () => {
-  const { announced, led, vouched, world } = await takeover({ count: 101, workMs: 50 });
+  const { announced, led, vouched, world } = await takeover({ workMs: 50 });
   await world.until('b leads', () => led() > 0);
   await world.run(900);
   assert.ok(announced() < led() / 2, `a renewal publishes none: ${announced()} of ${led()}`);
@@ -70,7 +64,7 @@ test('P13.9: slow beginnings hold no record back for much longer than a second, 
 });
 
 test('P13.9: a leadership that ends before its turn to be published gets no record', async () => {
-  const { b, led, world } = await takeover({ count: 101, workMs: 1 });
+  const { b, led, world } = await takeover({ workMs: 1 });
   await world.until('b leads five elections', () => led() === 5);
   const election = world.elections[3]!;
   b.call(() => b.candidacy(election)?.stepDown());
@@ -81,9 +75,9 @@ test('P13.9: a leadership that ends before its turn to be published gets no reco
 
 test('P13.8: a successor renews its lease and its records during a takeover that outlasts the lease, and needs no help', async () => {
   const { led, vouched, world } = await takeover();
-  await world.until('b leads everywhere', () => led() === 20, 15_000);
+  await world.until('b leads everywhere', () => led() === 101, 15_000);
   await world.run(3_000);
-  assert.deepEqual([led(), vouched()], [20, []]);
+  assert.deepEqual([led(), vouched()], [101, []]);
 });
 
 test('P4.3: nobody vouches for a successor whose first record arrives while etcd is asked about its lease', async () => {
@@ -97,7 +91,7 @@ test('P4.3: nobody vouches for a successor whose first record arrives while etcd
     ledWhenAsked ??= led();
     return { replyMs: 800 };
   });
-  await world.until('b leads everywhere', () => led() === 20, 15_000);
+  await world.until('b leads everywhere', () => led() === 101, 15_000);
   assert.deepEqual([ledWhenAsked, vouched()], [0, []]);
 });
 
@@ -105,7 +99,7 @@ test('P4.3: another elector vouches for a successor that falls silent in the mid
   const { b, led, vouched, world } = await takeover();
   await world.until('b leads five elections', () => led() === 5, 15_000);
   b.life.process.pause(1_500, true);
-  await world.until('c vouches for the rest', () => vouched().length >= 15, 700);
+  await world.until('c vouches for the rest', () => vouched().length >= 96, 700);
 });
 
 test('P4.3: a successor that is still taking over is vouched for in the elections whose renewals are lost', async (t) => {
@@ -117,11 +111,11 @@ test('P4.3: a successor that is still taking over is vouched for in the election
   );
   await world.until('c vouches', () => vouched().length > 0, 15_000);
   assert.equal(vouched()[0]?.election, 'shard-0');
-  assert.ok(led() < 20, 'before the takeover has ended');
+  assert.ok(led() < 101, 'before the takeover has ended');
 });
 
 test('a successor that dies with unpublished leaderships is replaced when its lease ends', async () => {
-  const { announced, b, c, led, world } = await takeover({ count: 101, workMs: 1 });
+  const { announced, b, c, led, world } = await takeover({ workMs: 1 });
   await world.until('b leads ten elections', () => led() === 10);
   assert.equal(announced(), 1);
   b.crash(60_000);
@@ -142,5 +136,5 @@ test('P13.8: the history is written after a takeover, and not during it', async 
     return undefined;
   });
   await world.until('b turns to the history', () => ledAtFirstRead !== undefined, 15_000);
-  assert.equal(ledAtFirstRead, 20);
+  assert.equal(ledAtFirstRead, 101);
 });

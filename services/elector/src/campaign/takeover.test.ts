@@ -1,6 +1,9 @@
-/** The real event loop, with a clock that only the program's work advances. */
+/** Takeovers on the real event loop. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { eventually, startEtcd } from '@herald/testbed';
+import { Batches } from '@herald/wire';
+import { createElector } from '../create-elector.ts';
 import { processClock } from '../time/clock.ts';
 import { takeOverIfMany } from './takeover.ts';
 
@@ -27,3 +30,18 @@ for (const workMs of [10, 100]) {
     assert.deepEqual([nowMs, Math.max(...workOfTurns), announced], [200 * workMs, workMs, 200]);
   });
 }
+
+test('P13.9: the records of a hundred leaderships share their batches', async (t) => {
+  await using etcd = await startEtcd();
+  const close = t.mock.method(Batches.prototype, 'close');
+  await using elector = await createElector({
+    etcd: etcd.endpoint,
+    elections: Array.from({ length: 100 }, (_, n) => `shard-${n}`),
+    insecure: true,
+    handleSignals: false,
+    listen: '127.0.0.1:0',
+    ttlSeconds: 60,
+  });
+  await eventually('all leaderships', () => elector.elections.every((each) => each.isLeader()));
+  assert.ok(close.mock.callCount() < 50, `${close.mock.callCount()} batches`);
+});

@@ -8,10 +8,12 @@
 import type { Clock } from '../time/clock.ts';
 import type { Reconciler } from './reconciler.ts';
 
-/** So few leaderships begin in one step, so the program's work for one of them finds the others begun. */
-const fewElections = 8;
-/** Up to this many leaderships have their record before the program sees them. Holding it back would gain only milliseconds. */
-const promptElections = 100;
+/**
+ * Up to this many leaderships are left to the usual pass, and have their record before the program
+ * sees them. Holding it back would gain only milliseconds, and records that are published one by one
+ * share no batch.
+ */
+const fewElections = 100;
 /** For how long records are held back. The program's work for each leadership can make the beginnings slow. */
 const leadAheadMs = 1_000;
 /** Meanwhile one record leaves this often, so that no other elector vouches (`takeoverPauseMs`). */
@@ -36,7 +38,7 @@ export async function takeOverIfMany(due: readonly Due[], clock: Clock): Promise
     each.begin();
     unpublished.push(each);
     const nowMs = clock.nowMs();
-    if (nowMs >= publishAtMs || won.length <= promptElections) {
+    if (nowMs >= publishAtMs) {
       publishAtMs = nowMs + progressMs;
       await publish(nowMs - sinceMs < leadAheadMs ? 1 : Infinity);
     }
