@@ -77,6 +77,8 @@ export interface MemberSettings {
   readonly tls?: TlsKeeper | undefined;
   /** @internal An elector's certificates for etcd. The member only reports when they expire. */
   readonly etcdTls?: (() => EtcdMaterial) | undefined;
+  /** @internal The same, but cheap enough to be called every few seconds. Default: `etcdTls`. */
+  readonly watchedEtcdTls?: (() => EtcdMaterial) | undefined;
   /** Checks the signatures of records. Without this option, the member accepts all records. */
   readonly trust?: RecordCheck;
   /** Signs the records that this member publishes. Members with `trust` reject unsigned records. */

@@ -6,7 +6,7 @@ import { takeObject, tryRead } from '@herald/core';
 import type { Warn } from '@herald/core';
 import { register } from '@herald/member/metrics';
 import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
-import type { Member } from '@herald/member';
+import type { Member, MemberOptions } from '@herald/member';
 import {
   followOwnAddress,
   heraldVersion,
@@ -32,7 +32,11 @@ import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument, isElectorError } from './errors.ts';
 import { ElectorMeter } from './metrics.ts';
 import type { ElectorOptions } from './options/options.ts';
-import { checkedEtcdTls, openElectorCredentials } from './options/credentials.ts';
+import {
+  checkedEtcdTls,
+  openElectorCredentials,
+  rememberingEtcdTls,
+} from './options/credentials.ts';
 import { warnOfWeakEtcd } from './options/etcd-protection.ts';
 import { ElectorServices } from './service.ts';
 import { takeEtcd, takeSettings } from './options/settings.ts';
@@ -82,7 +86,9 @@ export async function startElector(
   const usesTls = endpoints.some((url) => url.startsWith('https:'));
   const etcdTls =
     usesTls && access.tls !== undefined
-      ? checkedEtcdTls(access.tls, conditions, logger && warn)
+      ? rememberingEtcdTls(checkedEtcdTls(access.tls, conditions, logger && warn), conditions, () =>
+          clock.dayMs(),
+        )
       : undefined;
   const credentials = openElectorCredentials(
     options,
@@ -108,10 +114,12 @@ export async function startElector(
     const isNamed = (options.id ?? identity?.name) !== undefined;
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     if (!logger) warnOfStateFolder(options, conditions);
-    const tls = etcdTls ?? (() => credentials.etcd);
+    const tls = etcdTls?.fresh ?? (() => credentials.etcd);
     const etcdAccess = { ...access, tls, refresh: extras.refreshUser };
     const meter = registry && new ElectorMeter();
-    const allExtras = { ...extras, conditions, warn, ...(meter && { meter }) };
+    // A command's function only returns what its files hold.
+    const watchedEtcdTls = extras.keyFiles ? undefined : etcdTls?.known;
+    const allExtras = { ...extras, conditions, warn, watchedEtcdTls, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {
       // Compute the settings again, because the default id and the address depend on the port. The
       // first computation has already logged any warnings.
@@ -182,7 +190,7 @@ export function warnerOf({ logger }: GivenOptions): Warn {
 async function joinGossip(
   settings: ElectorSettings,
   { signer, tls, trust }: Credentials,
-  extras: ElectorExtras,
+  extras: ElectorExtras & Pick<MemberOptions, 'watchedEtcdTls'>,
   onClosed: () => void,
 ): Promise<Elector> {
   const { advertise, cluster, id, join, listen, logger, observer } = settings;
@@ -197,6 +205,7 @@ async function joinGossip(
     logger,
     tls,
     etcdTls: settings.etcd.access.tls,
+    watchedEtcdTls: extras.watchedEtcdTls,
     conditions,
     connectionsPerAddressMax,
     facts: { zone: '', build: heraldVersion, metadata: {} },

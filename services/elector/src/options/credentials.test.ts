@@ -1,9 +1,11 @@
 /** P10: an elector uses plain text only if that is set explicitly. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Conditions, generateKeyPair } from '@herald/wire';
+import { CertificateAuthority } from '@herald/certs';
+import { Conditions, generateKeyPair, watchExpiries } from '@herald/wire';
 import type { EtcdTls } from '../etcd/channel.ts';
-import { checkedEtcdTls, openElectorCredentials } from './credentials.ts';
+import { processClock } from '../time/clock.ts';
+import { checkedEtcdTls, openElectorCredentials, rememberingEtcdTls } from './credentials.ts';
 import type { ProtectionOptions } from './credentials.ts';
 
 const tls = { ca: '', cert: '', key: '' };
@@ -58,4 +60,39 @@ test('certificates for etcd must be valid at the start, and later the last valid
   assert.equal(tls(), before);
   assert.equal(tls(), before);
   assert.match(log.join('\n'), /^etcd\.tls: cert.* The previous ones stay in use$/);
+});
+
+test("the watch over expiries calls the program's function only while its last answer is a reason to warn", async () => {
+  const [dayMs, startMs] = [24 * 3_600_000, processClock.dayMs()];
+  const until = (day: number) =>
+    CertificateAuthority.create('etcd', { expiresAtMs: startMs + day * dayMs });
+  const [first, second, third] = [await until(100), await until(200), await until(300)];
+  let [nowMs, callCount, { ca }] = [startMs, 0, first];
+  const clock = (): number => nowMs;
+  using conditions = new Conditions({ nowMs: clock });
+  const given = (): EtcdTls => {
+    callCount++;
+    return { ca };
+  };
+  const { fresh, known } = rememberingEtcdTls(checkedEtcdTls(given, conditions), conditions, clock);
+  watchExpiries(conditions, () => ({ etcd: known() }), clock);
+  const callsAndCodes = (day: number, seconds = 0): string => {
+    [nowMs, callCount] = [startMs + day * dayMs + seconds * 1_000, 0];
+    const codes = conditions.list().map(({ code }) => code);
+    return [callCount, ...codes].join();
+  };
+  assert.equal(callsAndCodes(1), '0');
+  assert.equal(callsAndCodes(86, -5), '0');
+  fresh();
+  ca = second.ca;
+  assert.equal(callsAndCodes(86, 5), '1', 'a renewal in time causes no warning');
+  assert.equal(callsAndCodes(190), '1,CERTIFICATE_ENDS_SOON');
+  assert.equal(callsAndCodes(190, 10), '0,CERTIFICATE_ENDS_SOON');
+  ca = third.ca;
+  assert.equal(callsAndCodes(190, 20), '1');
+  ca = 'half a file';
+  fresh();
+  ca = third.ca;
+  assert.equal(callsAndCodes(190, 30), '0,ETCD_TLS_REFUSED');
+  assert.equal(callsAndCodes(190, 40), '1');
 });

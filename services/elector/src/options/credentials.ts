@@ -1,7 +1,7 @@
 /** The credentials of an elector: its certificate, its signing key, and the public keys that it trusts. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Warn } from '@herald/core';
-import { checkEtcdMaterial, openCredentials, within } from '@herald/wire';
+import { checkEtcdMaterial, endsSoon, expiriesOf, openCredentials, within } from '@herald/wire';
 import type {
   Conditions,
   Credentials,
@@ -89,4 +89,36 @@ export function checkedEtcdTls(
     }
     return inUse?.checked ?? {};
   };
+}
+
+/** Shorter than the patience of `ETCD_TLS_REFUSED`, so that passing trouble causes no warning. */
+const askAgainMs = 20_000;
+
+/**
+ * The program's function may be slow or costly, for example if it asks a secrets store. So the watch over
+ * expiries gets `known`, which calls it only while its last answer is a reason to warn.
+ */
+export function rememberingEtcdTls(
+  ask: () => EtcdTls,
+  conditions: Pick<Conditions, 'find'>,
+  wallMs: () => number,
+): { readonly fresh: () => EtcdTls; readonly known: () => EtcdTls } {
+  let last: { readonly etcd: EtcdTls; readonly atMs: number } | undefined;
+  const fresh = (): EtcdTls => {
+    last = { etcd: ask(), atMs: wallMs() };
+    return last.etcd;
+  };
+  const known = (): EtcdTls => {
+    if (last === undefined) return fresh();
+    const [{ atMs, etcd }, nowMs] = [last, wallMs()];
+    const expiries = expiriesOf({ etcd }, nowMs);
+    const isEndingAt = (ms: number): boolean =>
+      expiries.some((each) => each.expiresAtMs <= ms || endsSoon(each, ms));
+    const isDue =
+      nowMs - atMs < askAgainMs
+        ? isEndingAt(nowMs) && !isEndingAt(atMs)
+        : isEndingAt(nowMs) || conditions.find('ETCD_TLS_REFUSED') !== undefined;
+    return isDue ? fresh() : etcd;
+  };
+  return { fresh, known };
 }

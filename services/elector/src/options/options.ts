@@ -23,7 +23,7 @@ export interface EtcdOptions {
   /** Client URLs of etcd's members: `http://host:port` or `https://host:port`. */
   readonly endpoints: string | readonly string[];
   /**
-   * For `https`: CA, client certificate and key as PEM text. A function is called often, so keep it fast. Default: the
+   * For `https`: CA, client certificate and key as PEM text. A function is called for each new connection, and often with `lastWill`. Default: the
    * files for etcd in the folder `keys`, or else Node's built-in CAs.
    */
   readonly tls?: EtcdTls | (() => EtcdTls);
