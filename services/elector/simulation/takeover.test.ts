@@ -52,14 +52,18 @@ test('P13.9: up to a hundred leaderships have their record when they begin', asy
   });
 });
 
-test('P13.9: slow beginnings hold no record back for much longer than a second, and need no help', async () => {
+test('P13.9: the records of slow beginnings follow closely, but no renewal publishes them', async () => {
   const { announced, led, vouched, world } = await takeover({ workMs: 50 });
-  await world.until('b leads', () => led() > 0);
-  await world.run(900);
-  assert.ok(announced() < led() / 2, `a renewal publishes none: ${announced()} of ${led()}`);
-  await world.run(400);
-  assert.ok(led() < 101 && announced() >= led() - 3, `${announced()} of ${led()}`);
-  await world.until('b has published all', () => announced() === 101);
+  let last = { count: 0, atMs: -Infinity };
+  await world.until('b leads everywhere', () => {
+    const now = { count: announced(), atMs: world.time.nowMs };
+    assert.ok(now.count >= led() - 4, `${now.count} of ${led()}`);
+    if (now.count > last.count) {
+      assert.ok(now.atMs - last.atMs >= 150, 'only at the pace of the takeover');
+      last = now;
+    }
+    return led() === world.elections.length;
+  });
   assert.deepEqual(vouched(), []);
 });
 
@@ -116,7 +120,7 @@ test('P4.3: a successor that is still taking over is vouched for in the election
 
 test('a successor that dies with unpublished leaderships is replaced when its lease ends', async () => {
   const { announced, b, c, led, world } = await takeover({ workMs: 1 });
-  await world.until('b leads ten elections', () => led() === 10);
+  await world.until('b leads fifty elections', () => led() === 50);
   assert.equal(announced(), 1);
   b.crash(60_000);
   const isNamed = (): boolean =>

@@ -7,7 +7,7 @@ import { createElector } from '../create-elector.ts';
 
 for (const [count, workMs] of [
   [500, 10],
-  [60, 100],
+  [101, 100],
 ] as const) {
   test(`P15: a successor that works for ${workMs} ms in each of ${count} elections loses none`, async () => {
     await using etcd = await startEtcd();

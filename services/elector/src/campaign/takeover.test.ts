@@ -7,8 +7,12 @@ import { createElector } from '../create-elector.ts';
 import { processClock } from '../time/clock.ts';
 import { takeOverIfMany } from './takeover.ts';
 
-for (const workMs of [10, 100]) {
-  test(`P15: a program that works for ${workMs} ms at each new leadership gets one of them in a turn`, async (t) => {
+for (const [workMs, count] of [
+  [1, 25],
+  [10, 5],
+  [100, 1],
+] as const) {
+  test(`P15: a program that works for ${workMs} ms at each new leadership gets ${count} of them in a turn`, async (t) => {
     const clock = Object.create(processClock) as typeof processClock;
     let nowMs = 0;
     t.mock.method(clock, 'nowMs', () => nowMs);
@@ -27,7 +31,8 @@ for (const workMs of [10, 100]) {
       announce: () => (announced += 1),
     };
     await takeOverIfMany(Array<typeof each>(200).fill(each), clock);
-    assert.deepEqual([nowMs, Math.max(...workOfTurns), announced], [200 * workMs, workMs, 200]);
+    assert.equal(Math.max(...workOfTurns), count * workMs);
+    assert.deepEqual([nowMs, announced], [200 * workMs, 200]);
   });
 }
 

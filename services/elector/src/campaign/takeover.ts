@@ -14,15 +14,18 @@ import type { Reconciler } from './reconciler.ts';
  * share no batch.
  */
 const fewElections = 100;
-/** For how long records are held back. The program's work for each leadership can make the beginnings slow. */
-const leadAheadMs = 1_000;
+/**
+ * Records are held back for at most this long for each leadership, which is several times what a
+ * beginning costs. If the program's work makes the beginnings slower, the order gains little.
+ */
+const leadAheadMsEach = 1;
 /** Meanwhile one record leaves this often, so that no other elector vouches (`takeoverPauseMs`). */
 const progressMs = 150;
 /**
- * Shorter than the usual slice, so that about as many leaderships begin in a turn as would with their
- * records. The program may put off its work for all of them to the next turn.
+ * P15: how much may begin in one turn of the event loop. The time includes the program's work for these
+ * leaderships, and the count bounds the work that it puts off to the next turn.
  */
-const sliceMs = 3;
+const turn = { msMax: 50, leadershipsMax: 25 } as const;
 
 type Due = Pick<Reconciler, 'isAboutToLead' | 'begin' | 'announce'>;
 
@@ -32,19 +35,29 @@ export async function takeOverIfMany(due: readonly Due[], clock: Clock): Promise
   const unpublished: Due[] = [];
   const publish = (count: number): Promise<void> =>
     clock.inSlices(unpublished.splice(0, count), (each) => each.announce());
-  const sinceMs = clock.nowMs();
-  let publishAtMs = sinceMs;
-  const begin = async (each: Due): Promise<void> => {
-    each.begin();
-    unpublished.push(each);
+  const holdUntilMs = clock.nowMs() + won.length * leadAheadMsEach;
+  let publishAtMs = -Infinity;
+  while (won.length > 0) {
+    await beginSome(won, unpublished, clock);
     const nowMs = clock.nowMs();
     if (nowMs >= publishAtMs) {
       publishAtMs = nowMs + progressMs;
-      await publish(nowMs - sinceMs < leadAheadMs ? 1 : Infinity);
+      await publish(nowMs < holdUntilMs ? 1 : Infinity);
     }
-    // P15: the program's work for this leadership counts towards the slice.
-    await clock.afterPromises();
-  };
-  await clock.inSlices(won, begin, sliceMs);
+    await clock.sleep(0);
+  }
   await publish(Infinity);
+}
+
+/** Begins the leaderships of one turn, and moves them from `waiting` to `begun`. */
+async function beginSome(waiting: Due[], begun: Due[], clock: Clock): Promise<void> {
+  const untilMs = clock.nowMs() + turn.msMax;
+  let count = 0;
+  for (const each of waiting.slice(0, turn.leadershipsMax)) {
+    each.begin();
+    count++;
+    await clock.afterPromises();
+    if (clock.nowMs() >= untilMs) break;
+  }
+  begun.push(...waiting.splice(0, count));
 }

@@ -10,7 +10,7 @@ import { firstOf } from './wait.ts';
 import type { Changes } from './wait.ts';
 
 /** How long `inSlices` may block the event loop at a time. */
-const usualSliceMs = 5;
+const sliceMs = 5;
 
 export abstract class Clock implements LeaseClock {
   /** Monotonic time in milliseconds, including time during which the machine was suspended. */
@@ -52,12 +52,8 @@ export abstract class Clock implements LeaseClock {
     return new Promise((resolve) => process.nextTick(resolve));
   }
 
-  /** Calls `act` for one item after the other, and yields to the event loop between time slices. */
-  async inSlices<Item>(
-    items: Iterable<Item>,
-    act: (item: Item) => Promise<void> | void,
-    sliceMs = usualSliceMs,
-  ): Promise<void> {
+  /** Calls `act` for each item, and yields to the event loop between time slices. */
+  async inSlices<Item>(items: Iterable<Item>, act: (item: Item) => void): Promise<void> {
     let sinceMs: number | undefined;
     for (const item of items) {
       if (sinceMs !== undefined && this.nowMs() - sinceMs >= sliceMs) {
@@ -65,8 +61,7 @@ export abstract class Clock implements LeaseClock {
         sinceMs = undefined;
       }
       sinceMs ??= this.nowMs();
-      const acting = act(item);
-      if (acting instanceof Promise) await acting;
+      act(item);
     }
   }
 }
