@@ -8,7 +8,7 @@ import { processClock } from '../time/clock.ts';
 import { takeOverIfMany } from './takeover.ts';
 
 for (const [workMs, count] of [
-  [1, 25],
+  [1, 16],
   [10, 5],
   [100, 1],
 ] as const) {
@@ -35,6 +35,17 @@ for (const [workMs, count] of [
     assert.deepEqual([nowMs, announced], [200 * workMs, 200]);
   });
 }
+
+test('P15: work that a program puts off with a timer is done before further leaderships begin', async () => {
+  let [open, openMax] = [0, 0];
+  const begin = (): void => {
+    openMax = Math.max(openMax, ++open);
+    setTimeout(() => open--, 0);
+  };
+  const each = { isAboutToLead: true, begin, announce: () => undefined };
+  await takeOverIfMany(Array<typeof each>(1_000).fill(each), processClock);
+  assert.ok(openMax <= 16, `${openMax} at once`);
+});
 
 test('P13.9: the records of a hundred leaderships share their batches', async (t) => {
   await using etcd = await startEtcd();

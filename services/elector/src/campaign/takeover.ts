@@ -25,7 +25,7 @@ const progressMs = 150;
  * P15: how much may begin in one turn of the event loop. The time includes the program's work for these
  * leaderships, and the count bounds the work that it puts off to the next turn.
  */
-const turn = { msMax: 50, leadershipsMax: 25 } as const;
+const turn = { msMax: 50, leadershipsMax: 16 } as const;
 
 type Due = Pick<Reconciler, 'isAboutToLead' | 'begin' | 'announce'>;
 
@@ -44,7 +44,8 @@ export async function takeOverIfMany(due: readonly Due[], clock: Clock): Promise
       publishAtMs = nowMs + progressMs;
       await publish(nowMs < holdUntilMs ? 1 : Infinity);
     }
-    await clock.sleep(0);
+    // A timer, so that work which the program has put off with one runs before more begins.
+    await clock.sleep(1);
   }
   await publish(Infinity);
 }
