@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
-import { eventually, listenOnLoopback } from '@herald/testbed';
+import { InterceptingCall } from '@grpc/grpc-js';
+import { eventually, listenOnLoopback, startEtcd } from '@herald/testbed';
 import { openGrpcChannel } from './grpc-channel.ts';
 
 for (const scheme of ['http', 'https']) {
@@ -40,3 +41,23 @@ test('a call that times out does not close the channel under another call', asyn
   const calls = [1, 3_000].map((timeoutMs) => channel.call('status', {}, timeoutMs));
   await Promise.all(calls.map((call) => assert.rejects(call, /DEADLINE_EXCEEDED/)));
 });
+
+// The hang that this prevents would take all memory, so the test looks only at the moment of the cancellation.
+for (const how of ['closes its channel', 'aborts it']) {
+  test(`a watch is not cancelled in the turn in which its owner ${how}`, async (t) => {
+    await using etcd = await startEtcd();
+    const channel = openGrpcChannel(etcd.endpoint, undefined, undefined);
+    t.after(() => channel.close());
+    const watching = new AbortController();
+    const answers = channel.watch([{ key: Buffer.from('a') }], watching.signal);
+    await answers[Symbol.asyncIterator]().next();
+    const ended = assert.rejects(answers[Symbol.asyncIterator]().next());
+    const { mock } = t.mock.method(InterceptingCall.prototype, 'cancelWithStatus');
+    const inThisTurn = new Promise((resolve) => setImmediate(() => resolve(mock.callCount())));
+    if (how === 'aborts it') watching.abort();
+    else channel.close();
+    assert.equal(await inThisTurn, 0);
+    await ended;
+    await eventually('the cancellation', () => mock.callCount() > 0);
+  });
+}

@@ -202,6 +202,15 @@ function tracking(open: Set<InterceptingCall>, dialling: Dialling | undefined): 
   };
 }
 
+/**
+ * If etcd resets a renewal, Node 20 reports that from inside its HTTP/2 library, and runs promise callbacks
+ * there. To cancel another stream of the connection at that moment can block the process for ever, while
+ * its memory grows. https://github.com/nodejs/node/issues/52952 has the same symptoms.
+ */
+function cancelInNextTurn(stream: { cancel(): void }): void {
+  setImmediate(() => stream.cancel());
+}
+
 let connectionCount = 0;
 
 class GrpcChannel implements EtcdChannel {
@@ -245,7 +254,7 @@ class GrpcChannel implements EtcdChannel {
     // This listener is never removed, because a cancelled stream emits an error after the other
     // listeners are gone.
     stream.on('error', () => undefined);
-    if (this.#isClosed) stream.cancel();
+    if (this.#isClosed) cancelInNextTurn(stream);
     else this.#streams.add(stream);
     try {
       const answers = on(stream as unknown as EventEmitter, 'data', { signal, close: ['end'] });
@@ -253,20 +262,18 @@ class GrpcChannel implements EtcdChannel {
       for await (const [answer] of answers as AsyncIterable<[IWatchResponse]>) yield answer;
     } finally {
       this.#streams.delete(stream);
-      stream.cancel();
+      cancelInNextTurn(stream);
     }
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const stream of this.#streams) stream.cancel();
+    for (const stream of this.#streams) cancelInNextTurn(stream);
     this.#streams.clear();
-    // A cancelled stream releases its connection in the next turn of the event loop. Only then can
-    // the connection be closed without delay.
-    setImmediate(() => {
-      this.#etcd.close();
-    });
+    // A stream releases its connection one turn after it was cancelled. Only then can the connection
+    // be closed without delay.
+    setImmediate(() => setImmediate(() => this.#etcd.close()));
     // A renewal may wait for a whole lease, and would keep the socket and the process alive.
     setTimeout(() => {
       for (const call of this.#calls) call.cancelWithStatus(status.CANCELLED, 'connection dropped');
