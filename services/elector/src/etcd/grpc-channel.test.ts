@@ -61,3 +61,20 @@ for (const how of ['closes its channel', 'aborts it']) {
     await eventually('the cancellation', () => mock.callCount() > 0);
   });
 }
+
+test('a closed channel yields no further answer of a watch', async () => {
+  await using etcd = await startEtcd();
+  const channel = openGrpcChannel(etcd.endpoint, undefined, undefined);
+  // etcd confirms each of these, so many answers are on their way when the first arrives.
+  const requests = Array.from({ length: 100 }, () => ({ key: Buffer.from('a') }));
+  let count = 0;
+  await assert.rejects(async () => {
+    for await (const answer of channel.watch(requests, new AbortController().signal)) {
+      assert.ok(answer.created);
+      if (++count > 1) continue;
+      await channel.call('status', {}, 120_000);
+      channel.close();
+    }
+  }, /CANCELLED/);
+  assert.equal(count, 1);
+});

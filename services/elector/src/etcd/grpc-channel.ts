@@ -6,6 +6,8 @@
 import { on } from 'node:events';
 import type { EventEmitter } from 'node:events';
 import { isIP } from 'node:net';
+// Not the global one, which a program's test may have faked while it closes an elector.
+import { setImmediate } from 'node:timers';
 import { ChannelCredentials, InterceptingCall, status } from '@grpc/grpc-js';
 import type { CallOptions, Channel, ClientOptions, Interceptor } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
@@ -259,7 +261,9 @@ class GrpcChannel implements EtcdChannel {
     try {
       const answers = on(stream as unknown as EventEmitter, 'data', { signal, close: ['end'] });
       for (const request of requests) stream.write({ create_request: request });
-      for await (const [answer] of answers as AsyncIterable<[IWatchResponse]>) yield answer;
+      for await (const [answer] of answers as AsyncIterable<[IWatchResponse]>) {
+        if (!this.#isClosed) yield answer;
+      }
     } finally {
       this.#streams.delete(stream);
       cancelInNextTurn(stream);
