@@ -19,7 +19,7 @@ export const lists = [
       [
         'P7.5',
         'a member keeps the records of a removed key',
-        'this.#records.isDistrusted(this.leader(election))',
+        'this.#records.isDistrusted(this.held(election))',
         'false',
       ],
     ],

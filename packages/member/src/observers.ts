@@ -1,5 +1,5 @@
 /** All observers of one member: the observer from the member's options, and those added later. */
-import type { HeldRecord, MemberView } from '@herald/core';
+import type { ElectionName, HeldRecord, MemberView } from '@herald/core';
 import { harmless } from '@herald/wire';
 import type { MemberObserver } from './options.ts';
 
@@ -18,5 +18,9 @@ export class Observers implements Required<MemberObserver> {
 
   memberChanged(view: MemberView | undefined, previous: MemberView | undefined): void {
     for (const observer of this.#all) tell(() => observer.memberChanged?.(view, previous));
+  }
+
+  asked(election: ElectionName): void {
+    for (const observer of this.#all) tell(() => observer.asked?.(election));
   }
 }

@@ -3,6 +3,7 @@ import type { ServerOptions } from '@grpc/grpc-js';
 import type {
   Address,
   ClusterName,
+  ElectionName,
   EngineTuning,
   HeldRecord,
   MemberLabels,
@@ -39,6 +40,8 @@ export interface MemberObserver {
    * was forgotten (`view` is undefined).
    */
   memberChanged?(view: MemberView | undefined, previous: MemberView | undefined): void;
+  /** @internal The member is about to tell somebody who leads this election. */
+  asked?(election: ElectionName): void;
 }
 
 export interface MemberSettings {

@@ -41,7 +41,7 @@ describe('proclaim', () => {
       for (const load of ['first', 'last'])
         a.call(() => candidacyOf(a).proclaim({ metadata: { load } }));
       await world.run(10_000);
-      const { record } = b.life.gossip.leader(election)!.sealed;
+      const { record } = b.life.gossip.held(election)!.sealed;
       assert.match(world.lines.of(election)[0]!.value.toString(), /"load":"last"/);
       assert.ok(record.kind === 'leader');
       assert.deepEqual([record.issuer, record.leader.metadata['load']], ['a', 'last']);

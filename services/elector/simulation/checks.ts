@@ -123,7 +123,7 @@ export class Checks {
     const takenAtMs = this.#lines.takenAtMs(election, token);
     this.#checkToken(election, leadership, takenAtMs !== undefined, fail);
 
-    const known = gossip.leader(election)?.sealed.record.version;
+    const known = gossip.held(election)?.sealed.record.version;
     if (known !== undefined && compareTokens(known, token) > 0) fail('P1', 'and knows a successor');
     const untilMs = process.nowMs() + leadership.leadingForMs();
     if (Math.abs(guardedUntilMs - untilMs) > roundingMs)

@@ -223,7 +223,7 @@ describe('a record', () => {
     const { world, a, b } = await threeInLine();
     a.network.disturb(() => ({ replyMs: 500 }));
     await world.run(5_000);
-    const { record } = b.life.gossip.leader(election)!.sealed;
+    const { record } = b.life.gossip.held(election)!.sealed;
     assert.ok(record.kind === 'leader' && record.issuer === 'a' && record.validityMs <= 2_500);
   });
 

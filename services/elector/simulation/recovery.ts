@@ -50,7 +50,7 @@ function findUnrestIn(
     if (stored.id !== id || stored.metadata['load'] !== loads.get(election)) {
       return `etcd does not hold what ${id} proclaimed last`;
     }
-    const held = life.gossip.leader(election);
+    const held = life.gossip.held(election);
     const record = held?.sealed.record;
     if (held === undefined || record?.kind !== 'leader') return `${id} knows no leader`;
     if (!isSameChange(record.version, leader.version))

@@ -11,7 +11,7 @@ import { election, join, reads, threeInLine, untilLeads } from './scene.ts';
 import { World } from './world.ts';
 
 const leads = (machine: Machine): boolean => machine.candidacy(election)?.isLeader() === true;
-const recordAt = ({ life }: Machine) => life.gossip.leader(election)?.sealed.record;
+const recordAt = ({ life }: Machine) => life.gossip.held(election)?.sealed.record;
 const refuses = ({ runtime }: Machine): boolean => runtime?.lineageTracker.refusal !== undefined;
 
 async function loneLeader(): Promise<{ readonly world: World; readonly a: Machine }> {

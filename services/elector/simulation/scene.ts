@@ -62,7 +62,7 @@ export async function restore(world: World, backup: EtcdSnapshot, through: Machi
 
 /** What the machine would tell a caller: `a current`, `a expired`, or `nobody`. */
 export function newsAt({ life: { gossip } }: Machine): string {
-  const held = gossip.leader(election);
+  const held = gossip.held(election);
   if (held?.sealed.record.kind !== 'leader') return 'nobody';
   return `${held.sealed.record.leader.id} ${recordStatus(held, gossip.nowMs())}`;
 }

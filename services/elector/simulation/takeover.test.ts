@@ -44,6 +44,13 @@ test('P13.9: a successor begins many leaderships before it publishes more than o
   await world.until('b has published all', () => announced() === 101, 10);
 });
 
+test('P13.9: a successor publishes the record that it is asked for, and only that one', async () => {
+  const { announced, b, led, world } = await takeover({ workMs: 1 });
+  await world.until('b leads everywhere', () => led() === 101);
+  const { carried } = b.life.gossip.answer(world.elections[50]!);
+  assert.deepEqual([carried?.sealed.record.issuer, announced()], ['b', 2]);
+});
+
 test('P13.9: up to a hundred leaderships have their record when they begin', async () => {
   const { announced, led, world } = await takeover({ count: 100 });
   await world.until('b leads everywhere', () => {
@@ -125,7 +132,7 @@ test('a successor that dies with unpublished leaderships is replaced when its le
   b.crash(60_000);
   const isNamed = (): boolean =>
     world.elections.every((each) => {
-      const record = c.life.gossip.leader(each)?.sealed.record;
+      const record = c.life.gossip.held(each)?.sealed.record;
       return world.leaderOf(each) === c && record?.kind === 'leader' && record.leader.id === c.id;
     });
   await world.until('c leads everywhere, and says so', isNamed, 3_600);

@@ -158,7 +158,7 @@ export class World implements Surroundings {
       isolatedUntilMs <= nowMs && life.process.isRunning;
     const linked = this.machines.filter(isLinked);
     from.life.gossip.reachable = isLinked(from) ? linked.map(({ id }) => id) : [];
-    const held = from.life.gossip.leader(election);
+    const held = from.life.gossip.held(election);
     if (held === undefined || !isLinked(from)) return;
     const issuedAtMs = nowMs - ageMs(held, from.life.gossip.nowMs());
     for (const { life } of linked) {

@@ -5,6 +5,8 @@ export interface Gossip extends Pick<
   Member,
   'nowMs' | 'publish' | 'leader' | 'answer' | 'introduce' | 'members' | 'signingKeyId'
 > {
+  /** @internal See `Member.held`. An elector's own reads use this, so that they publish nothing. */
+  held: Member['held'];
   /** See `Member.refusal`. */
   readonly refusal?: string | undefined;
   readonly acceptance?: Pick<Acceptance, 'isAccepted' | 'onChange' | 'strangers'>;

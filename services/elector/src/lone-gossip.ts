@@ -70,6 +70,11 @@ export class LoneGossip implements Gossip {
   }
 
   leader(election: ElectionName): HeldRecord | undefined {
+    for (const observer of this.observers) observer.asked?.(election);
+    return this.held(election);
+  }
+
+  held(election: ElectionName): HeldRecord | undefined {
     return this.#held.get(election);
   }
 
@@ -92,7 +97,7 @@ export class LoneGossip implements Gossip {
   }
 
   #versionOf(election: ElectionName): Version | undefined {
-    return this.leader(election)?.sealed.record.version;
+    return this.held(election)?.sealed.record.version;
   }
 }
 

@@ -16,7 +16,7 @@ test('changes of leader and the time without one are counted, however short, but
   const issuer = parseNodeId('a');
   let nowMs = 100_000;
   let held: HeldRecord | undefined;
-  meter.expose({ elections: () => [election], leader: () => held, nowMs: () => nowMs });
+  meter.expose({ elections: () => [election], held: () => held, nowMs: () => nowMs });
   register(registry, metrics);
   const apply = (record: LeaderRecord, isChange: boolean): void => {
     held = { sealed: encodeRecord(record), appliedAtMs: nowMs, ageAtApplyMs: 100, hops: 1 };

@@ -70,11 +70,11 @@ export class LeaderMeter {
   }
 
   /** Adds the metrics. Their values are read at each scrape. */
-  expose(member: Pick<Member, 'elections' | 'leader' | 'nowMs'>): void {
+  expose(member: Pick<Member, 'elections' | 'held' | 'nowMs'>): void {
     const addGauge = (name: string, help: string, valueOf: (held: HeldRecord) => number): void => {
       this.#metrics.gauge(`herald_leader_${name}`, help, () =>
         member.elections().flatMap((election) => {
-          const held = member.leader(election);
+          const held = member.held(election);
           return held === undefined ? [] : [{ labels: { election }, value: valueOf(held) }];
         }),
       );

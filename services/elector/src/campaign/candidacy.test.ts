@@ -243,7 +243,7 @@ describe('the application', { concurrency: 4 }, () => {
     await a.candidacy.proclaim({ address: '10.1.2.3:99', metadata: { zone: 'x' } });
     // A JavaScript program may hand in a number.
     await a.candidacy.proclaim({ metadata: { zone: 7 } as never });
-    const record = ground.gossip.leader(election)?.sealed.record;
+    const record = ground.gossip.held(election)?.sealed.record;
     assert.ok(record?.kind === 'leader');
     assert.equal(record.leader.address, '10.1.2.3:99');
     assert.deepEqual({ ...record.leader.metadata }, { zone: '7' });
@@ -252,7 +252,7 @@ describe('the application', { concurrency: 4 }, () => {
     assert.deepEqual(a.candidacy.version, { ...record.version, renewal: 0 });
     await a.candidacy.stepDown('test');
     await waitForLeader([a]);
-    const next = ground.gossip.leader(election)?.sealed.record;
+    const next = ground.gossip.held(election)?.sealed.record;
     assert.equal(next?.kind === 'leader' && next.leader.address, '10.1.2.3:99');
     await assert.rejects(
       a.candidacy.proclaim({ metadata: { big: 'x'.repeat(5_000) } }),
@@ -407,7 +407,7 @@ describe('foreign candidates', { concurrency: 4 }, () => {
     });
     await a.candidacy.stepDown('test');
     const record = await eventually('the tier names the foreign leader', () => {
-      const held = ground.gossip.leader(election)?.sealed.record;
+      const held = ground.gossip.held(election)?.sealed.record;
       return held?.kind === 'leader' && held.leader.id.startsWith('etcd-') ? held : undefined;
     });
     assert.equal(record.leader.address, '10.9.9.9:80');

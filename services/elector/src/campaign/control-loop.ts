@@ -124,6 +124,8 @@ export class ControlLoop implements LoopHandle {
         // The next read of etcd has to confirm the change that this record reports.
         this.#due.add(reconciler.election);
       },
+      // P13.9: whoever asks the leader itself does not wait for the rest of a takeover.
+      asked: (election) => this.campaigns.get(election)?.announce(),
     });
   }
 

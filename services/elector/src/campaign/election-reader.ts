@@ -144,7 +144,7 @@ export class ElectionReader {
     limits: CallLimits,
   ): Promise<RenewalRead> {
     const { gossip, lineageTracker } = this.#context;
-    const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
+    const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.held(each)]));
     const plan = this.#plan;
     const base = last?.plan === plan && isWorthContinuing(last) ? last : undefined;
     const since = base === undefined ? 0n : base.revision + 1n;
@@ -276,7 +276,7 @@ export class ElectionReader {
     const { cache } = this;
     try {
       for (;;) {
-        const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
+        const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.held(each)]));
         const { since } = cache;
         const read = await lineageTracker.verify(() => this.#fetch(this.#plan.calls, since));
         // The lineage was raised during the read, so the result is obsolete.

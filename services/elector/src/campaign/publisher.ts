@@ -13,7 +13,7 @@ import { renewalOf } from './decide.ts';
 import type { ThisElector } from './decide.ts';
 
 export interface PublisherOptions {
-  readonly gossip: Pick<Gossip, 'leader' | 'publish'>;
+  readonly gossip: Pick<Gossip, 'held' | 'publish'>;
   readonly lineageTracker: Pick<LineageTracker, 'refusal'>;
   readonly logger: Logger;
 }
@@ -37,13 +37,13 @@ export class Publisher {
    */
   renew(version: Version, leader: Leader, validityMs: number): void {
     const [election, issuer] = [this.#election, this.#issuer.id];
-    const next = renewalOf(version, this.#options.gossip.leader(election));
+    const next = renewalOf(version, this.#options.gossip.held(election));
     this.publish({ kind: 'leader', election, version: next, leader, validityMs, issuer });
   }
 
   /** Publishes an expired record for a former leader whose key is still in etcd. */
   retract(version: Version, hasFailedCheck = false): void {
-    const held = this.#options.gossip.leader(this.#election);
+    const held = this.#options.gossip.held(this.#election);
     const record = held?.sealed.record;
     if (record?.kind !== 'leader' || !isSameChange(record.version, version)) return;
     if (record.validityMs === 0) return;
@@ -55,10 +55,10 @@ export class Publisher {
     const { lineageTracker, logger, gossip } = this.#options;
     if (lineageTracker.refusal !== undefined) return;
     const { election, kind, version } = record;
-    const known = gossip.leader(election)?.sealed.record.version;
+    const known = gossip.held(election)?.sealed.record.version;
     const monotonicMs = monotonicNowMs();
     // A member that has no room for the election drops the record, and logs that.
-    if (!gossip.publish(record) || gossip.leader(election) === undefined) return;
+    if (!gossip.publish(record) || gossip.held(election) === undefined) return;
     const fields = {
       election,
       version: formatVersion(version),

@@ -127,7 +127,7 @@ export class Reconciler {
 
   #plan(view: ElectionView, read: LeaderRead): ReturnType<typeof planVouch> {
     const { clock, gossip } = this.#context;
-    const held = gossip.leader(this.election);
+    const held = gossip.held(this.election);
     if (this.#silence === undefined || this.#silence.held !== held) {
       this.#silence = { held, atMs: silentInMs(this.#situation(view)) + clock.nowMs() };
     }
@@ -145,7 +145,7 @@ export class Reconciler {
 
   #isSucceeded(): boolean {
     const { ticket } = this.#campaign;
-    const version = this.#context.gossip.leader(this.election)?.sealed.record.version;
+    const version = this.#context.gossip.held(this.election)?.sealed.record.version;
     if (ticket === undefined || ticket.epoch === 0n || version === undefined) return false;
     return hasSuccessor(ticket, version);
   }
@@ -202,7 +202,7 @@ export class Reconciler {
       view,
       own: ticket,
       patience: this.#patience,
-      gossip: gossip.leader(this.election),
+      gossip: gossip.held(this.election),
       nowMs: gossip.nowMs(),
     };
   }

@@ -47,17 +47,37 @@ test('P15: work that a program puts off with a timer is done before further lead
   assert.ok(openMax <= 16, `${openMax} at once`);
 });
 
-test('P13.9: the records of a hundred leaderships share their batches', async (t) => {
-  await using etcd = await startEtcd();
-  const close = t.mock.method(Batches.prototype, 'close');
-  await using elector = await createElector({
-    etcd: etcd.endpoint,
-    elections: Array.from({ length: 100 }, (_, n) => `shard-${n}`),
+const electorIn = (count: number, etcd: string) =>
+  createElector({
+    etcd,
+    elections: Array.from({ length: count }, (_, n) => `shard-${n}`),
     insecure: true,
     handleSignals: false,
     listen: '127.0.0.1:0',
     ttlSeconds: 60,
   });
+
+test("P13.9: in a large takeover, the elector's member names it as soon as it leads", async () => {
+  await using etcd = await startEtcd();
+  await using former = await electorIn(150, etcd.endpoint);
+  await eventually('all leaderships', () => former.elections.every((each) => each.isLeader()));
+  await using elector = await electorIn(150, etcd.endpoint);
+  const { elections, member } = elector;
+  await eventually('the standby', () => elections.every(({ state }) => state === 'waiting'));
+  const namesItself = elections.map(async (candidacy, n) => {
+    const { election } = candidacy;
+    const { epoch } = (await candidacy.leadership().next()).value!;
+    const known = n % 2 === 0 ? member.leader(election) : member.answer(election).carried;
+    return known?.sealed.record.version.epoch === epoch;
+  });
+  await former.close();
+  assert.deepEqual(new Set(await Promise.all(namesItself)), new Set([true]));
+});
+
+test('P13.9: the records of a hundred leaderships share their batches', async (t) => {
+  await using etcd = await startEtcd();
+  const close = t.mock.method(Batches.prototype, 'close');
+  await using elector = await electorIn(100, etcd.endpoint);
   await eventually('all leaderships', () => elector.elections.every((each) => each.isLeader()));
   assert.ok(close.mock.callCount() < 50, `${close.mock.callCount()} batches`);
 });

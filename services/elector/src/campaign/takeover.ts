@@ -3,7 +3,8 @@
  *
  * Rule P13.9: An elector that takes over many elections begins their leaderships first, and publishes
  * their records afterwards. A record costs several times as much as a beginning, and keeps all other
- * members busy, which may share the successor's cores.
+ * members busy, which may share the successor's cores. A record that somebody asks the successor for
+ * is published at once, so that its member never contradicts `isLeader()`.
  */
 import type { Clock } from '../time/clock.ts';
 import type { Reconciler } from './reconciler.ts';

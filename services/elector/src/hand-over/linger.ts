@@ -79,6 +79,6 @@ function mayHaveCallers(
   { election, token, calledAtMs }: ReleasedKey,
   { gossip }: Surroundings,
 ): boolean {
-  const known = gossip.leader(election)?.sealed.record.version;
+  const known = gossip.held(election)?.sealed.record.version;
   return calledAtMs() > -Infinity || (known !== undefined && !hasSuccessor(known, token));
 }

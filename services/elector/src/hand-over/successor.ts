@@ -7,7 +7,7 @@ import type { Gossip } from '../gossip.ts';
 
 export interface Surroundings {
   readonly clock: Clock;
-  readonly gossip: Pick<Gossip, 'leader'>;
+  readonly gossip: Pick<Gossip, 'held'>;
 }
 
 /** The successor, as soon as this elector's member knows it; undefined if the limit or `signal` ends the wait. */
@@ -20,7 +20,7 @@ export async function successorOf(
 ): Promise<NodeId | undefined> {
   using late = clock.timeout(limitMs, signal);
   while (!late.signal.aborted) {
-    const record = gossip.leader(election)?.sealed.record;
+    const record = gossip.held(election)?.sealed.record;
     if (record?.kind === 'leader' && hasSuccessor(ended, record.version)) return record.leader.id;
     await clock.sleep(pace.successorPollMs, late.signal);
   }

@@ -113,7 +113,7 @@ export class HistoryWriter implements LeadershipRecorder {
     const sightings = new Sightings(elections);
     this.#options = options;
     this.#sightings = sightings;
-    for (const held of elections.flatMap((each) => gossip.leader(each) ?? []))
+    for (const held of elections.flatMap((each) => gossip.held(each) ?? []))
       sightings.applied(held);
     gossip.observers.add(sightings);
     void this.#run();

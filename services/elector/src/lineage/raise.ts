@@ -21,7 +21,7 @@ const looksMax = 3;
 export interface RaiseContext {
   readonly lineageTracker: LineageTracker;
   readonly etcd: Etcd;
-  readonly gossip: Pick<Gossip, 'leader' | 'nowMs'>;
+  readonly gossip: Pick<Gossip, 'held' | 'nowMs'>;
   readonly logger: Logger;
 }
 
@@ -112,7 +112,7 @@ function lastLeader({
   const nowMs = gossip.nowMs();
   let last: { readonly waitMs: number; readonly waitFor: string } | undefined;
   for (const election of lineageTracker.elections) {
-    const held = gossip.leader(election);
+    const held = gossip.held(election);
     if (held === undefined || recordStatus(held, nowMs) !== 'current') continue;
     const { record } = held.sealed;
     const waitMs = validForMs(held, nowMs);

@@ -87,7 +87,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.leader();
-    await eventually('the tier knows', () => scene.gossip.leader(election) !== undefined);
+    await eventually('the tier knows', () => scene.gossip.held(election) !== undefined);
     await scene.etcd.wipe();
     // Its revision has passed the tier's by the time the next elector reads it.
     await scene.etcd.advance(40);

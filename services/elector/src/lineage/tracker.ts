@@ -32,7 +32,7 @@ export interface LineageTrackerOptions {
   readonly raiseFlags: () => string;
   readonly elections: readonly ElectionName[];
   readonly etcd: Etcd;
-  readonly gossip: Pick<Gossip, 'leader'>;
+  readonly gossip: Pick<Gossip, 'held'>;
   readonly id: NodeId;
   /**
    * The folder that stores etcd's latest revision for the next start. If undefined, a restart
@@ -156,7 +156,7 @@ export class LineageTracker {
   newestInGossip(): Version | undefined {
     let newest: Version | undefined;
     for (const election of this.elections) {
-      const version = this.#options.gossip.leader(election)?.sealed.record.version;
+      const version = this.#options.gossip.held(election)?.sealed.record.version;
       if (version === undefined) continue;
       if (newest === undefined || compareVersions(version, newest) > 0) newest = version;
     }
@@ -286,7 +286,7 @@ export class LineageTracker {
     const gossip = this.newestInGossip();
     let gossipRevision = 0n;
     for (const election of this.elections) {
-      const version = this.#options.gossip.leader(election)?.sealed.record.version;
+      const version = this.#options.gossip.held(election)?.sealed.record.version;
       if (version === undefined || version.lineage !== gossip?.lineage) continue;
       if (version.epoch > gossipRevision) gossipRevision = version.epoch;
       if (version.sequence > gossipRevision) gossipRevision = version.sequence;

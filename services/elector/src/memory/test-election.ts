@@ -167,7 +167,7 @@ export class TestElection {
     const { election, profile, publisher } = this.campaign;
     const { gossip, keys } = this.#options;
     const first = this.#line.find(({ leaseId }) => leaseId !== this.#lease.id);
-    const known = gossip.leader(election)?.sealed.record;
+    const known = gossip.held(election)?.sealed.record;
     if (first !== undefined) {
       publisher.renew(versionOf(firstLineage, first), first.proposal.leader, this.#lease.ttlMs);
     } else if (known?.kind === 'leader') {

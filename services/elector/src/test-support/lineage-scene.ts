@@ -54,7 +54,7 @@ export class Scene implements AsyncDisposable {
   }
 
   get version(): Version {
-    const held = this.gossip.leader(election);
+    const held = this.gossip.held(election);
     assert.ok(held !== undefined);
     return held.sealed.record.version;
   }

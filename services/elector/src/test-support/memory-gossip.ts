@@ -43,7 +43,7 @@ export class MemoryGossip extends LoneGossip {
 
   /** For assertions: `leader 0.5.5.0 a`. */
   describe(election: ElectionName): string {
-    const record = this.leader(election)?.sealed.record;
+    const record = this.held(election)?.sealed.record;
     if (record === undefined) return 'unknown';
     const version = formatVersion(record.version);
     return record.kind === 'leader'
