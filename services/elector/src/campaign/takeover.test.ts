@@ -47,6 +47,14 @@ test('P15: work that a program puts off with a timer is done before further lead
   assert.ok(openMax <= 16, `${openMax} at once`);
 });
 
+test("P13.9: a takeover goes on although the program's test has faked the timers", async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  let announced = 0;
+  const each = { isAboutToLead: true, begin: () => undefined, announce: () => (announced += 1) };
+  await takeOverIfMany(Array<typeof each>(200).fill(each), processClock);
+  assert.equal(announced, 200);
+});
+
 const electorIn = (count: number, etcd: string) =>
   createElector({
     etcd,

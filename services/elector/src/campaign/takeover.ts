@@ -4,7 +4,7 @@
  * Rule P13.9: An elector that takes over many elections begins their leaderships first, and publishes
  * their records afterwards. A record costs several times as much as a beginning, and keeps all other
  * members busy, which may share the successor's cores. A record that somebody asks the successor for
- * is published at once, so that its member never contradicts `isLeader()`.
+ * is published at once, so that its member agrees with `isLeader()`.
  */
 import type { Clock } from '../time/clock.ts';
 import type { Reconciler } from './reconciler.ts';
@@ -45,8 +45,8 @@ export async function takeOverIfMany(due: readonly Due[], clock: Clock): Promise
       publishAtMs = nowMs + progressMs;
       await publish(nowMs < holdUntilMs ? 1 : Infinity);
     }
-    // A timer, so that work which the program has put off with one runs before more begins.
-    await clock.sleep(1);
+    // Work that the program has put off with a timer runs before more begins.
+    await clock.afterTimers();
   }
   await publish(Infinity);
 }
