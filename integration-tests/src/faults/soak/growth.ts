@@ -26,7 +26,7 @@ export const measures = {
     floor: 1,
     read: ({ usage }: Reading) => usage.bufferBytes / bytesPerMiB,
   },
-  // Sockets and timers of the calls that happen to be under way are among them.
+  // The number of connections varies.
   handles: { floor: 8, read: ({ usage }: Reading) => usage.resources },
   descriptors: { floor: 8, read: ({ usage }: Reading) => usage.descriptors ?? 0 },
   'event-loop delay (p99), ms': {

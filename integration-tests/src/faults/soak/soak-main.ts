@@ -63,7 +63,7 @@ if (broken.length > 0) process.exitCode = 1;
 
 /** Reads one process after another, because each collects its garbage, and the others need the two cores meanwhile. */
 async function readAll(): Promise<void> {
-  const backgroundDelayMs = ownUsage.read().loopDelayMs.p99;
+  const backgroundDelayMs = (await ownUsage.read()).loopDelayMs.p99;
   for (const each of cluster.processes) {
     const usage = await each.call('readUsage');
     const readings = lives.get(each) ?? [];
