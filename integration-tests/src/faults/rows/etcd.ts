@@ -186,6 +186,8 @@ export const etcdRows: readonly FaultRow[] = [
         if (after !== undefined) {
           await cluster.elector(after.electorId).kill();
           await leaderIfAny(cluster, after);
+          // 3.4 lets nested writes pass its quota, and so the history. Only a new lease is refused.
+          if (cluster.etcd.version.startsWith('3.4.')) await cluster.startElector(after.electorId);
         }
         await hold();
       } finally {
