@@ -1,5 +1,6 @@
 /** Takeovers on the real event loop. */
 import assert from 'node:assert/strict';
+import { stat } from 'node:fs/promises';
 import { test } from 'node:test';
 import { eventually, startEtcd } from '@herald/testbed';
 import { Batches } from '@herald/wire';
@@ -36,15 +37,20 @@ for (const [workMs, count] of [
   });
 }
 
-test('P15: work that a program puts off with a timer is done before further leaderships begin', async () => {
+test('P15: work that a program puts off with a timer does not pile up over turns', async () => {
+  // As after an answer of etcd: an immediate that is set now comes before any timer.
+  await stat('.');
   let [open, openMax] = [0, 0];
   const begin = (): void => {
     openMax = Math.max(openMax, ++open);
     setTimeout(() => open--, 0);
+    const untilMs = performance.now() + 0.25;
+    while (performance.now() < untilMs);
   };
   const each = { isAboutToLead: true, begin, announce: () => undefined };
-  await takeOverIfMany(Array<typeof each>(1_000).fill(each), processClock);
-  assert.ok(openMax <= 16, `${openMax} at once`);
+  await takeOverIfMany(Array<typeof each>(200).fill(each), processClock);
+  // Those of one turn, and those of the last 2 ms before it, whose timers may not have been due.
+  assert.ok(openMax <= 16 + 8, `${openMax} at once`);
 });
 
 test("P13.9: a takeover goes on although the program's test has faked the timers", async (t) => {

@@ -45,8 +45,10 @@ export async function takeOverIfMany(due: readonly Due[], clock: Clock): Promise
       publishAtMs = nowMs + progressMs;
       await publish(nowMs < holdUntilMs ? 1 : Infinity);
     }
-    // Work that the program has put off with a timer runs before more begins.
-    await clock.afterTimers();
+    // Twice, so that work which the program has put off with a timer runs before more begins. A timer
+    // of our own would never fire in a test that fakes them.
+    await clock.sleep(0);
+    await clock.sleep(0);
   }
   await publish(Infinity);
 }

@@ -6,7 +6,6 @@ import { systemClock } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
 import { startProcessTimer, timeLimit } from '@herald/program/clock';
 import type { Timeout } from '@herald/program/clock';
-import { afterRealMs } from './real-timers.ts';
 import { firstOf } from './wait.ts';
 import type { Changes } from './wait.ts';
 
@@ -53,11 +52,6 @@ export abstract class Clock implements LeaseClock {
     return new Promise((resolve) => process.nextTick(resolve));
   }
 
-  /** Resolves in a later turn of the event loop, after the timers that were set without a delay. */
-  afterTimers(): Promise<void> {
-    return this.sleep(1);
-  }
-
   /** Calls `act` for each item, and yields to the event loop between time slices. */
   async inSlices<Item>(items: Iterable<Item>, act: (item: Item) => void): Promise<void> {
     let sinceMs: number | undefined;
@@ -87,11 +81,6 @@ class ProcessClock extends Clock {
       return () => clearImmediate(immediate);
     }
     return startProcessTimer(delayMs, then);
-  }
-
-  /** No time is meant to pass, so a program's test that fakes the timers would not advance them. */
-  override afterTimers(): Promise<void> {
-    return new Promise((resolve) => afterRealMs(1, resolve));
   }
 }
 
