@@ -61,7 +61,8 @@ for (const [command, kind, what] of [
   ],
   ['echo "redis: Cannot fork"; exit 2', 'failure', 'failed: exit code 2: redis: Cannot fork'],
 ] as const) {
-  test(`the finding of: ${command}`, async (t) => {
+  const skip = command.includes('/dev/std') && needsLinux('a pipe through /proc');
+  test(`the finding of: ${command}`, { skip }, async (t) => {
     const found = await (await setUp(t, command)).ask();
     assert.deepEqual([found?.kind, found?.what], [kind, what]);
   });
