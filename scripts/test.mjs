@@ -32,11 +32,12 @@ const CONCURRENCY = { fast: 6, slow: 4 };
 
 /**
  * The fast tests that share a process, because loading and compiling the same modules again takes longer than most tests
- * run. A file is in the group with the longest match, and one without a match is in a group of the rest. Groups with real
- * processes go first: they take longest, and none shall be left to run alone at the end.
+ * run. A file is in the group with the longest match, and one without a match is in a group of the rest. The longest groups
+ * go first, because none shall be left to run alone at the end.
  */
 const elector = (...folders) => folders.map((folder) => join('services/elector/src', folder));
 const GROUPS = [
+  ['packages/cli', 'packages/certs', 'packages/lab', 'bench'],
   ['integration-tests'],
   elector('campaign', 'term', 'hand-over', 'guard', 'http'),
   elector('command', 'etcd'),
@@ -44,7 +45,6 @@ const GROUPS = [
   [...elector('history', 'lineage'), 'services/elector/simulation'],
   ['packages/member', 'services/gossip-node'],
   elector('last-will', 'run'),
-  ['packages/cli', 'packages/certs', 'packages/lab', 'bench'],
   ['packages/program', 'packages/testbed'],
   ['packages/client', 'packages/wire'],
   // A dry run of a signal's listener walks the heap within its time limit, so these tests need a small one.
