@@ -8,6 +8,7 @@ import type { Version } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { exitCodes } from '@herald/program';
 import type { ConvergenceAnswer } from '@herald/wire';
+import { convergenceJson } from '../json-fields.ts';
 import { formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import {
@@ -69,7 +70,7 @@ const askCensus = (asking: Asking, { name, description, details, format }: Censu
       await using client = await openClient(asking, { ...options, election }, connection);
       const { timeoutMs } = options;
       const answer = await client.convergence({ details, signal, timeoutMs });
-      print(options.json ? toLine(answer) : format(answer, asking.screen));
+      print(options.json ? toLine(convergenceJson(answer)) : format(answer, asking.screen));
       if (answer.newest !== undefined) return exitCodes.ok;
       const known = await runningElections({ client, connection, signal, timeoutMs });
       note(formatUnheard(election, known));

@@ -7,10 +7,11 @@ import { parseNodeId } from '@herald/core';
 import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program';
 import type { ParsedOptions } from '@herald/program';
 import type { StatusResponse } from '@herald/wire';
+import { jobJson } from '../json-fields.ts';
 import { toLine } from '../output.ts';
 import { ownIdRemedy } from '../own-id.ts';
 import { electionState, electorState } from '../status/cluster-state.ts';
-import { leaderText } from '../status/status.ts';
+import { electorJson, leaderText } from '../status/status.ts';
 import {
   askCommand,
   connect,
@@ -137,7 +138,7 @@ export const stepDownCommand = (asking: Asking) =>
       if (!options.json) note(formatRoute(route));
       print(
         options.json
-          ? toLine({ election, ...response, successor, hasStandby, ...route })
+          ? toLine({ election, steppedDown, epoch, successor, hasStandby, ...route })
           : `the elector at ${asked} ${outcome}\n`,
       );
       if (!steppedDown) return exitCodes.noLeader;
@@ -281,8 +282,12 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
 
 /** Formats an elector's status with the same fields as `herald status --json`. */
 function electorLine(route: Route, status: StatusResponse): string {
-  const elections = status.elections.map(({ election }) => electionState(election, [status]));
-  return toLine({ electors: [electorState(route.via.address, status)], elections, ...route });
+  const elections = status.elections.map(({ election }) => {
+    const state = electionState(election, [status]);
+    return state && { ...state, job: state.job && jobJson(state.job) };
+  });
+  const electors = [electorJson(electorState(route.via.address, status))];
+  return toLine({ electors, elections, ...route });
 }
 
 /** Reports the result of `herald pause`, and the current leader of each election. */

@@ -5,6 +5,7 @@ import type { HistoryRow } from '@herald/core/wording';
 import { etcdProblems } from '@herald/elector/command';
 import { exitCodes, ProcessError } from '@herald/program';
 import type { ListedLeadership } from '@herald/wire';
+import { leadershipJson } from '../json-fields.ts';
 import { formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { askCommand, electionFilter, electionToRead } from './asking.ts';
@@ -54,7 +55,8 @@ export const historyCommand = (asking: Asking) =>
         return { leaderships, hint: job?.schedule ? '' : hint };
       });
       const { hint, leaderships } = answer;
-      if (options.json) print(toLine({ election, leaderships, ...route }));
+      if (options.json)
+        print(toLine({ election, leaderships: leaderships.map(leadershipJson), ...route }));
       else if (leaderships.length > 0) print(formatHistory(leaderships, asking.screen));
       else
         print(

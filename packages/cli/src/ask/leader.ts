@@ -3,6 +3,7 @@ import type { LeaderResult, LeaderUpdate } from '@herald/client';
 import { assertNever, formatVersion, parseEpoch, parseToken } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { durationMs, exitCodes, onOff, parsedBy, visibleText } from '@herald/program';
+import { leaderJson } from '../json-fields.ts';
 import { formatFacts, toLine } from '../output.ts';
 import {
   askCommand,
@@ -82,7 +83,9 @@ export const leaderCommand = (asking: Asking) =>
           ...(maxAgeMs !== undefined && { maxAgeMs }),
         })
         .catch((error: unknown) => failWithKnown(error, election, search));
-      print(options.json ? toLine({ election, ...leader }) : formatLeader(election, leader));
+      print(
+        options.json ? toLine({ election, ...leaderJson(leader) }) : formatLeader(election, leader),
+      );
     },
   });
 
@@ -135,7 +138,7 @@ export const watchCommand = (asking: Asking) =>
         for await (const update of watch) {
           print(
             options.json
-              ? toLine({ election, ...update })
+              ? toLine({ election, ...leaderJson(update) })
               : formatUpdate(asking.timeOfDay(), update),
           );
         }

@@ -15,6 +15,8 @@ import { exitCodes, onOff, ProcessError, wholeNumber } from '@herald/program';
 import type { CommandContext, ParsedOptions } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { MemberList, RaiseLineageResponse } from '@herald/wire';
+import { raiseJson } from '../json-fields.ts';
+import type { RaiseFacts } from '../json-fields.ts';
 import { formatFacts, toLine } from '../output.ts';
 import { hasFlag } from '../remembered.ts';
 import {
@@ -129,7 +131,7 @@ async function raiseDirectly({ flags, note, options, print }: RaiseContext): Pro
   const found = { electorId: undefined, ...answer };
   const route: Route = { cluster, via: { kind: 'etcd', address } };
   if (!options.json) note(formatRoute(route));
-  print(options.json ? toLine({ ...found, ...route }) : formatRaise(found));
+  print(options.json ? toLine({ ...raiseJson(found), ...route }) : formatRaise(found));
   return exitCodes.ok;
 }
 
@@ -178,7 +180,7 @@ async function raiseAtElector(asking: Asking, context: RaiseContext): Promise<nu
   const found = await raiseWhenFree(note, () => operator.raiseLineage(call), yes, signal);
   const route = throughElector(cluster, asked);
   if (!isJson) note(formatRoute(route));
-  print(isJson ? toLine({ ...found, ...route }) : formatRaise(found));
+  print(isJson ? toLine({ ...raiseJson(found), ...route }) : formatRaise(found));
   if (!yes || found.outcome !== 'leader-lives') return exitCodes.ok;
   throw new ProcessError(
     'FAILED',
@@ -307,9 +309,7 @@ async function highestLineage(
 }
 
 /** Formats the elector's findings about etcd's history, and what the command did or would do. */
-function formatRaise(
-  found: Omit<RaiseLineageResponse, 'electorId'> & { readonly electorId: string | undefined },
-): string {
+function formatRaise(found: RaiseFacts): string {
   const { clusterId, electorId, lineageBefore, outcome, raisedTo, revision, tierLineage } = found;
   const isDirect = electorId === undefined;
   const amongMembers = isDirect ? '' : `, ${tierLineage} among the members`;

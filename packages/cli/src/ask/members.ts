@@ -6,6 +6,7 @@ import type { MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { counted } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { ProcessError } from '@herald/program';
+import { contactJson, standingJson } from '../json-fields.ts';
 import { formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { askCommand, join, json, openClient, security, timeout } from './asking.ts';
@@ -82,7 +83,8 @@ export function findMember(id: string, { members }: MemberList, role?: 'elector'
 
 function memberJson(member: MemberInfo): object {
   const { contact, facts, inTree, linked, roundTripMs, self, twinAddress } = member;
-  return { ...contact, linked, self, roundTripMs, inTree, twinAddress, ...(facts ?? unheardOf) };
+  const standing = standingJson(facts ?? unheardOf);
+  return { ...contactJson(contact), linked, self, roundTripMs, inTree, twinAddress, ...standing };
 }
 
 function linkJson(member: MemberInfo): object {

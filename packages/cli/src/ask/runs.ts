@@ -7,6 +7,7 @@ import type { StoredInEtcd } from '@herald/elector/ask-etcd';
 import { exitCodes, onOff, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
 import type { JobInfo, ListedJob } from '@herald/wire';
+import { jobJson } from '../json-fields.ts';
 import { toLine } from '../output.ts';
 import { askCommand, describeClientError } from './asking.ts';
 import type { Asking } from './asking.ts';
@@ -87,7 +88,7 @@ export const runsCommand = (asking: Asking) =>
       const nowMs = new Date().getTime();
       if (change !== undefined && !options.json) note(formatRoute(route));
       if (options.json)
-        print(toLine({ election, ...job, overdue: isOverdue(job, nowMs), ...route }));
+        print(toLine({ election, ...jobJson(job), overdue: isOverdue(job, nowMs), ...route }));
       else if (job.schedule === '') print(`nobody has run a job in ${election} yet\n`);
       else print(formatJob(election, job, nowMs, asking.screen));
       note(hint);
@@ -104,7 +105,7 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
   const isWell = !listed.some((each) => isUnwell(each, nowMs));
   const jobs = listed.map(({ election, job, trouble }) => ({
     election,
-    ...job,
+    ...jobJson(job),
     overdue: isOverdue(job, nowMs),
     trouble: trouble || describeMisdating(election, job, nowMs),
   }));

@@ -15,6 +15,7 @@ import {
 import type { Asking } from '../ask/asking.ts';
 import { formatNext, formatResult, isOverdue } from '../ask/job-result.ts';
 import { countMembers } from '../ask/members.ts';
+import { conditionJson, expiryJson, handOverJson, jobJson } from '../json-fields.ts';
 import { formatTable, formatTime, listNames, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { lookAtCluster } from './cluster-state.ts';
@@ -69,20 +70,33 @@ export function statusLine(state: ClusterState, verdict: Verdict): string {
   const nowMs = new Date().getTime();
   const elections = state.elections.map(({ job, ...each }) => ({
     ...each,
-    job: job && { ...job, overdue: isOverdue(job, nowMs) },
+    job: job && { ...jobJson(job), overdue: isOverdue(job, nowMs) },
   }));
-  const { cluster, conditions, toldBy, electors, members, twins, overflow } = state;
+  const electors = state.electors.map(electorJson);
+  const { cluster, conditions, toldBy, members, twins, overflow } = state;
   const { askedAtMs, expiries, expiredNodes } = state.certificates ?? {};
-  const certificates = state.certificates && { askedAtMs, expiries, expiredNodes };
+  const certificates = state.certificates && {
+    askedAtMs,
+    expiries: expiries?.map(expiryJson),
+    expiredNodes,
+  };
   return toLine({
     isWell: kind !== 'problem',
     verdict: kind,
     ...{ cluster, certificates, toldBy, elections, electors, members, twins, overflow },
-    conditions,
+    conditions: conditions.map(conditionJson),
     problems,
     notes: [...infos, ...warnings].map(({ text }) => text),
     otherGroups: state.otherGroups ?? [],
   });
+}
+
+export function electorJson(elector: ElectorState): object {
+  const elections = elector.elections.map((each) => ({
+    ...each,
+    handOver: each.handOver && handOverJson(each.handOver),
+  }));
+  return { ...elector, elections };
 }
 
 /** @param place Where the verdict is printed. By default it comes last, next to the shell's prompt. */

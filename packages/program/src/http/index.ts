@@ -11,6 +11,7 @@ export {
   leaderReplySchema,
   matchesTag,
   parseVersion,
+  versionReply,
   versionSchema,
   versionText,
 } from './leader-reply.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { formatVersion, limits, parseElectionName, parseNodeId } from '@herald/core';
+import { formatVersion, limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { LeaderClaim, Version } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { toJson } from './json.ts';
@@ -65,6 +65,29 @@ describe('P9: a leader record over HTTP', () => {
         assert.equal(BigInt(read.version.epoch), each.record.version.epoch);
       }),
     );
+  });
+
+  test('has the described fields in their order, and none that the record has gained', () => {
+    const extra = { unpublished: true };
+    const record = {
+      ...extra,
+      kind: 'leader' as const,
+      election: parseElectionName('payments'),
+      version: { lineage: 1, epoch: 17n, sequence: 19n, renewal: 3, ...extra },
+      issuer: parseNodeId('b'),
+      leader: { id: parseNodeId('a'), address: 'a:80', metadata: { zone: 'z' }, ...extra },
+      validityMs: 9,
+    };
+    const textOf = (each: LeaderClaim): string =>
+      toJson(leaderReply({ record: each, status: 'current', ageMs: 4, validForMs: 5, hops: 2 }));
+    const expected = (elector: string): string =>
+      '{"election":"payments","status":"current",' +
+      '"version":{"lineage":1,"epoch":"17","sequence":"19","renewal":3},' +
+      `"leader":{"id":"a","address":"a:80",${elector}"metadata":{"zone":"z"}},` +
+      '"ageMs":4,"validForMs":5,"hops":2,"issuer":"b"}';
+    assert.equal(textOf(record), expected(''));
+    const leader = { ...record.leader, electorAddress: parseAddress('a:7400') };
+    assert.equal(textOf({ ...record, leader }), expected('"electorAddress":"a:7400",'));
   });
 
   test('has a tag that names its version, and matches it in a list of tags', () => {

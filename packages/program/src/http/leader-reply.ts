@@ -5,7 +5,7 @@
  * Rule P9.2: Caches keep an answer no longer than it can be true.
  */
 import { formatVersion } from '@herald/core';
-import type { LeaderRecord, RecordStatus, Version } from '@herald/core';
+import type { Leader, LeaderRecord, RecordStatus, Version } from '@herald/core';
 import { z } from 'zod';
 import { parsedBy } from '../option-schemas.ts';
 
@@ -62,19 +62,28 @@ export interface KnownLeader {
   readonly hops: number;
 }
 
+/** Each field is named, so that a field that is added to the record is not published by accident. */
 export function leaderReply(known: KnownLeader): LeaderReply {
   const { record, status, ageMs, validForMs, hops } = known;
   return {
     election: record.election,
     status,
-    version: record.version,
-    ...(record.kind === 'leader' ? { leader: { ...record.leader } } : {}),
+    version: versionReply(record.version),
+    ...(record.kind === 'leader' ? { leader: leaderFacts(record.leader) } : {}),
     ...(record.kind === 'vacancy' && record.unknownHolder ? { unknownHolder: true } : {}),
     ageMs: Math.ceil(ageMs),
     validForMs: Math.floor(validForMs),
     hops,
     issuer: record.issuer,
   };
+}
+
+export function versionReply({ epoch, lineage, renewal, sequence }: Version): Version {
+  return { lineage, epoch, sequence, renewal };
+}
+
+function leaderFacts({ address, electorAddress, id, metadata }: Leader): LeaderReply['leader'] {
+  return { id, address, electorAddress, metadata };
 }
 
 /**

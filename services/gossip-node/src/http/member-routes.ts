@@ -1,16 +1,21 @@
-/** Members and convergence over HTTP: the facts of ListMembers and Convergence. */
-import type { MemberInfo } from '@herald/wire';
+/**
+ * Members and convergence over HTTP: the facts of ListMembers and Convergence. The answers name each field, so that a
+ * field that is added to those messages is not published by accident.
+ */
+import type { ConvergenceAnswer, MemberInfo, MemberStanding } from '@herald/wire';
 import {
   addApiRoute,
   invalidRequest,
   noParameters,
   sendProblem,
+  versionReply,
   versionSchema,
 } from '@herald/program/http';
 import type { HttpRoutes } from '@herald/program/http';
 import { MemberError } from '@herald/member';
 import type { AnsweringMember } from '@herald/member';
 import { limits } from '@herald/core';
+import type { CensusEntry } from '@herald/core';
 import { z } from 'zod';
 import { electionPath, sendUnknownElection } from './parameters.ts';
 
@@ -148,7 +153,7 @@ export function addMemberRoutes(
         return sendProblem(reply.header('retry-after', '1'), 503, undefined, answer.message);
       }
       if (answer.newest === undefined) return sendUnknownElection(reply, params.election);
-      return reply.header('cache-control', 'no-store').send(answer);
+      return reply.header('cache-control', 'no-store').send(convergenceFacts(answer));
     },
   });
 }
@@ -173,8 +178,40 @@ function matches({ contact, facts }: MemberInfo, query: MembersQuery): boolean {
 }
 
 function memberFacts({ contact, facts, inTree, linked, roundTripMs, self }: MemberInfo): object {
-  const roundedFacts = facts && {
-    facts: { ...facts, unreachableForMs: Math.floor(facts.unreachableForMs) },
+  const { address, generation, nodeId, role } = contact;
+  return {
+    nodeId,
+    generation,
+    address,
+    role,
+    linked,
+    self,
+    roundTripMs,
+    inTree,
+    facts: facts && standingFacts(facts),
   };
-  return { ...contact, linked, self, roundTripMs, inTree, ...roundedFacts };
+}
+
+function standingFacts(facts: MemberStanding): object {
+  const { build, metadata, reachability, status, suspected, zone } = facts;
+  const unreachableForMs = Math.floor(facts.unreachableForMs);
+  return { status, reachability, suspected, unreachableForMs, zone, build, metadata };
+}
+
+function convergenceFacts(answer: ConvergenceAnswer): object {
+  const { applied, behind, counted, election, entries, live, newest, nodeId } = answer;
+  return {
+    election,
+    counted,
+    applied,
+    behind: behind.map(entryFacts),
+    entries: entries.map(entryFacts),
+    newest: newest && versionReply(newest),
+    live,
+    nodeId,
+  };
+}
+
+function entryFacts({ ageMs, hops, nodeId, parent, version }: CensusEntry): object {
+  return { nodeId, version: version && versionReply(version), hops, ageMs, parent };
 }

@@ -9,7 +9,7 @@ import { leaderReply } from '@herald/program/http';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { KnownLeader, ServerEvent } from '@herald/program/http';
 import { groupConditions } from '@herald/wire';
-import type { MemberInfo } from '@herald/wire';
+import type { ConditionGroup, MemberInfo } from '@herald/wire';
 import { knownLeaderIn } from '../http/index.ts';
 import type { LeaderSource } from '../http/index.ts';
 import type { ElectorReports } from './elector-reports.ts';
@@ -65,7 +65,7 @@ export class Overview {
     const conditions = groupConditions([
       ...this.#member.conditions.list().map((each) => ({ member: this.#member.nodeId, ...each })),
       ...(this.#reports?.conditions ?? []),
-    ]);
+    ]).map(conditionFacts);
     this.#parts = [
       this.#elections(known),
       { event: 'conditions', data: conditions, key: JSON.stringify(conditions) },
@@ -110,6 +110,11 @@ export function reachableElectors(members: readonly MemberInfo[]): readonly Addr
   return members
     .filter(({ contact, facts }) => contact.role === 'elector' && standingOf(facts) === 'up')
     .map(({ contact }) => contact.address);
+}
+
+function conditionFacts(group: ConditionGroup): object {
+  const { code, elections, members, otherTexts, remedy, severity, text } = group;
+  return { code, severity, members, elections, text, remedy, otherTexts };
 }
 
 function memberFacts({ contact, facts, linked }: MemberInfo): object {
