@@ -195,14 +195,17 @@ export async function startRuntime(
         conditions,
       })
     : undefined;
-  const etcd = new Etcd({
-    endpoints,
+  const session = {
     access: settings.etcd.access,
     callTimeoutMs: settings.etcd.callTimeoutMs,
     ttlMs: ttlSeconds * 1_000,
     random,
     clock,
     openChannel: extras.openChannel,
+  };
+  const etcd = new Etcd({
+    ...session,
+    endpoints,
     onSignIn: (isNeeded) => {
       if (isNeeded) conditions.clear('ETCD_WITHOUT_AUTH');
       else conditions.set('ETCD_WITHOUT_AUTH', { text: conditionKinds.ETCD_WITHOUT_AUTH.begins });
@@ -295,12 +298,14 @@ export async function startRuntime(
   const candidacies = [...loop.campaigns.values()].map(
     (each) => new Candidacy(each, loop, jobs, context),
   );
+  const openEach = (): Etcd[] =>
+    endpoints.map((endpoint) => new Etcd({ ...session, endpoints: [endpoint] }));
   const parts: RuntimeParts = {
     candidacies,
     jobs,
     lastWill,
     loop,
-    raise: (request, by) => raiseLineage({ etcd, gossip, lineageTracker, logger }, request, by),
+    raise: (request, by) => raiseLineage({ ...shared, openEach }, request, by),
     readers: new HistoryReaders(clock, (election) =>
       readHistory({ clusterPath, election, etcd }, clock.dayMs()),
     ),

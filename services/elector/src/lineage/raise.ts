@@ -9,18 +9,18 @@ import { formatVersion, recordStatus, validForMs } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
 import { ElectorError, isElectorError } from '../errors.ts';
-import { isConnectionTrouble } from '../etcd/etcd-errors.ts';
 import type { Etcd, LineageRead } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
+import { replaceMark } from './tracker.ts';
 import type { LineageTracker } from './tracker.ts';
 import { lineageMax, readMark } from './judge.ts';
 
-/** Enough to pass two dead endpoints in a row. */
-const looksMax = 3;
-
 export interface RaiseContext {
   readonly lineageTracker: LineageTracker;
+  /** The elector's own client. */
   readonly etcd: Etcd;
+  /** Opens a new client for each of the elector's endpoints. */
+  readonly openEach: () => readonly Etcd[];
   readonly gossip: Pick<Gossip, 'held' | 'nowMs'>;
   readonly logger: Logger;
 }
@@ -37,14 +37,50 @@ export async function raiseLineage(
   request: RaiseLineageRequest,
   by?: string,
 ): Promise<RaiseAnswer> {
+  const { etcd, lineageTracker } = context;
+  const isRefusing = (): boolean => lineageTracker.refusal !== undefined;
+  // While the elector accepts its etcd, a wrong entry among the endpoints must not be asked.
+  if (!isRefusing()) {
+    const read = await lineageTracker.look(etcd).catch((error: unknown) => {
+      if (!isRefusing()) throw error;
+    });
+    if (read !== undefined && !isRefusing()) return raiseAt(etcd, read, context, request, by);
+  }
+  // An elector that refuses etcd keeps moving between its endpoints, also to dead ones. A client
+  // with one endpoint cannot move, so the mark is written to the etcd from which it was read.
+  const clients = context.openEach();
+  try {
+    const living = await firstToAnswer(clients, lineageTracker.markKey);
+    return await raiseAt(living, await lineageTracker.look(living), context, request, by);
+  } finally {
+    for (const client of clients) client[Symbol.dispose]();
+  }
+}
+
+async function firstToAnswer(clients: readonly Etcd[], markKey: string): Promise<Etcd> {
+  try {
+    return await Promise.any(clients.map((each) => each.readLineage(markKey).then(() => each)));
+  } catch (failed) {
+    const errors: readonly unknown[] = (failed as AggregateError).errors;
+    // A refusal tells more than a dead entry.
+    throw errors.find((error) => isElectorError(error, 'ETCD_REFUSED')) ?? errors[0];
+  }
+}
+
+async function raiseAt(
+  etcd: Etcd,
+  read: LineageRead,
+  context: RaiseContext,
+  request: RaiseLineageRequest,
+  by: string | undefined,
+): Promise<RaiseAnswer> {
   const { lineageTracker, logger } = context;
-  const read = await look(lineageTracker);
   const found = describe(context, read, request);
   if (found.outcome !== 'would-raise' || request.dryRun) return found;
 
   const { lineageBefore, raisedTo, trouble } = found;
-  if (!(await lineageTracker.replaceMark(read, raisedTo))) {
-    const { markKey } = await look(lineageTracker);
+  if (!(await replaceMark(etcd, lineageTracker.markKey, read, raisedTo))) {
+    const { markKey } = await lineageTracker.look(etcd);
     // The mark also changes when an elector records a loss in it. That is no competing raise, so
     // try again.
     if (markKey !== undefined && readMark(markKey.value)?.lost !== undefined) {
@@ -53,23 +89,8 @@ export async function raiseLineage(
     throw new ElectorError('FENCED', 'the lineage was changed at the same time; try again');
   }
   logger.warn({ by, lineageBefore, raisedTo, trouble }, 'lineage raised by an operator');
-  await look(lineageTracker);
+  await lineageTracker.look(etcd);
   return { ...found, outcome: 'raised' };
-}
-
-/**
- * An elector that refuses etcd keeps moving to the next endpoint, so it may be at a dead one. It
- * then does not believe the spares, which belong to another cluster. A failed read moves it on.
- */
-async function look(tracker: LineageTracker): Promise<LineageRead> {
-  for (let count = 1; ; count++) {
-    try {
-      return await tracker.look();
-    } catch (error) {
-      const isAtDeadEndpoint = isElectorError(error) && isConnectionTrouble(error);
-      if (!isAtDeadEndpoint || tracker.refusal === undefined || count === looksMax) throw error;
-    }
-  }
 }
 
 function describe(

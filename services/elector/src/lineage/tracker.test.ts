@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { compareVersions, parseNodeId } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
-import { eventually, takeFreePorts } from '@herald/testbed';
+import { eventually, startEtcd, takeFreePorts, TcpProxy } from '@herald/testbed';
 import { election } from '../test-support/contest.ts';
 import { order, Scene } from '../test-support/lineage-scene.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
@@ -185,16 +185,28 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     scene.assertForwardOnly();
   });
 
-  test('succeeds at an elector that has a dead endpoint, wherever it is in its list', async () => {
+  test('succeeds at an elector that has dead endpoints, wherever it is in its list', async () => {
     await using scene = await Scene.start();
-    const [port] = await takeFreePorts(1);
-    const moreEndpoints = [`http://127.0.0.1:${port}`];
-    const a = await scene.join('a', { moreEndpoints });
+    const moreEndpoints = (await takeFreePorts(6)).map((port) => `http://127.0.0.1:${port}`);
+    const a = await scene.join('a', { moreEndpoints, random: () => 0 });
     await scene.leader();
     await scene.etcd.restore(await scene.etcd.snapshot());
     await scene.untilAllRefuse(/it belongs to cluster|marked by/);
-    // Its own reads move it between the endpoints while the last record expires.
+    // Each of its own reads at the living endpoint sends it on to the dead ones.
     assert.equal((await scene.raise(a)).raisedTo, 1);
+    await scene.leader();
+  });
+
+  test('leaves a leader alone that has another etcd among its endpoints', async () => {
+    await using scene = await Scene.start();
+    await using other = await startEtcd();
+    await using slow = await TcpProxy.start(scene.etcd.endpoint);
+    const endpoints = { endpoint: slow.endpoint, moreEndpoints: [other.endpoint] };
+    const a = await scene.join('a', { ...endpoints, random: () => 0, ttlSeconds: 60 });
+    const { epoch } = (await scene.leader()).candidacy;
+    slow.set({ kind: 'delay', delayMs: 100 });
+    assert.equal((await a.runtime.raiseLineage(order)).outcome, 'not-needed');
+    assert.deepEqual([a.candidacy.isLeader(), a.candidacy.epoch], [true, epoch]);
   });
 
   test('succeeds only once if two requests arrive together', async () => {

@@ -175,13 +175,14 @@ export class LineageTracker {
     perform: () => Promise<Read>,
     limits?: CallLimits,
   ): Promise<(Read & { readonly lineage: number }) | undefined> {
+    const { etcd } = this.#options;
     const before = this.#before();
     const read = await perform();
     const verdict = judgeLineage(read, before);
     if (this.#isOvertaken(verdict, before)) return undefined;
     const isDoubtful = this.#isDoubtful(verdict);
-    if (isDoubtful) await this.#settleDoubt(read, verdict, limits);
-    else this.#take(read, verdict, before);
+    if (isDoubtful) await this.#settleDoubt(read, verdict, etcd, limits);
+    else this.#take(read, verdict, before, etcd);
     if (this.#refusal !== undefined) throw this.#error();
     if (isDoubtful) {
       const message = `etcd answered with old data, of revision ${read.revision}`;
@@ -194,11 +195,12 @@ export class LineageTracker {
   /**
    * Reads etcd's history mark. If the read shows a loss, `refusal` reports it afterwards.
    *
+   * @param etcd The client for this read, and for the calls that follow from it.
    * @throws ElectorError when etcd cannot be reached
    */
-  async look(): Promise<LineageRead> {
+  async look(etcd: Etcd): Promise<LineageRead> {
     const before = this.#before();
-    return this.#judge(await this.#options.etcd.readLineage(this.markKey), before);
+    return this.#judge(await etcd.readLineage(this.markKey), before, etcd);
   }
 
   /**
@@ -208,8 +210,9 @@ export class LineageTracker {
    * @throws ElectorError when etcd cannot be reached
    */
   async catchUp(): Promise<void> {
+    const { etcd } = this.#options;
     const before = this.#before();
-    await this.#judge(await this.#options.etcd.readLineageThroughLog(this.markKey), before);
+    await this.#judge(await etcd.readLineageThroughLog(this.markKey), before, etcd);
   }
 
   /**
@@ -242,11 +245,6 @@ export class LineageTracker {
     });
   }
 
-  /** See the function `replaceMark`. */
-  replaceMark(read: LineageRead, lineage: number): Promise<boolean> {
-    return replaceMark(this.#options.etcd, this.markKey, read, lineage);
-  }
-
   /**
    * The first read of etcd. Writes a mark if etcd is new, and refuses etcd if it contradicts what
    * is already known.
@@ -266,10 +264,10 @@ export class LineageTracker {
         return this.open(0, signal);
       }
       // If another elector writes its mark first, that one counts.
-      await this.replaceMark(first, 0);
+      await replaceMark(etcd, this.markKey, first, 0);
       return this.open();
     }
-    const read = await this.#judge(first, before);
+    const read = await this.#judge(first, before, etcd);
     // The start succeeds despite a refusal, so that an operator can send this elector the raise
     // command. `herald once` exits instead, and must first have told those that start later.
     if (this.#refusal !== undefined) return this.#marking;
@@ -278,7 +276,8 @@ export class LineageTracker {
     // Earlier builds write the mark without the surplus (`judge.ts`). Add it, or a restore of etcd
     // under the same flags would go unnoticed.
     const isIncomplete = readMark(read.markKey?.value ?? '')?.surplus === undefined;
-    if (isIncomplete && read.raftLog !== undefined) await this.replaceMark(read, this.lineage);
+    if (isIncomplete && read.raftLog !== undefined)
+      await replaceMark(etcd, this.markKey, read, this.lineage);
   }
 
   /** A snapshot of what is known before a read begins. The read is compared with it. */
@@ -295,11 +294,11 @@ export class LineageTracker {
   }
 
   /** @returns the read to rely on: `read` itself, or a second read if `read` suggested a loss */
-  async #judge(read: LineageRead, before: KnownBefore): Promise<LineageRead> {
+  async #judge(read: LineageRead, before: KnownBefore, etcd: Etcd): Promise<LineageRead> {
     const verdict = judgeLineage(read, before);
     if (this.#isOvertaken(verdict, before)) return read;
-    if (this.#isDoubtful(verdict)) return this.#settleDoubt(read, verdict);
-    this.#take(read, verdict, before);
+    if (this.#isDoubtful(verdict)) return this.#settleDoubt(read, verdict, etcd);
+    this.#take(read, verdict, before, etcd);
     return read;
   }
 
@@ -332,9 +331,9 @@ export class LineageTracker {
   async #settleDoubt(
     discarded: LineageRead,
     { kind }: LineageVerdict,
+    etcd: Etcd,
     limits?: CallLimits,
   ): Promise<LineageRead> {
-    const { etcd } = this.#options;
     // Switch to another etcd member, because one that lags would give the same stale answer again.
     if (this.#doubt === undefined) etcd.distrust();
     // Only another sign of a loss renews the doubt. Otherwise overlapping reads would never end it.
@@ -354,22 +353,22 @@ export class LineageTracker {
       verdict = judgeLineage({ ...read, raftLog: doubt.read.raftLog }, before);
     }
     if (verdict.kind === 'accepted' && verdict.accepted.lineage === this.lineage) {
-      verdict = (await this.#missingWrite(limits)) ?? verdict;
+      verdict = (await this.#missingWrite(etcd, limits)) ?? verdict;
     }
     const isElsewhere = verdict.kind === 'lost' && verdict.isElsewhere;
     if (this.#doubt === doubt && !isElsewhere) this.#doubt = undefined;
-    if (!this.#isOvertaken(verdict, before)) this.#take(read, verdict, before);
+    if (!this.#isOvertaken(verdict, before)) this.#take(read, verdict, before, etcd);
     return read;
   }
 
   /**
    * Looks up the witness, because the revision of a restored etcd can catch up between two reads.
    */
-  async #missingWrite(limits?: CallLimits): Promise<LineageVerdict | undefined> {
+  async #missingWrite(etcd: Etcd, limits?: CallLimits): Promise<LineageVerdict | undefined> {
     const { lineage } = this;
     const witness = this.#witness;
     if (witness === undefined) return undefined;
-    if ((await this.#options.etcd.hasWrite(witness, limits)) !== false) return undefined;
+    if ((await etcd.hasWrite(witness, limits)) !== false) return undefined;
     const detail = `its revision went back, and the write of revision ${witness.modRevision} is missing`;
     return { kind: 'lost', detail, isElsewhere: false, lineage };
   }
@@ -380,7 +379,7 @@ export class LineageTracker {
   }
 
   /** Acts on a verdict that needs no further confirmation. */
-  #take(read: LineageRead, verdict: LineageVerdict, { gossip }: KnownBefore): void {
+  #take(read: LineageRead, verdict: LineageVerdict, { gossip }: KnownBefore, etcd: Etcd): void {
     if (verdict.kind === 'accepted' && this.#accept(verdict.accepted)) {
       if (gossip?.lineage === this.lineage) void this.remember(gossip.epoch);
       if (read.markKey !== undefined) this.#noteWrite(read.markKey);
@@ -390,7 +389,7 @@ export class LineageTracker {
     // An elector marks a new etcd when it starts, so a mark that is missing now has been removed.
     if (verdict.kind === 'unmarked') this.#refuse({ ...wiped, lineage: this.lineage });
     if (verdict.kind === 'lost') this.#refuse(verdict);
-    this.#markAsLost(read);
+    this.#markAsLost(read, etcd);
   }
 
   /**
@@ -442,13 +441,13 @@ export class LineageTracker {
     for (const listener of this.#listeners) listener();
   }
 
-  #markAsLost({ markKey }: LineageRead): void {
+  #markAsLost({ markKey }: LineageRead, etcd: Etcd): void {
     const refusal = this.#refusal;
     const mark = markKey && readMark(markKey.value);
     // Never write to another cluster, because it may belong to other users.
     const isToTell = refusal?.isElsewhere === false && mark?.lost === undefined;
     if (!isToTell || this.#marking !== undefined) return;
-    const { etcd, logger } = this.#options;
+    const { logger } = this.#options;
     const lineage = Math.max(refusal.lineage, mark?.lineage ?? 0);
     const value = formatLostMark(lineage, refusal.detail);
     this.#marking = etcd
