@@ -1,5 +1,6 @@
 /** The node service of real members, asked over gRPC on loopback. */
 import assert from 'node:assert/strict';
+import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
@@ -8,7 +9,7 @@ import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import { parseAddress } from '@herald/core';
 import type { parseElectionName } from '@herald/core';
 import { eventually, listenOnLoopback } from '@herald/testbed';
-import { addNodeService, channelOptions, NodeClient } from '@herald/wire';
+import { addNodeService, channelOptions, NodeClient, nodeService } from '@herald/wire';
 import type { GetLeaderRequest, LeaderAnswer, ListMembersRequest, MemberList } from '@herald/wire';
 import type { Member } from './member.ts';
 import { nodeServiceHandlers, nodeWatchesMax, watchSilenceMs } from './node-service.ts';
@@ -276,12 +277,37 @@ test('watches are bounded, and one that ends makes room', async () => {
   open[1]?.cancel();
 });
 
-test('a connection that carries all watches of a node has room for other requests', async () => {
+test('a connection that carries all watches of a node has room for other requests', async (t) => {
   await using asked = await startAsked('node-a');
-  const request = { ...watchRequest, includeRenewals: false };
-  for (let count = 0; count < nodeWatchesMax; count++) collect(asked.client.watchLeader(request));
-  await eventually('all watches', () => asked.member.stats().watchers === nodeWatchesMax);
-  assert.equal((await getLeader(asked.client, {})).status, 'unknown');
+  // Both ends share this event loop. So many calls of grpc-js in one turn could block it for longer
+  // than a ping may take, which drops the connection. Plain HTTP/2 streams cost far less.
+  const session = connectHttp2(`http://${asked.member.address}`);
+  t.after(() => session.destroy());
+  const errors: unknown[] = [];
+  session.on('error', (error) => errors.push(error));
+  let answerCount = 0;
+  const send = (path: string, message: Buffer): void => {
+    const head = Buffer.alloc(5);
+    head.writeUInt32BE(message.length, 1);
+    session
+      .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
+      .on('error', (error) => errors.push(error))
+      .once('data', () => answerCount++)
+      .end(Buffer.concat([head, message]));
+  };
+  const untilAnswered = (count: number) =>
+    eventually(`${count} answers`, () => {
+      assert.deepEqual(errors.slice(0, 1), []);
+      return answerCount === count;
+    });
+  const { getLeader: get, watchLeader: watch } = nodeService;
+  for (let count = 1; count <= nodeWatchesMax; count++) {
+    send(watch.path, watch.requestSerialize(watchRequest));
+    if (count % 128 === 0) await untilAnswered(count);
+  }
+  assert.equal(asked.member.stats().watchers, nodeWatchesMax);
+  send(get.path, get.requestSerialize({ election: testElection, minVersion: undefined }));
+  await untilAnswered(nodeWatchesMax + 1);
 });
 
 test('the watch of a client that vanishes silently ends', async () => {
