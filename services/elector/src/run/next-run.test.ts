@@ -1,7 +1,8 @@
 /** The shell that starts before a run is claimed. `limits.slow.test.ts` has real limits. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import childProcess, { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
@@ -58,6 +59,25 @@ test('a check that answers after its leadership leaves no shell', async (t) => {
   assert.equal(await next.prepare(() => undefined, over.signal), undefined);
   await noShell();
   assert.ok(!existsSync(file));
+});
+
+test('a shell that ends before its gate is an obstacle, so a standby gets the run', async (t) => {
+  const { next, over } = await newRun(t);
+  // At a limit on memory or processes, a shell can be spawned and still fail while it starts.
+  const { spawn } = childProcess;
+  const failing = t.mock.method(
+    childProcess,
+    'spawn',
+    (shell: string, _: unknown, options: object) => spawn(shell, ['-c', 'exit 2'], options),
+  );
+  syncBuiltinESMExports();
+  const obstacle = await next
+    .prepare(() => undefined, over.signal)
+    .finally(() => {
+      failing.mock.restore();
+      syncBuiltinESMExports();
+    });
+  assert.match(obstacle ?? 'none', /^its command cannot be started \(its shell ended at once\)/);
 });
 
 test('a shell that was killed while it waited is replaced', async (t) => {

@@ -12,6 +12,7 @@ import { eventually, needsLinux, patienceMs, processRuns, temporaryFolder } from
 import { Conditions } from '@herald/wire';
 import { allOf, failedCheck, healthOf } from '../campaign/health.ts';
 import type { Checker, FailedCheck } from '../campaign/health.ts';
+import { ProcessSession } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';
 import { ProbeOutput, shellName } from './probe-output.ts';
 import { Probe } from './probe.ts';
@@ -109,6 +110,19 @@ test('a late probe is gone with all its groups before the next one starts', { sk
     return lines().length >= 2;
   });
   await allGone(lines());
+});
+
+test('no probe starts while a killed one outlasts SIGKILL', async (t) => {
+  const { ask, variables } = await setUp(t, '$PROBE', 200);
+  variables['PROBE'] = 'sleep 600';
+  // Only a hung disk or another user can do that to a real process.
+  const isAlive = t.mock.method(ProcessSession.prototype, 'isAlive', () => true);
+  const kill = t.mock.method(ProcessSession.prototype, 'kill');
+  await eventually('a killed probe', async () => (await ask()) && kill.mock.callCount() > 0);
+  variables['PROBE'] = 'true';
+  assert.match((await ask())?.what ?? 'passed', /has outlasted SIGKILL$/);
+  isAlive.mock.restore();
+  await eventually('a probe that passes', async () => (await ask()) === undefined);
 });
 
 test('probes never overlap', async (t) => {

@@ -70,6 +70,13 @@ export const lists = [
     ],
   },
   {
+    file: 'stream-ending.ts',
+    tests: ['./term'],
+    edits: [
+      ['P12.7', 'a stream that begins after the cut goes on', "this.#stage === 'cut'", 'false'],
+    ],
+  },
+  {
     file: 'term.ts',
     tests: ['../guard/stream-ending'],
     edits: [

@@ -174,3 +174,15 @@ test('only a caller that names this leadership counts as its caller', () => {
   term.ticket.noteCaller({ lineage: 1, epoch: 7n });
   assert.equal(term.ticket.calledAtMs, 0);
 });
+
+test('P12.7: a stream that begins after the cut is cut at once, and delays nothing', () => {
+  const { lease, term } = lead();
+  lease.end('lease-lost');
+  const calls: string[] = [];
+  term.streams.add({
+    mute: () => calls.push('mute'),
+    written: () => 0,
+    cut: () => calls.push('cut'),
+  });
+  assert.deepEqual([calls, term.streams.isEmpty], [['cut'], true]);
+});
