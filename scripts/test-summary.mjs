@@ -1,4 +1,4 @@
-/** The summary of a test run: its slowest files, the tests that were skipped, and its totals. */
+/** The summary of a test run: its slowest files, the tests that were skipped or failed, and its totals. */
 import { relative } from 'node:path';
 import { isTestFile } from './test-progress.mjs';
 import { isAllowedSkip } from './test-skips.mjs';
@@ -8,20 +8,28 @@ const SLOWEST_FILES = 10;
 export class TestSummary {
   hasFailed = false;
   #isCi;
+  #repeat;
   #totals = new Map();
-  #skipped = [];
+  #skipped = new Set();
+  /** For each test that has failed, the first line of each of its errors. */
+  #failures = new Map();
   #secondsByFile = new Map();
 
-  /** @param {{ isCi: boolean }} options In CI, a skipped test is a failure unless `test-skips.mjs` lists it. */
-  constructor({ isCi }) {
+  /**
+   * @param {object} options
+   * @param {boolean} options.isCi In CI, a skipped test is a failure unless `test-skips.mjs` lists it.
+   * @param {number} [options.repeat] How often each file runs.
+   */
+  constructor({ isCi, repeat = 1 }) {
     this.#isCi = isCi;
+    this.#repeat = repeat;
   }
 
   /** Passes on the events of one `run` of `node:test`, except its totals. */
   async *record(events) {
     for await (const event of events) {
       const { details, file, message, name, skip, todo } = event.data;
-      if (event.type === 'test:fail') this.hasFailed = true;
+      if (event.type === 'test:fail') this.#fail(event.data);
       if (event.type === 'test:pass' && (skip ?? todo ?? false) !== false) {
         const reason =
           [skip, todo].find((each) => each?.length > 0) ?? 'NOT RUN, and no reason is given';
@@ -45,10 +53,22 @@ export class TestSummary {
     const isFailure = this.#isCi && !isAllowedSkip(test);
     this.hasFailed ||= isFailure;
     const verdict = isFailure ? 'FAILED, scripts/test-skips.mjs does not allow this: ' : '';
-    this.#skipped.push(`${verdict}${test.reason}: ${test.name}`);
+    this.#skipped.add(`${verdict}${test.reason}: ${test.name}`);
+  }
+
+  #fail({ details: { error }, file = '', name }) {
+    this.hasFailed = true;
+    if (error.failureType === 'subtestsFailed') return;
+    const test = `${relative('.', file)}: ${name}`;
+    const [reason] = String(error.cause?.message ?? error.message).split('\n');
+    this.#failures.set(test, [...(this.#failures.get(test) ?? []), reason]);
   }
 
   lines() {
+    const failures = [...this.#failures].flatMap(([test, reasons]) => [
+      `failed ${reasons.length} of ${this.#repeat} times: ${test}`,
+      ...Array.from(new Set(reasons), (reason) => `    ${reason}`),
+    ]);
     const slowest = [...this.#secondsByFile]
       .sort(([, a], [, b]) => b - a)
       .slice(0, SLOWEST_FILES)
@@ -56,6 +76,7 @@ export class TestSummary {
     return [
       ...(slowest.length > 1 ? ['the slowest files:', ...slowest] : []),
       ...this.#skipped,
+      ...failures,
       ...Array.from(this.#totals, (total) => total.join(' ')),
     ];
   }

@@ -10,11 +10,12 @@ async function summaryOf(t, options, sources) {
   for (const [name, source] of Object.entries(sources)) {
     writeFileSync(join(cwd, name), `import { describe, it } from 'node:test';\n${source}`);
   }
+  const files = Array.from({ length: options.repeat ?? 1 }, () => Object.keys(sources)).flat();
   const runner = `
     import { run } from 'node:test';
     import { TestSummary } from ${JSON.stringify(import.meta.resolve('./test-summary.mjs'))};
     const summary = new TestSummary(${JSON.stringify(options)});
-    for await (const _ of summary.record(run({ files: ${JSON.stringify(Object.keys(sources))} })));
+    for await (const _ of summary.record(run({ files: ${JSON.stringify(files)} })));
     console.log(JSON.stringify({ hasFailed: summary.hasFailed, text: summary.lines().join('\\n') }));`;
   writeFileSync(join(cwd, 'runner.mjs'), runner);
   const { stdout } = await runProgram([process.execPath, 'runner.mjs'], { cwd, env: {} });
@@ -64,4 +65,22 @@ it('outside CI, a skip passes and a failure does not', async (t) => {
     (await summaryOf(t, { isCi: false }, { 'a.test.mjs': source })).hasFailed;
   assert.equal(await fails(`it.skip('a');`), false);
   assert.equal(await fails(`it('a', () => { throw new Error(); });`), true);
+});
+
+it('the summary of a repeated run says how often each test failed, and why', async (t) => {
+  const source = `import { mkdirSync } from 'node:fs';
+    describe('suite', () => {
+      it('passes', () => {});
+      it('passes only once', () => mkdirSync('taken'));
+    });`;
+  const { hasFailed, text } = await summaryOf(
+    t,
+    { isCi: false, repeat: 3 },
+    { 'flaky.test.mjs': source },
+  );
+  assert.equal(hasFailed, true);
+  assert.deepEqual(text.match(/^(failed| {4}).*/gm), [
+    'failed 2 of 3 times: flaky.test.mjs: passes only once',
+    "    EEXIST: file already exists, mkdir 'taken'",
+  ]);
 });

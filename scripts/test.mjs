@@ -9,6 +9,8 @@
  * Tests in a folder `containers` need a Docker engine. If none answers, the summary says so, as it does of each test
  * that was skipped because something cannot be had here.
  *
+ * `--repeat N` runs each file N times, several at once, and ends with how often each test failed.
+ *
  * `--ci SCRIPT` selects the files of that script in `.ci/`, and fails on each skip that `test-skips.mjs` does not list.
  */
 import { spawnSync } from 'node:child_process';
@@ -59,9 +61,11 @@ const options = {
   slow: { type: 'boolean' },
   verbose: { type: 'boolean' },
   ci: { type: 'string' },
+  repeat: { type: 'string', default: '1' },
   except: { type: 'string', multiple: true, default: [] },
 };
-const usage = 'npm test -- [--slow | --all] [--verbose] [--ci SCRIPT] [--except FILTER] [FILTER …]';
+const usage =
+  'npm test -- [--slow | --all] [--verbose] [--repeat N] [--ci SCRIPT] [--except FILTER] [FILTER …]';
 const { values, positionals: filters } = readFlags(usage, { options, allowPositionals: true });
 
 const isFast = !values.all && !values.slow;
@@ -72,6 +76,12 @@ if (values.ci !== undefined && !ciScripts.includes(values.ci)) {
   console.error(`test: --ci must be one of ${ciScripts.join(', ')}`);
   process.exit(2);
 }
+
+if (!/^[1-9]\d{0,3}$/.test(values.repeat)) {
+  console.error('test: --repeat must be a whole number from 1 to 9999');
+  process.exit(2);
+}
+const repeat = Number(values.repeat);
 
 const files = testFiles()
   .filter((path) => values.all || path.includes('.slow.') === (values.slow ?? false))
@@ -116,7 +126,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt
 
 // A run that does not reach its summary has failed.
 process.exitCode = 1;
-const shown = values.verbose ? results() : withoutPasses(results(), { fileCount: files.length });
+const fileCount = files.length * repeat;
+const shown = values.verbose ? results() : withoutPasses(results(), { fileCount });
 Readable.from(shown).compose(new spec()).pipe(process.stdout);
 
 /** One file for each process to start. */
@@ -150,12 +161,13 @@ function writeEntry(paths) {
 
 /** Yields the events of all rounds, and one summary at the end. */
 async function* results() {
-  const summary = new TestSummary({ isCi: values.ci !== undefined });
+  const summary = new TestSummary({ isCi: values.ci !== undefined, repeat });
   for (const { entries, concurrency } of rounds) {
     if (entries.length === 0) continue;
     const { signal } = interruption;
     const timeout = isFast ? TIMEOUT_MS.fast : TIMEOUT_MS.slow;
-    yield* summary.record(run({ files: entries, concurrency, timeout, signal }));
+    const repeated = Array.from({ length: repeat }, () => entries).flat();
+    yield* summary.record(run({ files: repeated, concurrency, timeout, signal }));
   }
   for (const file of hasEngine ? [] : inContainers) {
     summary.skip({ file, name: file, reason: 'NOT RUN, since no Docker engine answers' });
