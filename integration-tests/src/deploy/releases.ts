@@ -8,6 +8,7 @@ export interface ReleasedBuild {
 
 /** The newest is first. */
 export const releases = [
+  { version: '0.7.0', commit: '1e02886e' },
   { version: '0.6.0', commit: 'e06b860e' },
   { version: '0.5.0', commit: 'b7a36701' },
   { version: '0.4.0', commit: '6422eba0' },
