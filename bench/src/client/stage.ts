@@ -59,10 +59,10 @@ export class Stage implements AsyncDisposable {
     this.#programs.push(node);
     const target = { address: { grpc, http, dns }[protocol], keys, seed };
     const caller = await this.#caller(protocol, target);
-    await eventually('the node knows the leader', async () => {
+    await eventually('the node knows the leader', async (note) => {
       if (!node.isRunning) throw new Error(`the node has ended: ${node.stderr}`);
       const url = `http://${http}/v1/elections/${election}/leader`;
-      return (await fetch(url).catch(() => undefined))?.ok === true;
+      return (await fetch(url).catch(note))?.ok === true;
     });
     return { caller, serverPid: node.pid, ...(protocol === 'dns' && { perSecondMax: 1_000 }) };
   }

@@ -48,11 +48,11 @@ test('P9: HAProxy learns host and port of each leader from DNS', async (t) => {
       ...['--election', `payments=${host}:${port}`, '--listen', `127.0.0.1:${grpc}`],
       ...['--etcd', String(etcd.endpoints[0]), '--dns-listen', `127.0.0.1:${dns}`],
     ]);
-    await eventually(`HAProxy to reach ${host}:${port}`, async () => {
+    await eventually(`HAProxy to reach ${host}:${port}`, async (note) => {
       assert.ok(haproxy.isRunning, haproxy.stderr);
       assert.ok(elector.isRunning, elector.stderr);
       const answer = fetch(`http://127.0.0.1:${front}/`).then((response) => response.text());
-      return (await answer.catch(String)) === host;
+      return (await answer.catch(note)) === host;
     });
   }
 });

@@ -64,13 +64,10 @@ export async function startHaproxy(
   const path = join(folder.path, file);
   await writeFile(path, edit(configuration));
   const program = startProgram(['haproxy', '-db', '-f', path]);
-  await eventually('HAProxy to listen', () => {
+  await eventually('HAProxy to listen', (note) => {
     assert.ok(program.isRunning, program.stderr);
     const socket = connect(port, '127.0.0.1');
-    return once(socket, 'connect').then(
-      () => socket.destroy(),
-      () => false,
-    );
+    return once(socket, 'connect').then(() => socket.destroy(), note);
   });
   return {
     port,

@@ -140,13 +140,10 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
         const words = ['main.js', etcd.endpoint, cluster, seeds[at]!, ports[at]!];
         const copy = startProgram([process.execPath, ...words], { cwd: folder.path });
         copies[at] = copy;
-        await eventually('the copy listens', () => {
+        await eventually('the copy listens', (note) => {
           assert.ok(copy.isRunning, copy.describeEnd());
           const probe = connect(Number(ports[at]), '127.0.0.1');
-          return once(probe, 'connect').then(
-            () => probe.destroy(),
-            () => false,
-          );
+          return once(probe, 'connect').then(() => probe.destroy(), note);
         });
       };
       await start(0);

@@ -45,7 +45,7 @@ async function startContainer(image: string): Promise<ChosenEtcd> {
     .withStartupTimeout(patienceMs)
     .start();
   const answer = (): Promise<Response> =>
-    eventually('etcd to answer', () => fetch(`${endpoint}/version`).catch(() => undefined));
+    eventually('etcd to answer', (note) => fetch(`${endpoint}/version`).catch(note));
   const { etcdserver } = (await (await answer()).json()) as { etcdserver: string };
   return {
     endpoint,

@@ -66,7 +66,7 @@ test("DNS and xDS give another machine the leader's real address", async () => {
   const resolver = new Resolver();
   resolver.setServers([`${app.address}:8600`]);
   const name = 'payments.default.herald';
-  const found = await eventually('an answer', () => resolver.resolve4(name).catch(() => undefined));
+  const found = await eventually('an answer', (note) => resolver.resolve4(name).catch(note));
   assert.deepEqual(found, [app.address]);
   assert.ok((await askXds('app-1:7410')).includes(app.address));
 

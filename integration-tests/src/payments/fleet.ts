@@ -47,9 +47,9 @@ export class Copy {
   async start(): Promise<void> {
     const options = { name: this.address, env: this.#env };
     this.programs.push(startProgram([process.execPath, join(example, 'dist/main.js')], options));
-    await eventually(`${this.address} to be ready`, async () => {
+    await eventually(`${this.address} to be ready`, async (note) => {
       if (!this.program.isRunning) throw new Error(this.program.describeEnd());
-      const response = await fetch(`http://${this.address}/readyz`).catch(() => undefined);
+      const response = await fetch(`http://${this.address}/readyz`).catch(note);
       return response?.ok;
     });
   }

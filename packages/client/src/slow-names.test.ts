@@ -108,7 +108,7 @@ test('a channel recovers from a name that was not found, and skips a dead addres
   void answer('brief.test', failure('ENOTFOUND'));
   await assert.rejects(ask(), /host brief.test is unknown/);
   void answer('brief.test', ['::1', '127.0.0.1']);
-  await eventually('an answer', () => ask().catch(() => false));
+  await eventually('an answer', (note) => ask().catch(note));
 });
 
 test('a channel moves when the late answer differs from the last one', async (t) => {

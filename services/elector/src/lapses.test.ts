@@ -115,13 +115,10 @@ test('a state folder that fails later is reported once', async () => {
   await using elector = await start({ state });
   await leads(elector);
   // A write in progress can make the folder again.
-  await eventually('a file in its place', () =>
+  await eventually('a file in its place', (note) =>
     rm(state, { recursive: true, force: true })
       .then(() => writeFile(state, ''))
-      .then(
-        () => true,
-        () => false,
-      ),
+      .then(() => true, note),
   );
   await leadAgain(elector);
   await leadAgain(elector);

@@ -89,13 +89,10 @@ export function haproxy(name: 'haproxy.cfg' | 'haproxy-http.cfg'): StartProxy {
     const file = join(folder, `${port}-${name}`);
     await writeFile(file, configuration);
     const program = startProgram(['haproxy', '-db', '-f', file]);
-    await eventually('haproxy to listen', () => {
+    await eventually('haproxy to listen', (note) => {
       if (!program.isRunning) throw new TestbedError('failed', `haproxy ended: ${program.stderr}`);
       const socket = connect(port, '127.0.0.1');
-      return once(socket, 'connect').then(
-        () => socket.destroy(),
-        () => false,
-      );
+      return once(socket, 'connect').then(() => socket.destroy(), note);
     });
     return program;
   };

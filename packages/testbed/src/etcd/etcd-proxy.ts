@@ -35,9 +35,9 @@ export async function startEtcdProxy({ endpoints, source }: EtcdServer): Promise
     await program.stop({ signal: 'SIGKILL' });
   };
   try {
-    await eventually('the proxy to answer', async () => {
+    await eventually('the proxy to answer', async (note) => {
       if (program.exit !== undefined) throw new TestbedError('failed', program.describeEnd());
-      return (await etcdctl(endpoint, 'get', 'x').catch(() => undefined)) !== undefined;
+      return (await etcdctl(endpoint, 'get', 'x').catch(note)) !== undefined;
     });
   } catch (error) {
     await end();

@@ -70,8 +70,8 @@ describe('an etcd', () => {
     assert.equal(await isLearner(), false);
     // The promoted member counts towards the quorum.
     await etcd.members.find((member) => member !== lost)?.stop('SIGKILL');
-    await eventually('the key at the new member', async () => {
-      return (await readKeys(lost.clientEndpoint, 'a').catch(() => [])).length === 1;
+    await eventually('the key at the new member', async (note) => {
+      return (await readKeys(lost.clientEndpoint, 'a').catch(note))?.length === 1;
     });
   });
 

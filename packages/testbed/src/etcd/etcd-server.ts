@@ -361,11 +361,11 @@ export class EtcdServer extends EtcdCluster {
   ): Promise<void> {
     const { clientUrl, name, peerUrl } = this.#placeOf(member);
     const others = this.endpoints.filter((endpoint) => endpoint !== clientUrl).join(',');
-    await eventually(`etcd to change its member ${name}`, async () => {
+    await eventually(`etcd to change its member ${name}`, async (note) => {
       const lines = (await this.#ctl(others, ['member', 'list'])).split('\n');
       const listed = lines.map((line) => line.split(', ')).find((each) => each.includes(peerUrl));
       if (isDone(listed)) return true;
-      await this.#ctl(others, ['member', ...words(listed?.[0] ?? '')]).catch(() => undefined);
+      await this.#ctl(others, ['member', ...words(listed?.[0] ?? '')]).catch(note);
       return false;
     });
   }

@@ -41,6 +41,6 @@ test('a token that edits have voided twice keeps its connection, and the error n
     return !isUnreachable(error);
   });
   assert.equal(edits, 2);
-  await eventually('a new token', () => read(false).catch(() => undefined));
+  await eventually('a new token', (note) => read(false).catch(note));
   assert.ok(session.isOpen(connection));
 });

@@ -282,12 +282,12 @@ describe('a job', { concurrency: 4 }, () => {
     const ending = new AbortController();
     other.candidacy.schedule(yearly, () => undefined, { signal: ending.signal });
     ending.abort();
-    await eventually('room for another', () => {
+    await eventually('room for another', (note) => {
       try {
         other.candidacy.schedule('@hourly', () => undefined);
         return true;
-      } catch {
-        return false;
+      } catch (error) {
+        return note(error);
       }
     });
   });
