@@ -160,9 +160,10 @@ describe('an elector survives any value from', () => {
     });
     for (const [name, { title, calls }] of all) {
       await eventually(`a second check that ${title}`, () => calls() > 1);
-      await eventually(`the report of a check that ${title}`, () =>
-        elector.election(name).trouble.startsWith('the health check failed: '),
-      );
+      await eventually(`the report of a check that ${title}`, (note) => {
+        const { trouble } = elector.election(name);
+        return trouble.startsWith('the health check failed: ') || note(trouble);
+      });
     }
   });
 

@@ -2,7 +2,7 @@
 export { counted } from './counted.ts';
 export { assert, assertNever } from './assert.ts';
 export { brandErrors, describeGiven, InvalidValueError } from './errors.ts';
-export { isInstance, messageOf, tryRead } from './thrown.ts';
+export { inOneLine, isInstance, messageOf, tryRead } from './thrown.ts';
 export { visibleJson, visibleLines, visibleText } from './visible-text.ts';
 export { linkId, parseAddress, parseClusterName, parseElectionName, parseNodeId } from './ids.ts';
 export type { Address, ClusterName, ElectionName, LinkId, NodeId } from './ids.ts';

@@ -48,3 +48,9 @@ export function messageOf(thrown: unknown): string {
     text.length > messageCharactersMax ? `${text.slice(0, half)}…${text.slice(-half)}` : text;
   return kept.replace(/\p{Cs}/gu, '\ufffd');
 }
+
+/** Replaces each line break, with the white space around it, by one space. */
+export function inOneLine(text: string): string {
+  // A pattern that looks for the line break itself takes quadratic time on many spaces without one.
+  return text.replace(/\s+/g, (space) => (space.includes('\n') ? ' ' : space));
+}

@@ -1,5 +1,5 @@
 /** The one error class of this package. */
-import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
+import { brandErrors, inOneLine, InvalidValueError, messageOf } from '@herald/core';
 import { WireError } from '@herald/wire';
 
 /**
@@ -89,5 +89,5 @@ export function checked<T>(read: () => T, field = 'options'): T {
 
 /** The error's message on one line, for logs and `Status`. */
 export function describeTrouble(error: unknown): string {
-  return messageOf(error).replace(/\s*\n\s*/g, ' ');
+  return inOneLine(messageOf(error));
 }
