@@ -42,12 +42,11 @@ export function leaderless(state: ClusterState): readonly Problem[] {
     hidden = [],
   } = state;
   if (named !== undefined && state.elections.length === 1 && isUnheardOf(named, state)) {
-    return [
-      {
-        problem: `no member that answered has heard of election ${named.election}`,
-        remedy: adviseOnUnheard(hidden),
-      },
-    ];
+    // A late count leaves open whether the election has existed, so nobody is told to start it.
+    const problem = named.isCountLate
+      ? `nobody leads ${named.election}`
+      : `no member that answered has heard of election ${named.election}`;
+    return [{ problem, remedy: adviseOnUnheard(hidden) }];
   }
   const vacant = state.elections.filter(({ status }) => status !== 'current');
   // An outage of etcd can leave a thousand elections without a leader, so elections with the same problem share one report.
@@ -66,11 +65,8 @@ export function leaderless(state: ClusterState): readonly Problem[] {
 }
 
 /** Members keep the last record of an election after its electors have gone, so they count it in `news`. */
-function isUnheardOf(
-  { election, isCountLate, news, status }: ElectionState,
-  state: ClusterState,
-): boolean {
-  const hasNoRecord = status === 'unknown' && news === undefined && !isCountLate;
+function isUnheardOf({ election, news, status }: ElectionState, state: ClusterState): boolean {
+  const hasNoRecord = status === 'unknown' && news === undefined;
   return hasNoRecord && standingsIn(state, election).length === 0;
 }
 

@@ -241,6 +241,14 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
   ],
 };
 
+test('a late count does not turn a mistyped election into one to start', () => {
+  const typo = { election: 'paymnets', status: 'unknown', news: undefined } as const;
+  const state = { ...withElection({ ...typo, isCountLate: true }), hidden: ['payments'] };
+  const [first] = problemsOf(state, nowMs);
+  assert.equal(first?.problem, 'nobody leads paymnets');
+  assert.match(first.remedy, /^check the name\. .* are: payments$/);
+});
+
 test('a healthy cluster has no problems and no notes', () => {
   assert.deepEqual(problemsOf(well, nowMs), []);
   assert.deepEqual(notesOf(well), []);
