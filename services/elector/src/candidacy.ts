@@ -299,6 +299,11 @@ export class Candidacy {
     return this.#loop.refusalsIn?.(this.#campaign) ?? {};
   }
 
+  /** @internal Whether the service fails its health check because it hangs. */
+  get isHanging(): boolean {
+    return this.#campaign.isHanging;
+  }
+
   /** @internal The present leadership, also while it is handed over. */
   get term(): Term | undefined {
     return this.#campaign.term;

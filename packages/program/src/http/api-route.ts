@@ -31,6 +31,8 @@ export interface ApiRoute<
   readonly summary: string;
   readonly params: Params;
   readonly query: Query;
+  /** The meaning of each optional header of the request. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** The request's JSON. A route with a body takes POST instead of GET. */
   readonly body?: Body;
   readonly answers: Readonly<Record<number, DescribedAnswer>>;
@@ -64,6 +66,7 @@ export function addApiRoute<
       summary: route.summary,
       ...describedInput('params', route.params),
       ...describedInput('querystring', route.query),
+      ...(route.headers && { headers: { type: 'object', properties: described(route.headers) } }),
       ...(route.body && { body: jsonSchema(route.body, 'input') }),
       response: Object.fromEntries(
         Object.entries(route.answers).map(([status, answer]) => [status, responseOf(answer)]),
@@ -127,15 +130,19 @@ function responseOf(answer: DescribedAnswer): Record<string, unknown> {
   const { description, schema = problemSchema, headers = {} } = answer;
   const { contentType = answer.schema === undefined ? problemContentType : 'application/json' } =
     answer;
-  const describe = (meaning: string) => ({ type: 'string', description: meaning });
-  const described = Object.entries(headers).map(([name, meaning]) => [name, describe(meaning)]);
   return {
     description,
-    headers: Object.fromEntries(described),
+    headers: described(headers),
     ...(schema === null
       ? { type: 'null' }
       : { content: { [contentType]: { schema: jsonSchema(schema, 'output') } } }),
   };
+}
+
+function described(headers: Readonly<Record<string, string>>): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(headers).map(([name, description]) => [name, { type: 'string', description }]),
+  );
 }
 
 /**

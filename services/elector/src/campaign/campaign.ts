@@ -342,6 +342,11 @@ export class Campaign {
     return this.#ticket?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
   }
 
+  /** Whether the service fails its health check because it hangs. */
+  get isHanging(): boolean {
+    return this.#isHanging;
+  }
+
   /** Whether the ticket was ended by a failed health check, and the service hangs. */
   get hasEndedByHang(): boolean {
     return this.#ticket?.ending === 'unhealthy' && this.#isHanging;

@@ -96,6 +96,8 @@ interface HealthContext {
   readonly clock: Clock;
   readonly trouble?: Trouble;
   readonly conditions?: Conditions;
+  /** Until this time or the first pass, extra checks fill a long interval. Only a pass of theirs counts. */
+  readonly startedByMs?: number;
 }
 
 /**
@@ -106,7 +108,7 @@ interface HealthContext {
 export async function* healthOf(
   check: Checker | HealthCheck | undefined,
   service: () => CheckedService & { readonly election: ElectionName },
-  { clock, conditions, trouble }: HealthContext,
+  { clock, conditions, trouble, startedByMs = -Infinity }: HealthContext,
   signal: AbortSignal,
 ): AsyncGenerator<ElectorError | undefined, void, undefined> {
   if (check === undefined) return;
@@ -119,13 +121,21 @@ export async function* healthOf(
   // A check that has answered once works, and its later failures are the service's. An error is an
   // answer too, because a database may refuse for long, unless it shows a mistake in the check.
   let hasAnswered = false;
+  let hasPassed = false;
+  let [next, nextAtMs] = [Promise.resolve(), -Infinity];
+  const askNow = () => checker.ask(service(), signal);
   while (!signal.aborted) {
-    const next = clock.sleep(checker.intervalMs, signal);
-    const found = await checker.ask(service(), signal);
+    const untilMs = hasPassed ? -Infinity : Math.min(nextAtMs, startedByMs);
+    const hasPassedEarly = await passesBefore(untilMs, askNow, clock, signal);
+    if (!hasPassedEarly) await next;
     if (isAborted(signal)) break;
+    nextAtMs = clock.nowMs() + checker.intervalMs;
+    next = clock.sleep(checker.intervalMs, signal);
+    const found = hasPassedEarly ? undefined : await askNow();
+    if (isAborted(signal)) break;
+    hasPassed ||= found === undefined;
     if (found?.kind === 'not-started') {
       conditions?.set('CHECK_NOT_STARTED', { election, text: `the health check ${found.what}` });
-      await next;
       continue;
     }
     conditions?.clear('CHECK_NOT_STARTED', election);
@@ -153,9 +163,23 @@ export async function* healthOf(
       trouble?.report(problem, { warning });
     }
     yield isFit ? undefined : problem;
-    await next;
   }
   conditions?.clear('CHECK_NOT_STARTED', election);
+}
+
+/** Checks at the default pace, and returns whether a check that began before `untilMs` has passed. */
+async function passesBefore(
+  untilMs: number,
+  askNow: () => Promise<FailedCheck | undefined>,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { intervalMs } = pace.health;
+  while (!signal.aborted && clock.nowMs() + intervalMs < untilMs) {
+    await clock.sleep(intervalMs, signal);
+    if (!isAborted(signal) && (await askNow()) === undefined) return true;
+  }
+  return false;
 }
 
 export function checkerOf(

@@ -24,6 +24,7 @@ import type { ElectionOptions } from '../options/options.ts';
 import type { Elector } from '../elector.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { addLeaderRoute } from '../http/index.ts';
+import type { IsReady } from '../http/index.ts';
 import type { ElectorExtras, GivenOptions } from '../options/settings.ts';
 import { openChecker } from './check-options.ts';
 import {
@@ -82,6 +83,8 @@ interface ServeElectorOptions
     Pick<GivenOptions, 'lastWill' | 'stopTimeoutMs'>,
     Pick<ElectorExtras, 'changeLevel' | 'checker' | 'checksPortOnly'> {
   readonly elections: readonly ElectionOptions[];
+  /** Default: a leader is ready at once. */
+  readonly isReady?: IsReady | undefined;
   /** Whether to use another port if the default port is in use. Default: false. */
   readonly takesAnyPort?: boolean;
 }
@@ -92,7 +95,7 @@ export async function serveElector(
   { changeLevel = 'info', checksPortOnly = false, elections, ...campaign }: ServeElectorOptions,
 ): Promise<Elector> {
   const { logger, options, own, signal } = context;
-  const { checker, lastWill, stopTimeoutMs, takesAnyPort = false } = campaign;
+  const { checker, isReady, lastWill, stopTimeoutMs, takesAnyPort = false } = campaign;
   const { connectionsPerAddressMax } = options;
   const registry = new Registry();
   const { keys } = openSecurity(context, etcdPathsOf(options));
@@ -134,7 +137,7 @@ export async function serveElector(
     title: 'Herald elector',
     checks: { elections: () => describeReadiness(elector) },
     register: (routes) => {
-      addLeaderRoute(routes, elector);
+      addLeaderRoute(routes, elector, isReady);
       addNodeRoutes(routes, elector.member, { askElector: createAskElector(keys.tls) });
     },
   });

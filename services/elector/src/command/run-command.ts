@@ -220,6 +220,7 @@ export const runCommand = defineCommand({
       checksPortOnly:
         check !== undefined && options.check === 'tcp' && options.checkCommand === undefined,
       elections: [electionOf(options)],
+      isReady: check?.hasPassedIn,
       lastWill: true,
       stopTimeoutMs,
       takesAnyPort: true,

@@ -15,6 +15,8 @@ import type { AskedCandidacy } from './leader-route.ts';
 const id = parseNodeId('a');
 const payments = parseElectionName('payments');
 const reports = parseElectionName('reports');
+/** In this leadership the service is not ready. */
+const startingEpoch = 5n;
 const logger = createLogger({
   name: 'test',
   level: 'fatal',
@@ -26,7 +28,7 @@ function candidacy(election = payments, standing: { epoch: bigint | undefined })
   const electorAddress = parseAddress('10.0.0.1:7400');
   return {
     election,
-    conditions: { find: () => undefined },
+    isHanging: false,
     state: standing.epoch === undefined ? 'waiting' : 'leading',
     profile: {
       id,
@@ -54,7 +56,11 @@ async function serve(gossip: MemoryGossip, ...elections: readonly AskedCandidacy
     listen: { host: '127.0.0.1', port: 0 },
     logger,
     register: (routes) => {
-      addLeaderRoute(routes, { id, elections, member: gossip });
+      addLeaderRoute(
+        routes,
+        { id, elections, member: gossip },
+        ({ epoch }) => epoch !== startingEpoch,
+      );
     },
   });
   const ask = (path: string, init: RequestInit = {}) =>
@@ -105,19 +111,30 @@ describe('P9: GET /leader', () => {
     assert.equal((await http.ask('/leader', { method: 'HEAD' })).status, 503);
   });
 
-  test('P12: marks its 503 while the leader is handing over, or its service is unhealthy', async () => {
+  test('P12: marks its 503 while the leader is handing over, or its service hangs', async () => {
     const standby = candidacy(payments, { epoch: undefined });
-    for (const [state, failure, expected] of [
-      ['leading', { text: 'its port is closed' }, ['herald-handing-over']],
-      ['joining', { text: 'it hangs' }, ['herald-unhealthy']],
-      ['waiting', undefined, []],
+    for (const [state, isHanging, expected] of [
+      ['leading', true, ['herald-handing-over']],
+      ['joining', true, ['herald-unhealthy']],
+      ['joining', false, []],
     ] as const) {
-      const conditions = { find: () => failure };
-      await using http = await serve(new MemoryGossip(id), { ...standby, conditions, state });
+      await using http = await serve(new MemoryGossip(id), { ...standby, isHanging, state });
       const { status, headers } = await http.ask('/leader');
       const marks = [...headers.keys()].filter((name) => name.startsWith('herald-'));
       assert.deepEqual([status, marks], [503, expected]);
     }
+  });
+
+  test('is 503 for a leader that is not ready, but only if the request asks for that', async () => {
+    const standing = { epoch: startingEpoch };
+    await using http = await serve(new MemoryGossip(id), candidacy(payments, standing));
+    const ifReady = { headers: { 'herald-if-ready': 'true' } };
+    assert.equal((await http.get()).status, 200);
+    const { status, headers } = await http.ask('/leader', ifReady);
+    const marks = [...headers.keys()].filter((name) => name.startsWith('herald-'));
+    assert.deepEqual([status, marks], [503, []]);
+    standing.epoch++;
+    assert.equal((await http.ask('/leader', ifReady)).status, 200);
   });
 
   test('names the known leader if this elector does not lead', async () => {

@@ -2,6 +2,10 @@
  * `GET /leader`: answers 200 while this elector leads, and 503 otherwise. Load balancers and probes
  * look at that status (HAProxy's `httpchk`, a readiness probe of Kubernetes). If this elector does
  * not lead, the answer names the leader that it knows.
+ *
+ * A proxy sends the header `herald-if-ready`, and then gets 200 only once the leader can serve. That
+ * is not the default, because a program may ask this route while it starts. It is no query, because
+ * a program may serve the route itself and compare the URL.
  */
 import { parseElectionName } from '@herald/core';
 import type { NodeId } from '@herald/core';
@@ -17,6 +21,7 @@ import type { HttpReply, HttpRoutes } from '@herald/program/http';
 import { z } from 'zod';
 import type { Candidacy } from '../candidacy.ts';
 import { retryAfterMs } from '../term/retry-after.ts';
+import type { Leadership } from '../term/leadership.ts';
 import type { Gossip } from '../gossip.ts';
 
 /** The part of an elector that the route uses. `Elector` implements it. */
@@ -28,8 +33,11 @@ export interface AskedElector {
 
 export type AskedCandidacy = Pick<
   Candidacy,
-  'election' | 'currentLeadership' | 'profile' | 'state'
-> & { readonly conditions: Pick<Candidacy['conditions'], 'find'> };
+  'election' | 'currentLeadership' | 'isHanging' | 'profile' | 'state'
+>;
+
+/** Whether the service can take calls in this leadership. */
+export type IsReady = (leadership: Leadership) => boolean;
 
 const leadingSchema = z.object({
   election: z.string(),
@@ -51,26 +59,33 @@ const query = z.object({
     .describe('Needed where the elector takes part in several'),
 });
 
-export function addLeaderRoute(routes: HttpRoutes, elector: AskedElector): void {
+const headers = {
+  'herald-if-ready':
+    'With any value: answer 503 until the command of `herald run` has passed a check',
+};
+
+export function addLeaderRoute(routes: HttpRoutes, elector: AskedElector, isReady?: IsReady): void {
   addApiRoute(routes, {
     path: '/leader',
     summary: 'Whether this elector leads at this moment',
     params: noParameters,
     query,
+    headers,
     answers: {
       200: { description: 'It leads, by its own deadline', schema: leadingSchema },
       ...invalidRequest,
       404: { description: 'It takes no part in this election' },
       503: {
-        description: 'It does not lead, or is handing over; known is the leader it knows of',
+        description:
+          'It does not lead, is handing over, or is not ready; known is the leader it knows of',
         headers: {
           'retry-after': 'In seconds',
           'herald-handing-over': 'Present while its work in progress may still finish',
-          'herald-unhealthy': 'Present while its service fails the health check',
+          'herald-unhealthy': 'Present while its service hangs',
         },
       },
     },
-    handle: ({ query: { election } }, reply) => {
+    handle: ({ query: { election } }, reply, request) => {
       const { elections } = elector;
       const [first, ...others] = elections;
       if (election === undefined && others.length > 0) {
@@ -83,15 +98,30 @@ export function addLeaderRoute(routes: HttpRoutes, elector: AskedElector): void 
         const detail = `this elector takes no part in election ${election ?? ''}`;
         return sendProblem(reply, 404, 'unknown-election', detail);
       }
-      return answer(reply, elector, asked);
+      return answer(
+        reply,
+        elector,
+        asked,
+        'herald-if-ready' in request.headers ? isReady : undefined,
+      );
     },
   });
 }
 
-function answer(reply: HttpReply, elector: AskedElector, candidacy: AskedCandidacy): HttpReply {
-  const { election } = candidacy;
+function answer(
+  reply: HttpReply,
+  elector: AskedElector,
+  candidacy: AskedCandidacy,
+  isReady: IsReady | undefined,
+): HttpReply {
+  const { election, state } = candidacy;
   const leadership = candidacy.currentLeadership();
   if (leadership === undefined) return refuse(reply, elector, candidacy);
+  if (isReady?.(leadership) === false) {
+    const detail = `this elector leads ${election}, but its command has not passed a check yet`;
+    reply.header('retry-after', '1');
+    return sendProblem(reply, 503, 'not-leading', detail, { election, state });
+  }
   return reply.header('cache-control', 'no-store').send({
     election,
     electorId: elector.id,
@@ -114,9 +144,8 @@ function refuse(reply: HttpReply, elector: AskedElector, candidacy: AskedCandida
   reply.header('retry-after', String(Math.max(1, Math.ceil(waitMs / 1_000))));
   // Tells a proxy not to close its connections yet, because calls are still finishing.
   if (state === 'leading') reply.header('herald-handing-over', 'true');
-  // Tells a proxy to end the streams of a service that may hang, and so cannot end them itself.
-  else if (candidacy.conditions.find('checking health', election))
-    reply.header('herald-unhealthy', 'true');
+  // Tells a proxy to end the streams of a service that hangs, and so cannot end them itself.
+  else if (candidacy.isHanging) reply.header('herald-unhealthy', 'true');
   const detail =
     state === 'leading'
       ? `this elector is handing ${election} over: nothing new may begin`

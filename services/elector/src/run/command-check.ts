@@ -9,6 +9,7 @@ import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import { CheckError, healthOf } from '../campaign/health.ts';
 import type { Checker, HealthCheck } from '../campaign/health.ts';
+import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
@@ -35,6 +36,7 @@ export class CommandCheck {
   readonly #logger: Logger;
   /** The failures since a command last passed a check. */
   #failureCount = 0;
+  #lastPassedIn: Leadership | undefined;
 
   /**
    * @param startTimeoutMs The time that the command has to pass its first check, from the start of
@@ -45,6 +47,9 @@ export class CommandCheck {
     this.#startTimeoutMs = startTimeoutMs;
     this.#logger = logger;
   }
+
+  /** Whether the command has passed a check in this leadership. */
+  readonly hasPassedIn = (leadership: Leadership): boolean => leadership === this.#lastPassedIn;
 
   /**
    * Checks the command during this leadership. After a failed check, this resolves when the elector
@@ -90,13 +95,13 @@ export class CommandCheck {
     const over = AbortSignal.any([exited, term.open.signal]);
     const sinceMs = processClock.nowMs();
     const startedByMs = sinceMs + this.#startTimeoutMs;
-    let hasStarted = false;
     let warnAtMs = sinceMs + slowStartMs;
     term.idleBecause = notStarted;
-    const context = { clock: processClock, conditions: candidacy.conditions };
+    const context = { clock: processClock, conditions: candidacy.conditions, startedByMs };
     for await (const problem of healthOf(this.#check, service, context, over)) {
+      const hasStarted = this.hasPassedIn(term.open);
       if (problem === undefined) {
-        hasStarted = true;
+        this.#lastPassedIn = term.open;
         term.idleBecause = undefined;
         this.#failureCount = 0;
       } else if (!term.isHandingOver && (hasStarted || processClock.nowMs() >= startedByMs)) {

@@ -15,6 +15,7 @@ import type { GuardedGroup } from '../last-will/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import { newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
+import { failedCheck } from '../campaign/health.ts';
 import { CommandCheck } from './command-check.ts';
 import { Runner } from './runner.ts';
 import type { RunnerOptions } from './runner.ts';
@@ -172,6 +173,20 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     const { ended, pid, start } = await newLeader(t);
     await start(stubborn, { check: new CommandCheck(() => pid() === undefined, 0, silentLogger) });
     assert.deepEqual(await ended(), nothing);
+  });
+
+  test('a command is ready only in the leadership in which it has passed its check', async (t) => {
+    const { candidacy, start } = await newLeader(t);
+    const leadership = candidacy.currentLeadership()!;
+    let isServing = false;
+    const ask = () => Promise.resolve(isServing ? undefined : failedCheck('failure', 'failed'));
+    const check = new CommandCheck({ intervalMs: 10, ask }, 600_000, silentLogger);
+    assert.equal(check.hasPassedIn(leadership), false);
+    await start(stubborn, { check });
+    assert.equal(check.hasPassedIn(leadership), false);
+    isServing = true;
+    await eventually('a pass', () => check.hasPassedIn(leadership));
+    assert.equal(check.hasPassedIn({ ...leadership }), false);
   });
 
   for (const isJob of [false, true]) {
