@@ -11,6 +11,7 @@ const SLOW_TESTS = {
   'other-etcd': ['/behind-proxy.'],
   release: [
     '/deploy/systemd/',
+    '/deploy/proxies/long-rows.',
     '/compose-1.',
     '/compose-upgrade.',
     '/first-screen.',
@@ -25,7 +26,13 @@ const SLOW_TESTS = {
 };
 
 /** These take minutes. They start first, so that none is left to run alone at the end. */
-const LONGEST = ['/manual/published.', '/fault-matrix.', '/faults/status/', '/src/day/'];
+const LONGEST = [
+  '/deploy/proxies/',
+  '/manual/published.',
+  '/fault-matrix.',
+  '/faults/status/',
+  '/src/day/',
+];
 
 export const ciScripts = ['run', ...Object.keys(SLOW_TESTS)];
 

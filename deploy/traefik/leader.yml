@@ -1,35 +1,20 @@
-# Each elector runs with --http-listen 0.0.0.0:9400, at the same address as its replica. The service refuses calls with
-# `guard.middleware({ status: 425 })`, and Traefik repeats those at the successor.
+# Each elector runs with --http-listen 0.0.0.0:9400, at the same address as its replica.
+# Traefik watches this file, and answers 404 while it is empty. So edit a copy, and put that in its place with `mv`.
 http:
   routers:
-    # To repeat a refused call, Traefik keeps its body in memory, and answers 413 if it is too large. So only calls that
-    # are known to be under 100 kB take this route. The caller of any other gets the 425.
-    small:
-      rule: Method(`GET`) || HeaderRegexp(`Content-Length`, `^[0-9]{1,5}$`)
-      priority: 2
-      middlewares: [repeat-refused]
-      service: leader
-    other:
+    callers:
       rule: PathPrefix(`/`)
       priority: 1
-      middlewares: [repeat-unsent]
+      middlewares: [wait-for-leader]
       service: leader
 
   middlewares:
-    # Only calls that cannot have run are repeated: after a failed connection or a 425. Any other status can run a call twice.
-    repeat-refused:
-      retry:
-        status: ['425']
-        retryNonIdempotentMethod: true
-        maxRequestBodyBytes: 100000
-        initialInterval: 100ms
-        attempts: 200
-        timeout: 20s
-    repeat-unsent:
+    # Repeats a call whose connection has failed: for about 20 s, or for 160 s if the leader's port drops packets.
+    # Do not add `status` or `timeout`. With either, Traefik 3.7.1 can answer 200 although no replica did.
+    wait-for-leader:
       retry:
         initialInterval: 100ms
-        attempts: 200
-        timeout: 20s
+        attempts: 140
 
   services:
     leader:
@@ -47,6 +32,8 @@ http:
         healthCheck:
           path: /leader
           port: 9400
+          # With this header, `herald run` answers 503 until its program has passed a check.
+          headers: { herald-if-ready: 'true' }
           interval: 100ms
           timeout: 2s
         serversTransport: replicas

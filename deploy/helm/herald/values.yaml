@@ -81,8 +81,8 @@ leaderService:
   # By default each machine has a proxy. A number makes a Deployment instead. If the machine of one of its pods is lost, that
   # pod's share of all calls fails for most of a minute.
   replicas: null
-  # How often each proxy checks each elector. Above 50 proxies, allow 2 ms for each (4 ms in HTTP mode). Callers may
-  # then wait that much longer when the leader changes, and streams stay that much longer at one that hangs.
+  # How often each proxy checks each elector. Above 50 proxies, allow 2 ms for each. Callers may then wait that much
+  # longer when the leader changes.
   checkIntervalMs: 100
   # The limit for each proxy, beyond which callers wait. The default is 4000 in TCP mode and 1000 in HTTP mode, which
   # fits the memory below.

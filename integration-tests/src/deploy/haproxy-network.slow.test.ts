@@ -1,4 +1,4 @@
-/** The shipped HAProxy files in front of machines that hand over, pause, lose packets and vanish. */
+/** What only the HAProxy files promise, beyond `proxies/contract.ts`: in pauses, under packet loss, and in their retries. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
@@ -199,7 +199,15 @@ describe('P12: HAProxy in HTTP mode', () => {
     return Promise.all(Object.values(streamHeaders).map((each) => haproxy.hold('/stream', each)));
   }
 
-  test('streams survive pauses of 1.5 s and end within 5 s of a freeze, which cuts no call', async () => {
+  /** Machine `b` passes its checks, as a successor does. */
+  async function startSuccessor(): Promise<Program> {
+    const script = `http.createServer((_, answer) => answer.end()).listen(${checkPort}, () => console.log('{"msg":"serving"}'))`;
+    const program = startProgram([process.execPath, '-e', script], { on: b });
+    await program.logged('serving');
+    return program;
+  }
+
+  test('streams survive pauses of 1.5 s, and leave a frozen leader for its successor, which cuts no call', async () => {
     await using leader = await startCopy(a);
     await using haproxy = await startHaproxy('haproxy-http.cfg', hosts);
     await untilServedBy(haproxy, a);
@@ -212,46 +220,37 @@ describe('P12: HAProxy in HTTP mode', () => {
     ].map((headers) => haproxy.call('/slow', '', headers));
     await assertSurvivePauses(leader, streams);
     leader.pause();
+    await using successor = await startSuccessor();
     await untilEnded(streams).finally(() => leader.resume());
+    await successor.kill();
     leader.signal('SIGUSR2');
     assert.deepEqual(await Promise.all(calls), ['200 a', '200 a', '200 a', '200 a']);
     await leader.stop(); // or the next leader would wait for its lease
   });
 
-  // Its leader's key outlives it, so later tests have no electors.
-  test('a call in flight ends if its machine is lost, and not just because it is slow', async () => {
-    await using leader = await startCopy(a);
-    await using haproxy = await startHaproxy('haproxy-http.cfg', hosts);
-    await untilServedBy(haproxy, a);
-    let answer: string | undefined;
-    void haproxy.call('/slow').then((ended) => (answer = ended));
-    await leader.logged('call began', ({ path }) => path === '/slow');
-    await untilChecked(a);
-    assert.equal(answer, undefined);
-    await network.cutOff(a);
-    assert.match(await eventually('its end', () => answer, { timeoutMs: 15_000 }), /^50[24] /);
-  });
-
-  test('streams outlast slow checks and any 503, but end if the service is unhealthy', async () => {
+  test('streams stay at a former leader that answers its checks, however slowly, and leave one that hangs', async () => {
     let answer = { status: 200, headers: {}, afterMs: 0 };
     let checks = 0;
-    await using server = await startLoneServer(beginStream, (_request, response) => {
+    const onCheck: RequestListener = (_request, response) => {
       checks++;
       const { status, headers, afterMs } = answer;
       setTimeout(() => response.writeHead(status, headers).end(), afterMs);
-    });
+    };
+    await using server = await startLoneServer(beginStream, onCheck, [b.address]);
     const streams = await holdStreams(server.haproxy);
-    for (answer of [
-      { status: 200, headers: {}, afterMs: 500 },
-      { status: 503, headers: { 'herald-handing-over': 'true' }, afterMs: 0 },
-      { status: 503, headers: {}, afterMs: 0 },
-    ]) {
-      checks = 0;
-      await eventually('many checks', () => checks >= manyChecks, { timeoutMs: 30_000 });
-      assert.ok(!streams.some(({ closed }) => closed), `after many answers of ${answer.status}`);
+    await using successor = await startSuccessor();
+    for (const [next, count] of [
+      [{ status: 503, headers: { 'herald-handing-over': 'true' }, afterMs: 0 }, manyChecks],
+      [{ status: 503, headers: {}, afterMs: 0 }, manyChecks],
+      [{ status: 503, headers: {}, afterMs: 1_000 }, 5],
+    ] as const) {
+      [answer, checks] = [next, 0];
+      await eventually('many checks', () => checks >= count);
+      assert.ok(!streams.some(({ closed }) => closed), JSON.stringify(next));
     }
     answer = { status: 503, headers: { 'herald-unhealthy': 'true' }, afterMs: 0 };
     await untilEnded(streams);
+    assert.ok(successor.isRunning);
   });
 
   test('after a plain 503, a new stream waits for the next leader', async () => {
@@ -269,7 +268,7 @@ describe('P12: HAProxy in HTTP mode', () => {
     );
     await eventually('many checks', () => checks >= 10);
     [status, checks] = [503, 0];
-    await eventually('checks of both backends', () => checks >= 6);
+    await eventually('several checks', () => checks >= 6);
     const streams = holdStreams(server.haproxy);
     await eventually('further checks', () => checks >= 12);
     status = 200;
@@ -277,29 +276,15 @@ describe('P12: HAProxy in HTTP mode', () => {
     assert.deepEqual(begunAt, [200, 200]);
   });
 
-  test('a leader that is too slow for the checks of streams is asked at most once a second', async (t) => {
-    const abandonedAtMs: number[] = [];
-    const server = await startLoneServer(beginStream, (_request, response) => {
-      const answering = setTimeout(() => response.end(), 1_400);
-      response.on('close', () => {
-        clearTimeout(answering);
-        if (!response.writableEnded) abandonedAtMs.push(performance.now());
-      });
-    });
-    t.after(() => server[Symbol.asyncDispose]());
-    await eventually('three abandoned checks', () => abandonedAtMs.length >= 3);
-    // Each takes 800 ms itself.
-    assert.ok(Math.max(...abandonedAtMs) - Math.min(...abandonedAtMs) > 3_000);
-  });
-
   /** By default the server passes every check, as a former leader does until the next one. */
   async function startLoneServer(
     listener: RequestListener,
     onCheck: RequestListener = (_request, response) => response.end(),
+    standbys: readonly string[] = [],
   ) {
     const service = createServer(listener).listen(servicePort);
     const checks = createServer(onCheck).listen(checkPort);
-    const haproxy = await startHaproxy('haproxy-http.cfg', [network.address]);
+    const haproxy = await startHaproxy('haproxy-http.cfg', [network.address, ...standbys]);
     return {
       haproxy,
       [Symbol.asyncDispose]: async () => {

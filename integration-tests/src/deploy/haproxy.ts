@@ -25,9 +25,12 @@ export const streamHeaders = {
   },
 };
 
+/** The answer to that key. */
+export const webSocketAccept = 's3pPLMBiTxaQ9kYGzzhZRbK+xOo=';
+
 /** Begins the stream that the request asks for, and leaves it silent. */
 export function beginStream({ headers }: IncomingMessage, response: ServerResponse): void {
-  const accepted = { 'sec-websocket-accept': 's3pPLMBiTxaQ9kYGzzhZRbK+xOo=' };
+  const accepted = { 'sec-websocket-accept': webSocketAccept };
   if (headers.upgrade === undefined) response.writeHead(200, { 'content-type': headers.accept });
   else response.writeHead(101, { connection: 'upgrade', upgrade: 'websocket', ...accepted });
   response.flushHeaders();

@@ -56,7 +56,7 @@ export type { Machine } from './network/machine.ts';
 export { ownNetwork } from './network/own-network.ts';
 export type { OwnNetwork } from './network/own-network.ts';
 export type { NetworkCondition } from './network/proxied-connection.ts';
-export { startShippedProxy } from './network/shipped-proxy.ts';
+export { accepts, startShippedProxy } from './network/shipped-proxy.ts';
 export type { ProxyAddresses, ProxyName, ShippedProxy } from './network/shipped-proxy.ts';
 export { Switchboard } from './network/switchboard.ts';
 export { TcpBalancer } from './network/tcp-balancer.ts';

@@ -25,6 +25,7 @@ global
   grace 10s
   {{- if $isHttp }}
   tune.bufsize 65536
+  stats socket 127.0.0.1:9498 level user
   {{- else }}
   # After that it checks no more, so its connections could stay with a former leader.
   hard-stop-after 1s
@@ -72,7 +73,6 @@ frontend callers
 backend {{ $backend }}
   retries 200
   option redispatch 1
-  option httpchk GET {{ $path }}
   {{- if $isHttp }}
   retry-on conn-failure 425
   option http-server-close
@@ -82,18 +82,29 @@ backend {{ $backend }}
   srvtcpka-intvl 1s
   balance first
   {{- end }}
-  {{- if and $isHttp (eq $backend "leader") }}
+  {{- if eq $backend "streams" }}
+  option http-no-delay
+  option tcp-check
+  tcp-check connect
+  tcp-check send "show stat leader 4 -1\n"
+  tcp-check expect error-status L7OKC string ,UP,
+  tcp-check connect
+  tcp-check send-lf "show stat leader 4 %[srv_id]\n"
+  tcp-check expect ! rstring TOUT|herald-unhealthy
+  tcp-check expect error-status L7OKC string ,UP,
   timeout check 2s
-  default-server check port 9400 inter {{ $intervalMs }}ms fall 1 rise 1 tcp-ut 3s
+  default-server check addr 127.0.0.1 port 9498 inter 100ms fall 10 rise 1 on-marked-down shutdown-sessions
+  {{- else }}
+  option httpchk GET {{ $path }}
+  http-check send hdr herald-if-ready true
+  {{- if $isHttp }}
+  http-check expect on-error herald-unhealthy ! hdr name herald-unhealthy
+  http-check expect status 200
+  timeout check 2s
+  srvtcpka-cnt 3
+  default-server check port 9400 inter {{ $intervalMs }}ms fall 1 rise 1
   {{- else }}
   http-check disable-on-404
-  {{- if $isHttp }}
-  http-check expect ! hdr name herald-unhealthy
-  http-check expect error-status L7OKC status 200
-  option http-no-delay
-  timeout check 800ms
-  default-server check port 9400 inter {{ $intervalMs }}ms fastinter 450ms downinter 1s fall 4 rise 1 tcp-ut 3s on-marked-down shutdown-sessions
-  {{- else }}
   http-check expect error-status L7OKC ! hdr name herald-handing-over
   http-check expect status 200
   timeout check 200ms

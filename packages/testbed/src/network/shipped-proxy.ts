@@ -25,6 +25,8 @@ export interface ProxyAddresses {
 export interface ShippedProxy extends AsyncDisposable {
   readonly pid: number;
   readonly url: string;
+  /** Holds its files, and is its working folder. */
+  readonly folder: string;
 }
 
 const shippedPort = 8080;
@@ -33,16 +35,18 @@ const shippedPort = 8080;
  * Resolves when the proxy listens. Traefik answers 404 for a moment longer, until it has read its routes.
  *
  * @param where Other addresses, or a machine on which those of the files are valid.
+ * @param edit Any further change to each file.
  */
 export async function startShippedProxy(
   name: ProxyName,
   where: ProxyAddresses | { readonly on: Machine },
+  edit = (text: string): string => text,
 ): Promise<ShippedProxy> {
   const folder = await temporaryFolder(`herald-${name}`);
   const shipped = new URL(`../../../../deploy/${name}/`, import.meta.url);
   for (const file of await readdir(shipped)) {
     const text = await readFile(new URL(file, shipped), 'utf8');
-    const moved = text.replace('filename: /etc/traefik', `filename: ${folder.path}`);
+    const moved = edit(text).replace('filename: /etc/traefik', `filename: ${folder.path}`);
     await writeFile(join(folder.path, file), 'on' in where ? moved : readdress(moved, where));
   }
   if (name === 'nginx') await writeFile(join(folder.path, 'nginx.conf'), nginxMain);
@@ -67,7 +71,8 @@ export async function startShippedProxy(
     await dispose();
     throw error;
   }
-  return { pid: program.pid, url: `http://${host}:${port}`, [Symbol.asyncDispose]: dispose };
+  const url = `http://${host}:${port}`;
+  return { pid: program.pid, url, folder: folder.path, [Symbol.asyncDispose]: dispose };
 }
 
 function commandOf(name: ProxyName, folder: string): string[] {
@@ -84,7 +89,6 @@ function commandOf(name: ProxyName, folder: string): string[] {
 /** Stands in for the main file of nginx's image, and needs no folder of the system. */
 const nginxMain = `
 daemon off;
-master_process off;
 user root;
 pid nginx.pid;
 events { worker_connections 1024; }
@@ -107,16 +111,18 @@ function readdress(text: string, { port, servicePort, checks, dns }: ProxyAddres
       return host === undefined ? '' : `${before}${host}:${servicePort}`;
     })
     .replace(/(?<=port:? )9400/, String(checks?.port))
-    .replace('node:5300', String(dns?.server))
+    .replaceAll('node:5300', String(dns?.server))
     .replace('payments.prod.herald:8080', `${dns?.name}:${servicePort}`)
     // In Caddy, a site's address selects requests, and `bind` selects the interface.
-    .replace(/^127\.0\.0\.1(:\d+ \{)/m, '$1\n\tbind 127.0.0.1');
+    .replace(/^127\.0\.0\.1(:\d+ \{)/m, '$1\n\tbind 127.0.0.1')
+    // Caddy's admin port is fixed.
+    .replace('\tauto_https off', '$&\n\tadmin off');
   if (/undefined|payments-\d/.test(readdressed))
     throw new TestbedError('failed', `an address is missing in:\n${readdressed}`);
   return readdressed;
 }
 
-async function accepts(host: string, port: number): Promise<boolean> {
+export async function accepts(host: string, port: number): Promise<boolean> {
   const socket = connect(port, host);
   try {
     await once(socket, 'connect');
