@@ -13,7 +13,6 @@ import type {
   MemberStanding,
   RaiseLineageResponse,
 } from '@herald/wire';
-import type { HeldExpiry } from './status/certificates.ts';
 
 /** Values that are printed whole. `toLine` turns a version into text. */
 type Whole = string | number | bigint | boolean | Version;
@@ -46,7 +45,7 @@ function select(value: object, table: AnyTable): object {
 
 type ToJson<Value> = (value: Value) => object;
 
-function selecting<Value extends object>(table: NoInfer<Table<Value>>): ToJson<Value> {
+export function selecting<Value extends object>(table: NoInfer<Table<Value>>): ToJson<Value> {
   return (value) => select(value, table);
 }
 
@@ -177,12 +176,4 @@ export const conditionJson: ToJson<MemberCondition> = selecting({
   text: true,
   remedy: true,
   forMs: true,
-});
-
-export const expiryJson: ToJson<HeldExpiry> = selecting({
-  holder: true,
-  file: true,
-  subject: true,
-  expiresAtMs: true,
-  validFromMs: true,
 });

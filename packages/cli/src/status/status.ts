@@ -15,9 +15,10 @@ import {
 import type { Asking } from '../ask/asking.ts';
 import { formatNext, formatResult, isOverdue } from '../ask/job-result.ts';
 import { countMembers } from '../ask/members.ts';
-import { conditionJson, expiryJson, handOverJson, jobJson } from '../json-fields.ts';
+import { conditionJson, handOverJson, jobJson, selecting } from '../json-fields.ts';
 import { formatTable, formatTime, listNames, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
+import type { HeldExpiry } from './certificates.ts';
 import { lookAtCluster } from './cluster-state.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import type { Note } from './problem.ts';
@@ -64,6 +65,14 @@ export const statusCommand = (asking: Asking) =>
       return verdict.kind === 'problem' ? exitCodes.unwell : exitCodes.ok;
     },
   });
+
+const expiryJson = selecting<HeldExpiry>({
+  holder: true,
+  file: true,
+  subject: true,
+  expiresAtMs: true,
+  validFromMs: true,
+});
 
 export function statusLine(state: ClusterState, verdict: Verdict): string {
   const { infos, kind, problems, warnings } = verdict;
