@@ -6,6 +6,9 @@ import { pathToFileURL } from 'node:url';
 /** The time limit from the end of the last test to the exit of the process. */
 const EXIT_MS = 60_000;
 
+/** Ends a file that hangs. Each test has its own deadlines. */
+const FILE_MS = 15 * 60_000;
+
 /** @param files Maps the path of each test's source to the file to run. */
 export function testGroup(files) {
   const folders = [...new Set(Object.keys(files).map(dirname))];
@@ -13,7 +16,7 @@ export function testGroup(files) {
   describe(name, () => {
     // A suite for each file keeps its hooks to itself.
     for (const [source, path] of Object.entries(files)) {
-      describe(source, () => import(pathToFileURL(path).href));
+      describe(source, { timeout: FILE_MS }, () => import(pathToFileURL(path).href));
     }
     after(() => {
       setTimeout(() => {

@@ -53,8 +53,11 @@ const GROUPS = [
   elector('other-listeners'),
 ];
 
-/** Ends a file that hangs. Each test has its own deadlines. Slow files install and compile, which a busy machine stretches. */
-const TIMEOUT_MS = { fast: 15 * 60_000, slow: 30 * 60_000 };
+/**
+ * Ends a process that hangs. A slow file installs and compiles, which a busy machine stretches. A group has up to a
+ * hundred fast files, each with a limit of its own (`test-group.mjs`), so this is only for one that blocks its thread.
+ */
+const TIMEOUT_MS = { fast: 45 * 60_000, slow: 30 * 60_000 };
 
 const options = {
   all: { type: 'boolean' },
