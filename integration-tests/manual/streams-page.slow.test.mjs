@@ -115,13 +115,11 @@ describe('every caller receives every event once and in order', { concurrency: t
 /** Also serves the sample. It holds a call for 1 s instead of 20 s, so a short vacancy has the 503s of a long one. */
 async function startProxy({ ports, checkPorts }) {
   const [nobody, stats] = await takeFreePorts(2);
+  const server = (_, index) => `127.0.0.1:${ports[index]} port ${checkPorts[index]}`;
   const file = `content-type text/javascript file ${join(samples.path, 'browser.js')}`;
   return startHaproxy('haproxy-http.cfg', ['<0>', '<1>', '<2>'], (text) =>
     text
-      .replace(/^backend leader$.*?(?=^backend)/ms, (leader) =>
-        leader.replaceAll(/<(\d)>:8080/g, (all, index) => `${all} port ${checkPorts[index]}`),
-      )
-      .replaceAll(/<(\d)>:8080/g, (_, index) => `127.0.0.1:${ports[index]}`)
+      .replaceAll(/<(\d)>:8080/g, server)
       .replaceAll(/\b9498\b/g, stats)
       .replaceAll(':9499', `:${nobody}`)
       .replace('  use_backend', `  http-request return ${file} if { path /browser.js }\n$&`)

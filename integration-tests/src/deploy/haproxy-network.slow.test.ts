@@ -11,6 +11,7 @@ import { eventually, ownNetwork, startEtcd, startHerald, startProgram } from '@h
 import type { Machine, Program } from '@herald/testbed';
 import { beginStream, checkPort, servicePort, startHaproxy, streamHeaders } from './haproxy.ts';
 import type { Haproxy } from './haproxy.ts';
+import { runTool } from './tools.ts';
 
 const network = ownNetwork();
 const [a, b] = [await network.machine('a'), await network.machine('b')];
@@ -226,6 +227,26 @@ describe('P12: HAProxy in HTTP mode', () => {
     leader.signal('SIGUSR2');
     assert.deepEqual(await Promise.all(calls), ['200 a', '200 a', '200 a', '200 a']);
     await leader.stop(); // or the next leader would wait for its lease
+  });
+
+  test('streams leave a leader without a route, also with other names and a check port on each server', async (t) => {
+    await using leader = await startCopy(a);
+    await using haproxy = await startHaproxy('haproxy-http.cfg', hosts, (text) =>
+      text
+        .replace(/frontend callers/, 'frontend payments')
+        .replaceAll('backend leader', 'backend payments')
+        .replaceAll(/server payments.*/g, `$& port ${checkPort}`),
+    );
+    await untilServedBy(haproxy, a);
+    const streams = await holdStreams(haproxy);
+    await runTool('ip', ['route', 'add', 'unreachable', a.address]);
+    t.after(() => runTool('ip', ['route', 'del', 'unreachable', a.address]));
+    // While data is unacknowledged, TCP sends no keep-alive.
+    for (const stream of streams) stream.write('ping');
+    await using successor = await startSuccessor();
+    await untilEnded(streams);
+    assert.ok(successor.isRunning);
+    await leader.stop();
   });
 
   test('streams stay at a former leader that answers its checks, however slowly, and leave one that hangs', async () => {

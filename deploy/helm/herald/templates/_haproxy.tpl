@@ -26,6 +26,7 @@ global
   {{- if $isHttp }}
   tune.bufsize 65536
   stats socket 127.0.0.1:9498 level user
+  stats maxconn 100
   {{- else }}
   # After that it checks no more, so its connections could stay with a former leader.
   hard-stop-after 1s
@@ -85,19 +86,20 @@ backend {{ $backend }}
   {{- if eq $backend "streams" }}
   option http-no-delay
   option tcp-check
-  tcp-check connect
-  tcp-check send "show stat leader 4 -1\n"
+  tcp-check connect addr 127.0.0.1 port 9498
+  tcp-check send "show stat 100 4 -1\n"
   tcp-check expect error-status L7OKC string ,UP,
-  tcp-check connect
-  tcp-check send-lf "show stat leader 4 %[srv_id]\n"
-  tcp-check expect ! rstring TOUT|herald-unhealthy
+  tcp-check connect addr 127.0.0.1 port 9498
+  tcp-check send-lf "show stat 100 4 %[srv_id]\n"
+  tcp-check expect ! rstring herald-unhealthy|TOUT|No.route|unreachable
   tcp-check expect error-status L7OKC string ,UP,
   timeout check 2s
-  default-server check addr 127.0.0.1 port 9498 inter 100ms fall 10 rise 1 on-marked-down shutdown-sessions
+  default-server check inter {{ $intervalMs }}ms fastinter 100ms fall 10 rise 1 on-marked-down shutdown-sessions
   {{- else }}
   option httpchk GET {{ $path }}
   http-check send hdr herald-if-ready true
   {{- if $isHttp }}
+  id 100
   http-check expect on-error herald-unhealthy ! hdr name herald-unhealthy
   http-check expect status 200
   timeout check 2s

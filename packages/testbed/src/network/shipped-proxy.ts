@@ -115,8 +115,7 @@ function readdress(text: string, { port, servicePort, checks, dns }: ProxyAddres
     .replace('payments.prod.herald:8080', `${dns?.name}:${servicePort}`)
     // In Caddy, a site's address selects requests, and `bind` selects the interface.
     .replace(/^127\.0\.0\.1(:\d+ \{)/m, '$1\n\tbind 127.0.0.1')
-    // Caddy's admin port is fixed.
-    .replace('\tauto_https off', '$&\n\tadmin off');
+    .replace('admin localhost:9497', 'admin off');
   if (/undefined|payments-\d/.test(readdressed))
     throw new TestbedError('failed', `an address is missing in:\n${readdressed}`);
   return readdressed;

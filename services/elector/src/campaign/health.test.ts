@@ -8,7 +8,7 @@ import { failedCheck, healthOf } from './health.ts';
 const service = () => ({ election: parseElectionName('a'), address: 'a:1' });
 
 /** The seconds at which the first three results come, and those of all checks until then. */
-async function checkUntilThreeResults(intervalMs: number, servesAtMs: number, startedByMs: number) {
+async function checkUntilThreeResults(intervalMs: number, servesAtMs: number) {
   const clock = new JumpingClock();
   const [asked, results] = [[] as number[], [] as string[]];
   const ask = () => {
@@ -16,7 +16,7 @@ async function checkUntilThreeResults(intervalMs: number, servesAtMs: number, st
     return Promise.resolve(clock.nowMs() < servesAtMs ? failedCheck('failure', 'no') : undefined);
   };
   const ending = new AbortController();
-  const checks = healthOf({ intervalMs, ask }, service, { clock, startedByMs }, ending.signal);
+  const checks = healthOf({ intervalMs, ask }, service, { clock, hasExtraChecks: true }, ending.signal);
   const collect = async (): Promise<void> => {
     for await (const problem of checks) {
       results.push(`${problem === undefined ? 'passed' : 'failed'} ${clock.nowMs() / 1_000}`);
@@ -28,19 +28,19 @@ async function checkUntilThreeResults(intervalMs: number, servesAtMs: number, st
 }
 
 test('a service that starts is checked each second until it passes, however long the interval is', async () => {
-  assert.deepEqual(await checkUntilThreeResults(30_000, 2_500, 45_000), {
+  assert.deepEqual(await checkUntilThreeResults(30_000, 2_500), {
     asked: [0, 1, 2, 3, 33],
     results: ['failed 0', 'passed 3', 'passed 33'],
   });
 });
 
-test('extra checks end with the time for the start, and their failures count for nothing', async () => {
-  assert.deepEqual(await checkUntilThreeResults(3_000, 5_000, 4_500), {
-    asked: [0, 1, 2, 3, 4, 6],
+test('the failures of extra checks count for nothing', async () => {
+  assert.deepEqual(await checkUntilThreeResults(3_000, 5_500), {
+    asked: [0, 1, 2, 3, 4, 5, 6],
     results: ['failed 0', 'failed 3', 'passed 6'],
   });
 });
 
 test('an interval of a second has no extra checks', async () => {
-  assert.deepEqual((await checkUntilThreeResults(1_000, 9_000, 45_000)).asked, [0, 1, 2]);
+  assert.deepEqual((await checkUntilThreeResults(1_000, 9_000)).asked, [0, 1, 2]);
 });

@@ -96,8 +96,8 @@ interface HealthContext {
   readonly clock: Clock;
   readonly trouble?: Trouble;
   readonly conditions?: Conditions;
-  /** Until this time or the first pass, extra checks fill a long interval. Only a pass of theirs counts. */
-  readonly startedByMs?: number;
+  /** Until the first pass, extra checks fill a long interval. Only a pass of theirs counts. */
+  readonly hasExtraChecks?: boolean;
 }
 
 /**
@@ -108,7 +108,7 @@ interface HealthContext {
 export async function* healthOf(
   check: Checker | HealthCheck | undefined,
   service: () => CheckedService & { readonly election: ElectionName },
-  { clock, conditions, trouble, startedByMs = -Infinity }: HealthContext,
+  { clock, conditions, trouble, hasExtraChecks = false }: HealthContext,
   signal: AbortSignal,
 ): AsyncGenerator<ElectorError | undefined, void, undefined> {
   if (check === undefined) return;
@@ -121,19 +121,18 @@ export async function* healthOf(
   // A check that has answered once works, and its later failures are the service's. An error is an
   // answer too, because a database may refuse for long, unless it shows a mistake in the check.
   let hasAnswered = false;
-  let hasPassed = false;
+  let isHurried = hasExtraChecks;
   let [next, nextAtMs] = [Promise.resolve(), -Infinity];
   const askNow = () => checker.ask(service(), signal);
   while (!signal.aborted) {
-    const untilMs = hasPassed ? -Infinity : Math.min(nextAtMs, startedByMs);
-    const hasPassedEarly = await passesBefore(untilMs, askNow, clock, signal);
+    const hasPassedEarly: boolean = isHurried && (await passesBefore(nextAtMs, askNow, clock, signal));
     if (!hasPassedEarly) await next;
     if (isAborted(signal)) break;
     nextAtMs = clock.nowMs() + checker.intervalMs;
     next = clock.sleep(checker.intervalMs, signal);
     const found = hasPassedEarly ? undefined : await askNow();
     if (isAborted(signal)) break;
-    hasPassed ||= found === undefined;
+    isHurried &&= found !== undefined;
     if (found?.kind === 'not-started') {
       conditions?.set('CHECK_NOT_STARTED', { election, text: `the health check ${found.what}` });
       continue;

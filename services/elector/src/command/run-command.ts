@@ -220,7 +220,7 @@ export const runCommand = defineCommand({
       checksPortOnly:
         check !== undefined && options.check === 'tcp' && options.checkCommand === undefined,
       elections: [electionOf(options)],
-      isReady: check?.hasPassedIn,
+      isReady: check?.isReadyIn,
       lastWill: true,
       stopTimeoutMs,
       takesAnyPort: true,

@@ -36,7 +36,8 @@ export class CommandCheck {
   readonly #logger: Logger;
   /** The failures since a command last passed a check. */
   #failureCount = 0;
-  #lastPassedIn: Leadership | undefined;
+  /** The last leadership in which the command was checked, and whether it can take calls there. */
+  #checked: { readonly leadership: Leadership; readonly isReady: () => boolean } | undefined;
 
   /**
    * @param startTimeoutMs The time that the command has to pass its first check, from the start of
@@ -48,8 +49,9 @@ export class CommandCheck {
     this.#logger = logger;
   }
 
-  /** Whether the command has passed a check in this leadership. */
-  readonly hasPassedIn = (leadership: Leadership): boolean => leadership === this.#lastPassedIn;
+  /** Whether proxies may send calls to the command in this leadership. */
+  readonly isReadyIn = (leadership: Leadership): boolean =>
+    this.#checked?.leadership === leadership && this.#checked.isReady();
 
   /**
    * Checks the command during this leadership. After a failed check, this resolves when the elector
@@ -95,13 +97,18 @@ export class CommandCheck {
     const over = AbortSignal.any([exited, term.open.signal]);
     const sinceMs = processClock.nowMs();
     const startedByMs = sinceMs + this.#startTimeoutMs;
+    let hasStarted = false;
+    // A check that cannot be started ends no leadership, so it must not keep callers away for ever.
+    const isUncheckable = (): boolean =>
+      processClock.nowMs() >= startedByMs &&
+      candidacy.conditions.find('CHECK_NOT_STARTED', candidacy.election) !== undefined;
+    this.#checked = { leadership: term.open, isReady: () => hasStarted || isUncheckable() };
     let warnAtMs = sinceMs + slowStartMs;
     term.idleBecause = notStarted;
-    const context = { clock: processClock, conditions: candidacy.conditions, startedByMs };
+    const context = { clock: processClock, conditions: candidacy.conditions, hasExtraChecks: true };
     for await (const problem of healthOf(this.#check, service, context, over)) {
-      const hasStarted = this.hasPassedIn(term.open);
       if (problem === undefined) {
-        this.#lastPassedIn = term.open;
+        hasStarted = true;
         term.idleBecause = undefined;
         this.#failureCount = 0;
       } else if (!term.isHandingOver && (hasStarted || processClock.nowMs() >= startedByMs)) {

@@ -181,13 +181,24 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     let isServing = false;
     const ask = () => Promise.resolve(isServing ? undefined : failedCheck('failure', 'failed'));
     const check = new CommandCheck({ intervalMs: 10, ask }, 600_000, silentLogger);
-    assert.equal(check.hasPassedIn(leadership), false);
+    assert.equal(check.isReadyIn(leadership), false);
     await start(stubborn, { check });
-    assert.equal(check.hasPassedIn(leadership), false);
+    assert.equal(check.isReadyIn(leadership), false);
     isServing = true;
-    await eventually('a pass', () => check.hasPassedIn(leadership));
-    assert.equal(check.hasPassedIn({ ...leadership }), false);
+    await eventually('a pass', () => check.isReadyIn(leadership));
+    assert.equal(check.isReadyIn({ ...leadership }), false);
   });
+
+  for (const [startTimeoutMs, isReady] of [[600_000, false], [0, true]] as const) {
+    test(`a command whose check cannot be started is ${isReady ? 'ready after' : 'not ready before'} its start timeout`, async (t) => {
+      const { candidacy, start } = await newLeader(t);
+      const ask = () => Promise.resolve(failedCheck('not-started', 'cannot be started'));
+      const check = new CommandCheck({ intervalMs: 10, ask }, startTimeoutMs, silentLogger);
+      await start(stubborn, { check });
+      await eventually('the condition', () => candidacy.conditions.find('CHECK_NOT_STARTED', candidacy.election));
+      assert.equal(check.isReadyIn(candidacy.currentLeadership()!), isReady);
+    });
+  }
 
   for (const isJob of [false, true]) {
     test(`with the kill mode "mixed", the children of ${isJob ? "a job's" : 'a'} command get SIGTERM after it has ended`, async (t) => {
