@@ -16,7 +16,12 @@ async function checkUntilThreeResults(intervalMs: number, servesAtMs: number) {
     return Promise.resolve(clock.nowMs() < servesAtMs ? failedCheck('failure', 'no') : undefined);
   };
   const ending = new AbortController();
-  const checks = healthOf({ intervalMs, ask }, service, { clock, hasExtraChecks: true }, ending.signal);
+  const checks = healthOf(
+    { intervalMs, ask },
+    service,
+    { clock, hasExtraChecks: true },
+    ending.signal,
+  );
   const collect = async (): Promise<void> => {
     for await (const problem of checks) {
       results.push(`${problem === undefined ? 'passed' : 'failed'} ${clock.nowMs() / 1_000}`);

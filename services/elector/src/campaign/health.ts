@@ -125,7 +125,8 @@ export async function* healthOf(
   let [next, nextAtMs] = [Promise.resolve(), -Infinity];
   const askNow = () => checker.ask(service(), signal);
   while (!signal.aborted) {
-    const hasPassedEarly: boolean = isHurried && (await passesBefore(nextAtMs, askNow, clock, signal));
+    const hasPassedEarly: boolean =
+      isHurried && (await passesBefore(nextAtMs, askNow, clock, signal));
     if (!hasPassedEarly) await next;
     if (isAborted(signal)) break;
     nextAtMs = clock.nowMs() + checker.intervalMs;

@@ -189,13 +189,18 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     assert.equal(check.isReadyIn({ ...leadership }), false);
   });
 
-  for (const [startTimeoutMs, isReady] of [[600_000, false], [0, true]] as const) {
+  for (const [startTimeoutMs, isReady] of [
+    [600_000, false],
+    [0, true],
+  ] as const) {
     test(`a command whose check cannot be started is ${isReady ? 'ready after' : 'not ready before'} its start timeout`, async (t) => {
       const { candidacy, start } = await newLeader(t);
       const ask = () => Promise.resolve(failedCheck('not-started', 'cannot be started'));
       const check = new CommandCheck({ intervalMs: 10, ask }, startTimeoutMs, silentLogger);
       await start(stubborn, { check });
-      await eventually('the condition', () => candidacy.conditions.find('CHECK_NOT_STARTED', candidacy.election));
+      await eventually('the condition', () =>
+        candidacy.conditions.find('CHECK_NOT_STARTED', candidacy.election),
+      );
       assert.equal(check.isReadyIn(candidacy.currentLeadership()!), isReady);
     });
   }
