@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { createElector } from '@herald/elector';
 import type { Elector } from '@herald/elector';
-import { eventually, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 
 const page = await readFile(new URL('../../../docs/PLAN.md', import.meta.url), 'utf8');
 const [, code = ''] = /^```js check spread\.mjs\n(.*?)^```/ms.exec(page) ?? [];
@@ -22,7 +22,7 @@ test('one elector leads all elections until the recipe spreads them, also over a
     createElector({
       id,
       elections,
-      etcd: etcd.endpoint,
+      etcd: { endpoints: etcd.endpoint, waitMs: patienceMs },
       listen: '127.0.0.1:0',
       ttlSeconds: 30,
       insecure: true,

@@ -45,7 +45,7 @@ describe('P10: a folder of keys', () => {
       await using a = await createElector({
         keys: await write('a', { ...elector, signingKey, trustedKeys }),
         elections: { payments: '10.0.0.7:8080' },
-        etcd: etcd.endpoints,
+        etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
         listen: '127.0.0.1:0',
       });
       assert.equal(a.id, 'a');
@@ -88,7 +88,7 @@ describe('P10: a folder of keys', () => {
     await using elector = await createElector({
       keys: await write('c', { ...material, signingKey, trustedKeys }),
       elections: ['payments'],
-      etcd: etcd.endpoints,
+      etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
       listen: '127.0.0.1:0',
       logger: createLogger({ name: 'test', level: 'warn', destination }),
     });

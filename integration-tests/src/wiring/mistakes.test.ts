@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import { createClient } from '@herald/client';
 import type { ClientOptions } from '@herald/client';
 import { createElector } from '@herald/elector';
-import { startEtcd, takeFreePorts } from '@herald/testbed';
+import { patienceMs, startEtcd, takeFreePorts } from '@herald/testbed';
 
 test('client.fetch names a leader that publishes no address', async () => {
   await using etcd = await startEtcd();
   const [closedPort] = await takeFreePorts(1);
   await using elector = await createElector({
     elections: ['worker', `service=127.0.0.1:${closedPort}`],
-    etcd: etcd.endpoint,
+    etcd: { endpoints: etcd.endpoint, waitMs: patienceMs },
     id: 'one',
     insecure: true,
     listen: '127.0.0.1:0',

@@ -11,7 +11,7 @@ import { createTestTier, VirtualClock } from '@herald/client/testing';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
 import { createGossipNode } from '@herald/gossip-node';
 import { createLogger } from '@herald/program/log';
-import { eventually, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import { createElector, fence, leaderGuard } from './index.ts';
 import { createTestElector } from './testing.ts';
 
@@ -151,7 +151,7 @@ describe('an elector survives any value from', () => {
     await using etcd = await startEtcd();
     const all = new Map([...failings()].map((failing, index) => [`e${index}`, failing]));
     await using elector = await createElector({
-      etcd: etcd.endpoints,
+      etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
       insecure: true,
       listen: '127.0.0.1:0',
       handleSignals: false,

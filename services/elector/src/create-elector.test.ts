@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { monotonicNowMs } from '@herald/program/clock';
-import { etcdctl, eventually, startEtcd, startProgram } from '@herald/testbed';
+import { etcdctl, eventually, patienceMs, startEtcd, startProgram } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 import { createElector, startElector, withVariableHint } from './create-elector.ts';
 import { ElectorError } from './errors.ts';
@@ -119,7 +119,7 @@ describe('with etcd', () => {
       elections,
       insecure: true,
       listen: '127.0.0.1:0',
-      etcd: etcd.endpoint,
+      etcd: { endpoints: etcd.endpoint, waitMs: patienceMs },
       ...more,
     });
 

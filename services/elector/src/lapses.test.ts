@@ -7,7 +7,7 @@ import { after, before, beforeEach, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { silentLogger } from '@herald/program/embedding';
 import { createLogger } from '@herald/program/log';
-import { eventually, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { Conditions, generateKeyPair } from '@herald/wire';
 import { createElector, startElector } from './create-elector.ts';
@@ -49,7 +49,15 @@ function stepped(): { readonly conditions: Conditions; readonly lookAgain: () =>
 
 function start(options: Partial<GivenOptions>, extras?: ElectorExtras): Promise<Elector> {
   const base = { cluster, elections: ['a', 'b'], id: 'one', insecure: true, ttlSeconds: 60 };
-  return startElector({ ...base, listen: '127.0.0.1:0', etcd: etcd.endpoint, ...options }, extras);
+  return startElector(
+    {
+      ...base,
+      listen: '127.0.0.1:0',
+      etcd: { endpoints: etcd.endpoint, waitMs: patienceMs },
+      ...options,
+    },
+    extras,
+  );
 }
 
 const leads = (elector: Elector): Promise<unknown> =>
@@ -68,7 +76,12 @@ async function assertWarned(pattern?: RegExp): Promise<void> {
 }
 
 test('a lease time that looks like milliseconds works, with one warning of its cost', async () => {
-  const base = { cluster, insecure: true, listen: '127.0.0.1:0', etcd: etcd.endpoint };
+  const base = {
+    cluster,
+    insecure: true,
+    listen: '127.0.0.1:0',
+    etcd: { endpoints: etcd.endpoint, waitMs: patienceMs },
+  };
   for (const ttlSeconds of [500, 3_600]) {
     await (await createElector({ ...base, elections: ['a'], ttlSeconds })).close();
   }
@@ -227,7 +240,9 @@ test('a history that the user may not write is reported', async () => {
     own.ctl('role', 'grant-permission', 'herald', 'readwrite', path + from, path + to);
   await grant('', '.history/');
   await grant('.history0', '~');
-  await using elector = await start({ etcd: { endpoints: [own.endpoint], user } });
+  await using elector = await start({
+    etcd: { endpoints: [own.endpoint], user, waitMs: patienceMs },
+  });
   await leadAgain(elector);
   await eventually('the warning', () => warnings.some((each) => each.startsWith('history')));
   await elector.close();
@@ -238,7 +253,9 @@ test('a history that the user may not write is reported', async () => {
 
 test('a user that etcd does not ask for is reported', async () => {
   const user = { username: 'herald', password: 'secret' };
-  await using elector = await start({ etcd: { endpoints: [etcd.endpoint], user } });
+  await using elector = await start({
+    etcd: { endpoints: [etcd.endpoint], user, waitMs: patienceMs },
+  });
   await leadAgain(elector);
   await assertWarned(/^etcd\.user: etcd has authentication switched off/);
 });
@@ -268,7 +285,10 @@ test('work that outlasts a hand-over is a condition until it ends', async () => 
 
 test('a full etcd is a condition while it stops a job', async () => {
   await using own = await startEtcd({ flags: ['--quota-backend-bytes=200000'] });
-  await using elector = await start({ etcd: own.endpoint, logger: silentLogger });
+  await using elector = await start({
+    etcd: { endpoints: own.endpoint, waitMs: patienceMs },
+    logger: silentLogger,
+  });
   await leads(elector);
   await eventually('NOSPACE', () =>
     own.ctl('put', 'ballast', 'x'.repeat(100_000)).then(
@@ -313,7 +333,12 @@ test('invalid certificates for etcd are reported only if they stay', async () =>
 
 for (const handleSignals of [true, false]) {
   test(`a worker thread ${handleSignals ? 'warns once' : 'is quiet'} with handleSignals: ${handleSignals}, and hands over at a message`, async () => {
-    const options = { cluster, insecure: true, listen: '127.0.0.1:0', etcd: etcd.endpoint };
+    const options = {
+      cluster,
+      insecure: true,
+      listen: '127.0.0.1:0',
+      etcd: { endpoints: etcd.endpoint, waitMs: patienceMs },
+    };
     const inWorker = `
       const { parentPort } = require('node:worker_threads');
       import(${JSON.stringify(new URL('./index.js', import.meta.url))}).then(async ({ createElector }) => {

@@ -245,7 +245,10 @@ test('1,024 watches leave room for other requests at a node that allows only as 
   const call = { signal: AbortSignal.timeout(patienceMs) };
   const request = { election, minVersion: undefined, includeRenewals: true };
   const watch = () => transport.watch(node.address, request, call)[Symbol.asyncIterator]().next();
-  await Promise.all(Array.from({ length: streams }, watch));
+  // Both ends share this event loop. All calls in one turn could block it for longer than a ping may take.
+  const batch = 32;
+  for (let count = 0; count < streams; count += batch)
+    await Promise.all(Array.from({ length: batch }, watch));
   assert.equal((await transport.members(node.address, call)).members.length, 1);
   assert.equal(node.watching(), streams);
 });

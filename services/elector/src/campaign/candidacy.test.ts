@@ -304,10 +304,10 @@ describe('faults', { concurrency: 4 }, () => {
   test('a failed deletion is retried, and the election continues', async () => {
     await using ground = newGround();
     await using proxy = await TcpProxy.start(etcd.endpoint);
-    const a = await ground.join('a', { endpoint: proxy.endpoint, callTimeoutMs: 300 });
+    const a = await ground.join('a', { endpoint: proxy.endpoint });
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
-    proxy.set({ kind: 'hold' });
+    proxy.set({ kind: 'cut' });
     await a.candidacy.stepDown('test');
     assert.equal(a.candidacy.isLeader(), false);
     proxy.set({ kind: 'clear' });

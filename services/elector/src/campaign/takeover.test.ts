@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { stat } from 'node:fs/promises';
 import { test } from 'node:test';
-import { eventually, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import { Batches } from '@herald/wire';
 import { createElector } from '../create-elector.ts';
 import { processClock } from '../time/clock.ts';
@@ -63,7 +63,7 @@ test("P13.9: a takeover goes on although the program's test has faked the timers
 
 const electorIn = (count: number, etcd: string) =>
   createElector({
-    etcd,
+    etcd: { endpoints: etcd, waitMs: patienceMs },
     elections: Array.from({ length: count }, (_, n) => `shard-${n}`),
     insecure: true,
     handleSignals: false,

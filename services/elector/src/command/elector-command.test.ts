@@ -134,8 +134,9 @@ describe('the process', { concurrency: 3 }, () => {
 
   test('an elector of several elections holds one connection to etcd, leading or not', async () => {
     const elections = ['many-1', 'many-2', 'many-3'].flatMap((name) => ['--election', name]);
-    await using a = startHerald(args('a', 'many-0', ...elections));
-    await using b = startHerald(args('b', 'many-0', ...elections));
+    // Each late renewal opens a spare connection for 3 s (P15.3), so the lease is too long for any.
+    await using a = startHerald(args('a', 'many-0', ...elections, '--ttl', '10m'));
+    await using b = startHerald(args('b', 'many-0', ...elections, '--ttl', '10m'));
     for (const each of [a, b]) await each.logged('elector ready');
     await eventually('all elections have a leader', () => {
       const started = [...a.lines, ...b.lines].filter(({ msg }) => msg === 'leadership started');
@@ -144,8 +145,9 @@ describe('the process', { concurrency: 3 }, () => {
     for (const { pid } of [a, b]) {
       // On a busy machine it may reconnect, so count the connections once they have settled.
       const samples: number[] = [];
-      await eventually('one is seen, ten times in a row', async () => {
+      await eventually('one is seen, ten times in a row', async (note) => {
         samples.push(await etcd.connectionsFrom(pid));
+        note(`${samples.at(-1)} connections`);
         return samples.length >= 10 && samples.slice(-10).every((count) => count === 1);
       });
     }

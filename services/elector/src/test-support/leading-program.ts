@@ -28,7 +28,7 @@ setInterval(() => undefined, 60_000);
 
 const elector = await createElector({
   id: values.id,
-  etcd: values.etcd,
+  etcd: { endpoints: values.etcd, waitMs: 60_000 },
   insecure: true,
   listen: '127.0.0.1:0',
   cluster: values.cluster,

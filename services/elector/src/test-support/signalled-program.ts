@@ -21,7 +21,7 @@ const signalExitOf = (user: string): unknown => createRequire(require.resolve(us
 
 const start = (): Promise<Elector> =>
   createElector({
-    etcd,
+    etcd: { endpoints: etcd, waitMs: 60_000 },
     cluster,
     elections: ['payments'],
     insecure: true,
