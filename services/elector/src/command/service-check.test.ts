@@ -129,6 +129,7 @@ test('late answers over HTTP make a service unhealthy only if there are three in
   let isLate = false;
   // The service decides when a check's time is over.
   const clock = {
+    nowMs: () => 0,
     sleep: () => Promise.resolve(),
     timeout: () => (limit = new AbortController()),
   } as unknown as Clock;
@@ -165,6 +166,7 @@ describe('P5.8: a service hangs only if its checks time out', () => {
   function checksOf(check: Parameters<typeof healthOf>[0]) {
     let limit = new AbortController();
     const clock = {
+      nowMs: () => 0,
       sleep: () => Promise.resolve(),
       timeout: () => (limit = new AbortController()),
     } as unknown as Clock;
