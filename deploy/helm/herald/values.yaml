@@ -82,7 +82,7 @@ leaderService:
   # pod's share of all calls fails for most of a minute.
   replicas: null
   # How often each proxy checks each elector. Above 50 proxies, allow 2 ms for each. Callers may then wait that much
-  # longer when the leader changes.
+  # longer when the leader changes, and new streams twice that.
   checkIntervalMs: 100
   # The limit for each proxy, beyond which callers wait. The default is 4000 in TCP mode and 1000 in HTTP mode, which
   # fits the memory below.

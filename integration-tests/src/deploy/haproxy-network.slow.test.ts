@@ -269,7 +269,8 @@ describe('P12: HAProxy in HTTP mode', () => {
       await eventually('many checks', () => checks >= count);
       assert.ok(!streams.some(({ closed }) => closed), JSON.stringify(next));
     }
-    answer = { status: 503, headers: { 'herald-unhealthy': 'true' }, afterMs: 0 };
+    // While a check is under way, the statistics show only the last one's status, and not its text.
+    answer = { status: 503, headers: { 'herald-unhealthy': 'true' }, afterMs: 100 };
     await untilEnded(streams);
     assert.ok(successor.isRunning);
   });

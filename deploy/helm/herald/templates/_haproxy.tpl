@@ -91,7 +91,7 @@ backend {{ $backend }}
   tcp-check expect error-status L7OKC string ,UP,
   tcp-check connect addr 127.0.0.1 port 9498
   tcp-check send-lf "show stat 100 4 %[srv_id]\n"
-  tcp-check expect ! rstring herald-unhealthy|TOUT|No.route|unreachable
+  tcp-check expect ! rstring L6RSP|TOUT|No.route|unreachable
   tcp-check expect error-status L7OKC string ,UP,
   timeout check 2s
   default-server check inter {{ $intervalMs }}ms fastinter 100ms fall 10 rise 1 on-marked-down shutdown-sessions
@@ -100,7 +100,7 @@ backend {{ $backend }}
   http-check send hdr herald-if-ready true
   {{- if $isHttp }}
   id 100
-  http-check expect on-error herald-unhealthy ! hdr name herald-unhealthy
+  http-check expect error-status L6RSP ! hdr name herald-unhealthy
   http-check expect status 200
   timeout check 2s
   srvtcpka-cnt 3
