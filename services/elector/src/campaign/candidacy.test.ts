@@ -84,8 +84,8 @@ const waitForLeader = (contestants: readonly Contestant[]) =>
   eventually('somebody leads', () => leaderAmong(contestants));
 
 const waitForAllInLine = (contestants: readonly { readonly candidacy: Candidacy }[]) =>
-  eventually('all are candidates', () =>
-    contestants.every(({ candidacy }) => candidacy.state !== 'joining'),
+  eventually('all are candidates', (note) =>
+    contestants.every(({ candidacy }) => candidacy.state !== 'joining' || note(candidacy.trouble)),
   );
 
 describe('succession', { concurrency: 4 }, () => {
