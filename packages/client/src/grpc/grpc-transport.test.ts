@@ -238,17 +238,20 @@ test('a node that dies under a watch, and returns at its port, is watched again'
   await second[Symbol.asyncDispose]();
 });
 
-test('1,024 watches leave room for other requests at a node that allows only as many streams', async () => {
+test('1,024 watches leave room for other requests at a node that allows only as many streams', async (t) => {
   const streams = 1_024;
   await using node = await startNode({}, undefined, { 'grpc.max_concurrent_streams': streams });
   await using transport = createGrpcTransport({ insecure: true });
-  const call = { signal: AbortSignal.timeout(patienceMs) };
   const request = { election, minVersion: undefined, includeRenewals: true };
-  const watch = () => transport.watch(node.address, request, call)[Symbol.asyncIterator]().next();
+  // The first watches have to outlast the opening of all others.
+  const lasting = { signal: t.signal };
+  const watch = () =>
+    transport.watch(node.address, request, lasting)[Symbol.asyncIterator]().next();
   // Both ends share this event loop. All calls in one turn could block it for longer than a ping may take.
   const batch = 32;
   for (let count = 0; count < streams; count += batch)
     await Promise.all(Array.from({ length: batch }, watch));
+  const call = { signal: AbortSignal.timeout(patienceMs) };
   assert.equal((await transport.members(node.address, call)).members.length, 1);
   assert.equal(node.watching(), streams);
 });
