@@ -285,12 +285,15 @@ test('an operator asks an elector', async () => {
   });
   const elector = await serve(server);
   await using operator = createOperator({ insecure: true, elector });
-  assert.equal((await operator.status()).elections[0]?.state, 'leading');
-  assert.deepEqual(await operator.stepDown({ election, reason: 'maintenance' }), {
-    steppedDown: true,
-    epoch: 7n,
-    successor: undefined,
-  });
+  assert.equal((await operator.status({ timeoutMs: patienceMs })).elections[0]?.state, 'leading');
+  assert.deepEqual(
+    await operator.stepDown({ election, reason: 'maintenance', timeoutMs: patienceMs }),
+    {
+      steppedDown: true,
+      epoch: 7n,
+      successor: undefined,
+    },
+  );
   assert.deepEqual(reasons, ['maintenance']);
   server.forceShutdown();
   const error = await failureOf(operator.status({ timeoutMs: patienceMs }));
