@@ -162,7 +162,8 @@ describe('an elector survives any value from', () => {
       await eventually(`a second check that ${title}`, () => calls() > 1);
       await eventually(`the report of a check that ${title}`, (note) => {
         const { trouble } = elector.election(name);
-        return trouble.startsWith('the health check failed: ') || note(trouble);
+        note(trouble);
+        return trouble.startsWith('the health check failed: ');
       });
     }
   });

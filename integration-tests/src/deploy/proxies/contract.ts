@@ -481,7 +481,7 @@ const directCalls: readonly Row[] = [
       await dropIncoming(nodeMachine, 'udp dport 5300 numgen inc mod 100000 0');
       const seen = await underTraffic(stage, async () => {
         await eventually('a lost packet', async () =>
-          /packets 1 /.test(await nodeMachine.run('nft', 'list', 'ruleset')),
+          (await nodeMachine.run('nft', 'list', 'ruleset')).includes('packets 1 '),
         );
         await allFollow(stage, stage.leader);
         await stage.restartNode();

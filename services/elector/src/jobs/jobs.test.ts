@@ -287,7 +287,8 @@ describe('a job', { concurrency: 4 }, () => {
         other.candidacy.schedule('@hourly', () => undefined);
         return true;
       } catch (error) {
-        return note(error);
+        note(error);
+        return false;
       }
     });
   });
