@@ -125,7 +125,7 @@ describe('P9: GET /leader', () => {
     }
   });
 
-  test('is 503 for a leader that is not ready, but only if the request asks for that', async () => {
+  test('P9.9: is 503 for a leader that is not ready, but only if the request asks for that', async () => {
     const standing = { epoch: startingEpoch };
     await using http = await serve(new MemoryGossip(id), candidacy(payments, standing));
     const ifReady = { headers: { 'herald-if-ready': 'true' } };

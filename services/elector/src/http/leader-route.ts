@@ -3,9 +3,9 @@
  * look at that status (HAProxy's `httpchk`, a readiness probe of Kubernetes). If this elector does
  * not lead, the answer names the leader that it knows.
  *
- * A proxy sends the header `herald-if-ready`, and then gets 200 only once the leader can serve. That
- * is not the default, because a program may ask this route while it starts. It is no query, because
- * a program may serve the route itself and compare the URL.
+ * Rule P9.9: A request with the header `herald-if-ready` gets 200 only once the leader can serve.
+ * That is not the default, because a program may ask this route while it starts. It is no query,
+ * because a program may serve the route itself and compare the URL.
  */
 import { parseElectionName } from '@herald/core';
 import type { NodeId } from '@herald/core';

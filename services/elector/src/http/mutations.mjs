@@ -7,9 +7,11 @@ export const lists = [
       [
         'P9.1',
         "an elector's refusal has status 200",
-        'sendProblem(reply, 503,',
-        'sendProblem(reply, 200,',
+        "503, 'not-leading', detail, { election, state, ...known }",
+        "200, 'not-leading', detail, { election, state, ...known }",
       ],
+      ['P9.9', 'a proxy gets 200 at once', 'isReady?.(leadership) === false', 'false'],
+      ['P9.9', 'a starting program gets 503', "'herald-if-ready' in request.headers", 'true'],
     ],
   },
 ];
