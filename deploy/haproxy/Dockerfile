@@ -11,7 +11,7 @@ COPY --chown=1000:1000 haproxy-http.cfg compose.cfg /config/
 # Without the two global settings, HAProxy sizes itself by the machine's descriptors and cores, and exceeds its limits.
 RUN sed -Ei -e 's|(payments-([0-9])) [0-9.]+:8080|\1 \1:8080 resolvers docker init-addr none no-check track electors/elector-\2|' \
       -e '/^backend streams/,$ { s| no-check track.*| tcp-ut 10s|; s|stat 100|stat 101|; s|TOUT.*|L7TOUT|; }' \
-      -e 's|^global$|&\n  maxconn 1000\n  nbthread 2|' \
+      -e 's|^global|&\n  maxconn 1000\n  nbthread 2|' \
       /config/haproxy-http.cfg
 USER 1000:1000
 # Lets calls in flight finish.

@@ -147,7 +147,7 @@ const untilEnded = (streams: readonly Stream[] = [], timeoutMs: number): Promise
 const faults: readonly Row[] = [
   {
     title: 'a refusal, whatever it looks like, is followed by the real answer',
-    limits: [{ of: [...tcpNames, 'traefik', 'caddy', 'nginx'], named: 'gets its 425' }],
+    limits: [{ of: [...tcpNames, 'traefik', 'caddy', 'nginx'], named: 'gets the refusal' }],
     run: async (stage) => {
       const calls = everyCall.flatMap((call) =>
         stage.proxies.map((proxy) => stage.call(proxy, { ...call, isRefusedOnce: true })),
@@ -169,7 +169,7 @@ const faults: readonly Row[] = [
   {
     title: 'a hand-over fails no call',
     limits: [
-      { of: [...tcpNames, 'traefik', 'caddy', 'nginx'], named: 'gets its 425', isRace: true },
+      { of: [...tcpNames, 'traefik', 'caddy', 'nginx'], named: 'gets the refusal', isRace: true },
     ],
     run: async (stage) => {
       const seen = await inFault(stage, async () => {
