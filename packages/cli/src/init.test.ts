@@ -1,11 +1,13 @@
 /** Tests `herald-init` as process 1. A PID namespace stands in for the container. */
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { childrenOf, needsLinux, runProgram, startProgram } from '@herald/testbed';
 
 const container = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '--mount-proc'];
-const init = [...container, fileURLToPath(new URL('../bin/herald-init', import.meta.url))];
+const initPath = fileURLToPath(new URL('../bin/herald-init', import.meta.url));
+const init = [...container, initPath];
 
 const skip =
   needsLinux('a PID namespace') ||
@@ -36,6 +38,19 @@ test('the command gets the same environment, and no ignored signals', { skip }, 
   assert.equal(shown.stdout, given.join('\n'));
   const { stdout } = await runProgram([...init, 'grep', 'SigIgn', '/proc/self/status']);
   assert.equal(Number.parseInt(stdout.slice(-1), 16) & 0b110, 0, 'SIGINT and SIGQUIT');
+});
+
+test('a signal does not replace the code of a command that ends at once', { skip }, async () => {
+  // On a busy machine, the command can end between the forwarding and the next step of the shell.
+  const forward = 'kill -s $signal $command 2>/dev/null';
+  const wait = 'while kill -s 0 $command 2>/dev/null; do sleep 0.01; done';
+  const source = await readFile(initPath, 'utf8');
+  assert.ok(source.includes(forward));
+  const delayed = source.replace(forward, () => `${forward}; ${wait}`);
+  // The signal is repeated, because process 1 ignores it until it has set its traps.
+  const script = `trap 'exit 3' TERM; while :; do kill -s TERM 1; sleep 0.2; done`;
+  const { exit } = await runProgram([...container, 'sh', '-c', delayed, 'sh', 'sh', '-c', script]);
+  assert.equal(exit, 3);
 });
 
 test('it forwards signals, and the command may survive one', { skip }, async () => {
