@@ -302,6 +302,21 @@ const streamRows: readonly Row[] = [
     },
   },
   {
+    title: "operators' scripts find the leader under the names of Compose's backends",
+    proxies: ['compose'],
+    run: (stage) =>
+      stage.each(async ({ machine }) => {
+        const ask = 'exec 3<>/dev/tcp/127.0.0.1/9498; echo "show stat -1 4 -1" >&3; cat <&3';
+        const up = (await machine.run('bash', '-c', ask)).match(/^[^,]+,[^,]+(?=(,[^,]*){15},UP,)/gm);
+        assert.deepEqual(up?.sort(), [
+          'electors,elector-1',
+          'leader,payments-1',
+          'streams,payments-1',
+          'streams-checks,elector-1',
+        ]);
+      }),
+  },
+  {
     title: 'a stream outlasts a minute of silence',
     isLong: true,
     limits: [
