@@ -70,12 +70,18 @@ export const serviceFaults: readonly SceneRow[] = [
       const [port = 0] = await takeFreePorts(1);
       const script = fileURLToPath(new URL('replica.js', import.meta.url));
       const words = ['second', `127.0.0.1:${port}`, scene.etcd.endpoint, String(ttlSeconds)];
-      const start = (): Program => scene.adopt(startProgram([process.execPath, script, ...words]));
-      let replica = start();
+      const start = async (former?: Program): Promise<Program> => {
+        const next = scene.adopt(startProgram([process.execPath, script, ...words]));
+        await next.logged('loaded');
+        await former?.kill();
+        next.signal('SIGUSR2');
+        return next;
+      };
+      let replica = await start();
+      await replica.logged('on standby');
       await scene.observer.expectWell();
       await eventually('a restart that finds the key of the former process', async () => {
-        await replica.kill();
-        replica = start();
+        replica = await start(replica);
         return Number((await replica.logged('on standby'))['place']) > 2;
       });
       scene.etcd.pause();
