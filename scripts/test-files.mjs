@@ -26,13 +26,7 @@ const SLOW_TESTS = {
 };
 
 /** These take minutes. They start first, so that none is left to run alone at the end. */
-const LONGEST = [
-  '/deploy/proxies/',
-  '/manual/published.',
-  '/fault-matrix.',
-  '/faults/status/',
-  '/src/day/',
-];
+const LONGEST = ['/manual/published.', '/fault-matrix.', '/faults/status/'];
 
 export const ciScripts = ['run', ...Object.keys(SLOW_TESTS)];
 
