@@ -1,8 +1,9 @@
 /** How server-sent events and upgraded connections are muted and cut. `term/stream-ending.ts` decides when. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
-import type { Readable, Writable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import { isArriving, socketOf } from './http-exchange.ts';
+import { guardLateOutput } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
 import { afterRealMs } from '../time/real-timers.ts';
 
@@ -16,16 +17,21 @@ export function eventStream(
   isWriting: () => boolean,
 ): ResponseStream {
   const isHttp2 = request.httpVersionMajor === 2;
-  // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
-  const cut = () => response.destroy();
+  const output = guardLateOutput(response);
+  const cut = (): void => {
+    // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
+    response.destroy();
+    output.abandon();
+  };
   const cutGently = (): void => {
     if (!isHttp2 && isArriving(request) && response.socket !== null) linger(response.socket);
-    else cut();
+    else response.destroy();
+    output.abandon();
   };
   return {
     expectGoodbye: cutAtBareEnd(response, cutGently, isWriting),
     mute: () => {
-      dropLateWrites(response);
+      output.mute();
       if (!isHttp2) closeWithServer(response);
       // The end of the body is held back too, because a part of it would pass for the whole.
       if (isArriving(request) || request.readableLength > 0) discardInput(request, 'hide-end');
@@ -81,11 +87,12 @@ export function upgradedStream(socket: Socket): ResponseStream {
     isCompressed ??= String(args[0]).includes('permessage-deflate');
     return write(...args);
   };
+  const output = guardLateOutput(socket);
   return {
     mute: (onInput) => {
       // Node has removed its own listener, so a reset by the caller would be an uncaught error.
       socket.on('error', () => socket.destroy());
-      dropLateWrites(socket);
+      output.mute();
       discardInput(socket, 'show-end', onInput);
     },
     stopSender: () => {
@@ -93,8 +100,14 @@ export function upgradedStream(socket: Socket): ResponseStream {
     },
     written: () => socket.bytesWritten,
     isCompressed: () => isCompressed === true,
-    cut: () => socket.destroy(),
-    cutGently: () => linger(socket),
+    cut: () => {
+      socket.destroy();
+      output.abandon();
+    },
+    cutGently: () => {
+      linger(socket);
+      output.abandon();
+    },
   };
 }
 
@@ -118,19 +131,6 @@ function linger(socket: Socket): void {
   }
   const cancelLimit = afterRealMs(lingerMs, () => socket.destroy(), { ref: false });
   socket.once('close', cancelLimit).end();
-}
-
-/** A write after the end would be an uncaught error, or destroy the stream before its goodbye has left. */
-function dropLateWrites(stream: Writable): void {
-  const write = stream.write.bind(stream) as (...args: unknown[]) => boolean;
-  stream.write = (...args: unknown[]) => {
-    if (!stream.writableEnded) return write(...args);
-    const done = args.at(-1);
-    if (typeof done === 'function') process.nextTick(done, new Error('the stream has ended'));
-    return false;
-  };
-  // `end` with data is a write too.
-  stream.on('error', () => undefined);
 }
 
 /** Keeps reading, but passes nothing on. A pause would not do, because the handler could resume, and unread data provokes a reset. */

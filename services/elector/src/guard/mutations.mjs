@@ -61,6 +61,14 @@ export const lists = [
     ],
   },
   {
+    file: 'late-output.ts',
+    tests: ['./stream-ending'],
+    edits: [
+      ['P12.9', 'an end after the cut never finishes', 'if (isOver) finish();', ''],
+      ['P12.9', 'a late write never drains', '    drain();\n    return false', '    return false'],
+    ],
+  },
+  {
     file: 'http-exchange.ts',
     tests: ['./hand-over'],
     edits: [

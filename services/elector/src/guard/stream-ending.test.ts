@@ -7,6 +7,9 @@ import type { IncomingMessage } from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
 import type { Server as NetServer, Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import type { Writable } from 'node:stream';
+import { finished, pipeline } from 'node:stream/promises';
 import { after, afterEach, before, describe, mock, it as test } from 'node:test';
 import { createGzip } from 'node:zlib';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
@@ -376,6 +379,74 @@ describe('P12.8: an event stream', () => {
     const { read, response } = await newEventStream();
     response.end();
     assert.equal(await read(), 'hello (complete)');
+  });
+});
+
+describe('P12.9: after the cut', () => {
+  const waits: Record<string, (stream: Writable) => Promise<unknown>> = {
+    'the callback of end': (stream) => new Promise((done) => stream.end(done)),
+    'the callback of an empty end': (stream) =>
+      new Promise((done) => stream.end('', () => done(0))),
+    finish: (stream) => once(stream.end(), 'finish'),
+    'a second end': (stream) => new Promise((done) => stream.end().end(done)),
+    finished: (stream) => finished(stream.end(), { readable: false }).catch(() => undefined),
+    pipeline: (stream) => pipeline(Readable.from([]), stream).catch(() => undefined),
+    'the callback of a write': (stream) => new Promise((done) => stream.end().write('late', done)),
+    drain: async (stream) => {
+      stream.end();
+      for (let count = 0; count < 3; count++)
+        if (!stream.write('late')) await once(stream, 'drain');
+    },
+  };
+  for (const [name, wait] of Object.entries(waits)) {
+    it(`a wait for ${name} ends, at the signal and later`, async () => {
+      for (const protocol of ['HTTP/1', 'HTTP/2'] as const) {
+        const atSignal = await newEventStream(protocol);
+        const waited = new Promise(
+          (done) => (atSignal.first.open = () => done(wait(atSignal.response))),
+        );
+        const all = atSignal.read();
+        await Promise.all([atSignal.handOver(), waited]);
+        if (protocol === 'HTTP/1') assert.equal(await all, 'hello (broken)');
+
+        const later = await newEventStream(protocol);
+        await Promise.all([later.handOver(false), later.read()]);
+        await wait(later.response);
+      }
+      const { guard, handOver } = await newLeader();
+      const server = createServer();
+      const headers = { connection: 'upgrade', upgrade: 'chat' };
+      httpRequest(`http://${await listen(server)}`, { headers })
+        .on('error', () => undefined)
+        .end();
+      const [request, socket] = (await once(server, 'upgrade')) as [IncomingMessage, Socket];
+      guard.middleware()(request, new ServerResponse(request), () => undefined);
+      await handOver();
+      await wait(socket);
+    });
+  }
+
+  for (const protocol of ['HTTP/1', 'HTTP/2'] as const) {
+    it(`the waits of a handler whose caller does not read end, over ${protocol}`, async () => {
+      for (const isEnding of [false, true]) {
+        const { handOver, response } = await newEventStream(protocol);
+        assert.equal(response.write(Buffer.alloc(30_000_000)), false);
+        const waited = new Promise<void>((done) =>
+          isEnding ? response.end(done) : response.once('drain', done),
+        );
+        await Promise.all([handOver(false), waited]);
+      }
+    });
+  }
+
+  it('a handler that writes on for ever comes to rest', async () => {
+    const { handOver, response } = await newEventStream();
+    await handOver(false);
+    let drainCount = 0;
+    response.on('drain', () => drainCount++);
+    for (let count = 0; count < 2_000; count++) response.write('late');
+    await new Promise((done) => setTimeout(done, 1));
+    assert.equal(drainCount, 1_024);
   });
 });
 
