@@ -104,3 +104,24 @@ test('P10.9: a short-lived certificate is well while a sixth of its life is left
   using watch = watched(() => ({ tls: { material: { ca: authority.ca, cert } } }));
   assert.deepEqual([0.1, 0.8, 0.9].map(watch.codesOn), ['', '', 'CERTIFICATE_ENDS_SOON']);
 });
+
+test("the remedy for a CA that ends soon is to renew it, unless etcd's file is a bundle", async () => {
+  const ending = await CertificateAuthority.create('ending', until(100));
+  const remedyBeside = async (count: number): Promise<string | undefined> => {
+    let { ca } = ending;
+    for (let n = 0; n < count; n++)
+      ca += (await CertificateAuthority.create(`${n}`, until(900))).ca;
+    using conditions = new Conditions({ nowMs: () => 0 });
+    watchExpiries(
+      conditions,
+      () => ({ etcd: { ca } }),
+      () => until(99).expiresAtMs,
+    );
+    return conditions.list()[0]?.remedy;
+  };
+  assert.match(String(await remedyBeside(2)), /^renew it, .* restart etcd's members/);
+  assert.match(
+    String(await remedyBeside(20)),
+    /^the file is a bundle of CAs: give etcd's CA alone/,
+  );
+});

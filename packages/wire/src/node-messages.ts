@@ -195,6 +195,8 @@ const certificateExpiry = sparse(
     expiresAtMs: cappedNumber(Number.MAX_SAFE_INTEGER),
     /** The start of its life; absent from a member of an earlier build. */
     validFromMs: optional(cappedNumber(Number.MAX_SAFE_INTEGER), 0),
+    /** Its file is a bundle of many CAs, so it is probably not the one that etcd needs. */
+    isInBundle: optional(asIs<boolean>(), false),
   }),
 );
 export type CertificateExpiry = ValueOf<typeof certificateExpiry>;

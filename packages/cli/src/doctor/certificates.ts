@@ -6,7 +6,14 @@ import { splitAddress } from '@herald/core';
 import type { Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { describeError } from '@herald/program';
-import { certificatesIn, endsSoon, readText, WireError } from '@herald/wire';
+import {
+  bundleRemedy,
+  certificatesIn,
+  endsSoon,
+  isBundle,
+  readText,
+  WireError,
+} from '@herald/wire';
 import type { KeyPaths, TlsMaterial } from '@herald/wire';
 import { socketLookup } from '@herald/wire/look-up-host';
 import { finding } from './finding.ts';
@@ -26,12 +33,14 @@ export function checkFiles(paths: KeyPaths, nowMs: number): Finding[] {
     const path = paths[name];
     if (path === undefined) return [];
     try {
+      const certificates = certificatesIn(name, readText(path));
+      const remedy = name === 'etcdCa' && isBundle(certificates) ? bundleRemedy : renewals[name];
       // If a file holds several certificates, the earliest expiry counts.
-      return certificatesIn(name, readText(path))
+      return certificates
         .map(lifeOf)
         .sort((a, b) => a.expiresAtMs - b.expiresAtMs)
         .slice(0, 1)
-        .map((first) => checkEnd(path, first, renewals[name], nowMs));
+        .map((first) => checkEnd(path, first, remedy, nowMs));
     } catch (error) {
       const found = error instanceof WireError ? error.rule : describeError(error);
       return finding(

@@ -1,5 +1,5 @@
 /** Reports the certificates of a cluster that have expired, or soon will. */
-import { describeExpiry, endsSoon, groupedBy, renewalOf } from '@herald/wire';
+import { describeExpiry, endsSoon, groupedBy, renewalRemedy } from '@herald/wire';
 import type { MemberCondition } from '@herald/wire';
 import { listNames } from '../output.ts';
 import type { HeldExpiry } from './certificates.ts';
@@ -15,7 +15,7 @@ export function expiredCertificates(
   const nodes = `${listNames(expiredNodes.toSorted())}: the certificate or its CA has expired`;
   return [
     ...alike(expired).map((group) => describe(group, nowMs)),
-    ...(expiredNodes.length === 0 ? [] : [{ problem: nodes, remedy: renewalOf([]) }]),
+    ...(expiredNodes.length === 0 ? [] : [{ problem: nodes, remedy: renewalRemedy([]) }]),
   ];
 }
 
@@ -65,6 +65,6 @@ function describe(group: Group, nowMs: number): Problem {
   const holders = group.map(({ holder }) => holder).sort();
   return {
     problem: `${listNames(holders)}: ${describeExpiry(first, nowMs)}`,
-    remedy: renewalOf([first.file]),
+    remedy: renewalRemedy([group.find(({ isInBundle }) => isInBundle) ?? first]),
   };
 }

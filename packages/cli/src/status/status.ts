@@ -72,6 +72,7 @@ const expiryJson = selecting<HeldExpiry>({
   subject: true,
   expiresAtMs: true,
   validFromMs: true,
+  isInBundle: false,
 });
 
 export function statusLine(state: ClusterState, verdict: Verdict): string {

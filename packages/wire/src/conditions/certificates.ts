@@ -55,12 +55,20 @@ function nameOf({ file, subject }: CertificateExpiry): string {
   return visibleText(`the certificate "${subject}" in ${fileNames[file] ?? file}`);
 }
 
-/** etcd reads its CA only at its start. */
-export function renewalOf(files: readonly string[]): string {
-  const restart = files.includes('etcd-ca')
+export const bundleRemedy =
+  "the file is a bundle of CAs: give etcd's CA alone, and renew this certificate only if it is that one";
+
+export function renewalRemedy(
+  expiries: readonly Pick<CertificateExpiry, 'file' | 'isInBundle'>[],
+): string {
+  const own = expiries.filter(({ isInBundle }) => isInBundle !== true);
+  // etcd reads its CA only at its start.
+  const restart = own.some(({ file }) => file === 'etcd-ca')
     ? "Then restart etcd's members one after the other"
     : 'Herald needs no restart';
-  return `renew it, for example with herald certs, and copy the files. ${restart}`;
+  const renewal = `renew it, for example with herald certs, and copy the files. ${restart}`;
+  if (own.length === expiries.length) return renewal;
+  return own.length === 0 ? bundleRemedy : `${renewal}. As for etcd-ca.pem, ${bundleRemedy}`;
 }
 
 /** Keeps the two conditions true to the certificates that `inUse` returns. */
@@ -69,23 +77,14 @@ export function watchExpiries(
   inUse: () => CertificatesInUse,
   wallMs = wallClock,
 ): void {
-  let known = { pems: '', expiries: [] as readonly CertificateExpiry[], untilMs: 0 };
   let soundAtMs = -Infinity;
   conditions.watch(() => {
     const nowMs = wallMs();
     if (Math.abs(nowMs - soundAtMs) < fetchEveryMs) return;
-    const certificates = inUse();
-    const { etcd, tls } = certificates;
-    const pems = [tls?.material.ca, tls?.material.cert, etcd?.ca, etcd?.cert].join();
-    // Which certificates count changes only with the files, or when one of them ends.
-    if (pems !== known.pems || nowMs >= known.untilMs) {
-      const expiries = expiriesOf(certificates, nowMs);
-      const ends = expiries.map(({ expiresAtMs }) => expiresAtMs).filter((ms) => ms > nowMs);
-      known = { pems, expiries, untilMs: Math.min(...ends) };
-    }
+    const all = expiriesOf(inUse(), nowMs);
     const found = [
-      ['CERTIFICATE_ENDS_SOON', known.expiries.filter((each) => endsSoon(each, nowMs))],
-      ['CERTIFICATE_EXPIRED', known.expiries.filter(({ expiresAtMs }) => expiresAtMs <= nowMs)],
+      ['CERTIFICATE_ENDS_SOON', all.filter((each) => endsSoon(each, nowMs))],
+      ['CERTIFICATE_EXPIRED', all.filter(({ expiresAtMs }) => expiresAtMs <= nowMs)],
     ] as const;
     soundAtMs = nowMs;
     for (const [code, expiries] of found) {
@@ -95,7 +94,7 @@ export function watchExpiries(
       }
       soundAtMs = -Infinity;
       const text = expiries.map((each) => describeExpiry(each, nowMs)).join(', and ');
-      const remedy = renewalOf(expiries.map(({ file }) => file));
+      const remedy = renewalRemedy(expiries);
       const reason = expiries.map((each) => describeEnd(each, nowMs)).join(', and ');
       const warning = `${reason}; ${remedy}`;
       conditions.set(code, { text, remedy, topic: reason, warning, fields: { reason, remedy } });

@@ -18,33 +18,55 @@ export interface CertificatesInUse {
   readonly etcd?: EtcdMaterial | undefined;
 }
 
-/** For each file, the certificate that expires first. */
+/** A rotation keeps two or three CAs in a file, and a system's store has over a hundred. */
+const ownAuthoritiesMax = 8;
+
+/** Whether a file of CAs holds so many that most of them cannot be the operator's. */
+export function isBundle(authorities: readonly unknown[]): boolean {
+  return authorities.length > ownAuthoritiesMax;
+}
+
+type Life = Omit<CertificateExpiry, 'file'>;
+
+/** Both lists are ordered by expiry. */
+interface Parsed extends Pick<EtcdMaterial, 'ca' | 'cert'> {
+  readonly chain: readonly Life[];
+  readonly authorities: readonly { readonly life: Life; readonly isAnchor: boolean }[];
+}
+
+/** Parsing a bundle blocks the thread for a tenth of a second, and expiries are asked for each second. */
+const parsedByMaterial = new WeakMap<EtcdMaterial, Parsed>();
+
+/** For each file, the certificate that expires first. The same material is parsed only once. */
 export function expiriesOf(
   { tls, etcd = {} }: CertificatesInUse,
   nowMs = wallClock(),
 ): readonly CertificateExpiry[] {
-  const [members, forEtcd] = [reliedOn(tls?.material ?? {}, nowMs), reliedOn(etcd, nowMs)];
+  const [members, forEtcd] = [parsed(tls?.material ?? {}), parsed(etcd)];
+  const firstAuthority = ({ authorities }: Parsed): Life | undefined => {
+    const inUse = authorities.find(({ isAnchor, life }) => isAnchor || life.expiresAtMs > nowMs);
+    return (inUse ?? authorities.at(-1))?.life;
+  };
   const files = [
-    ['cert', members.cert],
-    ['ca', members.ca],
-    ['etcd-cert', forEtcd.cert],
-    ['etcd-ca', forEtcd.ca],
+    ['cert', members.chain[0]],
+    ['ca', firstAuthority(members)],
+    ['etcd-cert', forEtcd.chain[0]],
+    ['etcd-ca', firstAuthority(forEtcd), isBundle(forEtcd.authorities)],
   ] as const;
-  return files.flatMap(([file, certificates]) =>
-    certificates
-      .toSorted(byExpiry)
-      .slice(0, 1)
-      .map((first) => ({
-        file,
-        subject: subjectOf(first),
-        expiresAtMs: expiryOf(first),
-        // On the wire, 0 means that the start is not known.
-        validFromMs: Math.max(1, Date.parse(first.validFrom)),
-      })),
+  return files.flatMap(([file, life, isInBundle]) =>
+    life === undefined ? [] : { file, ...life, ...(isInBundle === true && { isInBundle }) },
   );
 }
 
-function reliedOn({ ca, cert }: EtcdMaterial, nowMs: number) {
+function parsed(material: EtcdMaterial): Parsed {
+  const known = parsedByMaterial.get(material);
+  if (known !== undefined && known.ca === material.ca && known.cert === material.cert) return known;
+  const result = { ...material, ...parse(material) };
+  parsedByMaterial.set(material, result);
+  return result;
+}
+
+function parse({ ca, cert }: EtcdMaterial): Parsed {
   const [own, ...intermediates] = cert === undefined ? [] : certificatesIn('cert', cert);
   const authorities = withoutRenewed(ca === undefined ? [] : certificatesIn('ca', ca));
   const chain = own === undefined ? [] : [own];
@@ -57,8 +79,19 @@ function reliedOn({ ca, cert }: EtcdMaterial, nowMs: number) {
     const issuer = links.find((each) => !chain.includes(each) && hasSigned(each, subject));
     if (issuer !== undefined) chain.push(issuer);
   }
-  const inUse = authorities.filter((each) => each === anchor || expiryOf(each) > nowMs);
-  return { cert: chain, ca: inUse.length > 0 ? inUse : authorities.slice(-1) };
+  return {
+    chain: chain.toSorted(byExpiry).map(lifeOf),
+    authorities: authorities.map((each) => ({ life: lifeOf(each), isAnchor: each === anchor })),
+  };
+}
+
+function lifeOf(certificate: X509Certificate): Life {
+  return {
+    subject: subjectOf(certificate),
+    expiresAtMs: expiryOf(certificate),
+    // On the wire, 0 means that the start is not known.
+    validFromMs: Math.max(1, Date.parse(certificate.validFrom)),
+  };
 }
 
 /**
