@@ -20,6 +20,11 @@ export class BatchTimer {
 
   issued(sealed: SealedRecord): void {
     this.#batches.issued(sealed);
+    this.expectMore();
+  }
+
+  /** Counts as a record, so that the next one is not taken for a single one. */
+  expectMore(): void {
     if (this.#count++ > 0) return;
     queueMicrotask(() => {
       this.#closeIfStill(1);

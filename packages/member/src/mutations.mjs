@@ -34,6 +34,12 @@ export const lists = [
         "objection === 'unknown-key'",
         'true',
       ],
+      [
+        'P7.2',
+        'a later renewal passes unchecked',
+        'version.renewal < known.renewal',
+        'version.renewal !== known.renewal',
+      ],
       ['P7.2', 'a copy that names another key passes', 'a.keyId === b.keyId', 'true'],
       [
         'P7.8',

@@ -127,6 +127,23 @@ const forgeries: readonly (readonly [RecordObjection, string, SealedRecord])[] =
 ];
 
 describe('P7: records on links', () => {
+  it('cost no check of their signature if a later renewal is held, and are not accepted', async (t) => {
+    const trust = trusting(oldKey);
+    await using member = await startMember('a', { trust, signer: signerOf(oldKey) });
+    member.publish(leaderRecord(5, { renewal: 2 }));
+    const held = member.leader(testElection);
+    const check = t.mock.method(trust, 'objectionTo');
+    using liar = new Liar(member.address);
+    await eventually('welcome', () => liar.isWelcome);
+    liar.push(encodeRecord(leaderRecord(5, { renewal: 1 })));
+    liar.push(encodeRecord(leaderRecord(5, { renewal: 3 })));
+    await eventually('the end of the link', () => liar.ended);
+    const checked = check.mock.calls.map(
+      ({ arguments: [sealed] }) => sealed.record.version.renewal,
+    );
+    assert.deepEqual([checked, member.leader(testElection)], [[3], held]);
+  });
+
   it('are passed on if a trusted elector has signed them', async () => {
     const trust = trusting(oldKey);
     await using a = await startMember('a', { trust, signer: signerOf(oldKey) });

@@ -3,12 +3,13 @@
  *
  * Rule P7.2: A member accepts and passes on only records that a trusted key has signed.
  *
- * Rule P7.3: An unsigned or badly signed record ends the link, because no honest member sends one. A record with an
- * unknown key is only dropped, because members replace their trusted keys one after the other during a rotation.
+ * Rule P7.3: An unsigned or badly signed record ends the link, because no honest member sends one. Outdated
+ * renewals are not checked. A record with an unknown key is only dropped, because members replace their trusted keys one after the other during a rotation.
  *
  * Rule P7.8: The records of a batch skip their own checks only if they all name one trusted key, which has signed their
  * exact bytes and signatures (`Batches`). A forged batch ends the link, and none of its records counts.
  */
+import { isSameChange } from '@herald/core';
 import type { ElectionName, HeldRecord, LinkId, SealedRecord } from '@herald/core';
 import type { Batches, PushesFrame, RecordCheck, RecordObjection } from '@herald/wire';
 import { LogThrottle } from '@herald/wire';
@@ -58,9 +59,7 @@ export class RecordGate {
 
   judge(sealed: SealedRecord, link: LinkId): GateVerdict {
     const { held, trust } = this.#options;
-    // A copy of the held record needs no second check, because a record is held only while its key
-    // is trusted. Such copies are common, because lazy links deliver each change several times.
-    if (trust === undefined || isCopy(sealed, held(sealed.record.election)?.sealed)) return pass;
+    if (trust === undefined || isSpent(sealed, held(sealed.record.election)?.sealed)) return pass;
     const objection = trust.objectionTo(sealed);
     return objection === undefined ? pass : this.#refuse(objection, sealed, link);
   }
@@ -88,9 +87,19 @@ export class RecordGate {
   }
 }
 
-function isCopy(a: SealedRecord, b: SealedRecord | undefined): boolean {
+/**
+ * A copy of the held record needs no second check, because a record is held only while its key is trusted. An older
+ * renewal needs none, because it is never accepted. Both are common, and most of all while this member is behind.
+ */
+function isSpent(sealed: SealedRecord, held: SealedRecord | undefined): boolean {
+  if (held === undefined) return false;
+  const [{ version }, known] = [sealed.record, held.record.version];
+  return isSameChange(version, known) && (version.renewal < known.renewal || isCopy(sealed, held));
+}
+
+function isCopy(a: SealedRecord, b: SealedRecord): boolean {
   return (
-    a.record.version.renewal === b?.record.version.renewal &&
+    a.record.version.renewal === b.record.version.renewal &&
     a.keyId === b.keyId &&
     Buffer.compare(a.signature, b.signature) === 0 &&
     Buffer.compare(a.bytes, b.bytes) === 0

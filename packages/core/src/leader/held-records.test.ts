@@ -126,3 +126,27 @@ it('P3.5: the renewal of a record that seemed old on arrival is requested before
   bench.receive(link1, push(sealed({ version: version(1) }), { ageMs: 1_900 }), 0);
   assert.deepEqual(bench.plane.records.wake(1_000), [payments]);
 });
+
+describe('P14.7: a late renewal', () => {
+  const other = parseElectionName('other');
+  /** When the record of `payments` first counts as overdue, and as missed, while another election is renewed. */
+  const timesBeside = (issuer: string): readonly (number | undefined)[] => {
+    const { plane, tree } = new PlaneBench();
+    let [overdueMs, missedMs]: (number | undefined)[] = [];
+    tree.publish(sealed({ version: version(1) }), 0, 0);
+    for (let nowMs = 100; nowMs < 3_000; nowMs += 100) {
+      tree.publish(sealed({ version: version(1, nowMs), election: other, issuer }), 0, nowMs);
+      if (plane.isOverdue(nowMs)) overdueMs ??= nowMs;
+      if (plane.records.wake(nowMs).includes(payments)) missedMs ??= nowMs;
+    }
+    return [overdueMs, missedMs];
+  };
+
+  it('is requested only at the last moment while other records of its issuer arrive', () => {
+    assert.deepEqual(timesBeside('elector-1'), [undefined, 2_900]);
+  });
+
+  it('is requested early if only the records of another issuer arrive', () => {
+    assert.deepEqual(timesBeside('elector-2'), [1_600, 2_100]);
+  });
+});

@@ -42,3 +42,18 @@ test('slow items yield to the event loop between them, and not after the last', 
   });
   assert.deepEqual(steps, ['item', 'item', 'yield', 'item']);
 });
+
+test('items get as much time as the rest of the event loop has taken, from 5 to 50 ms', async (t) => {
+  let nowMs = 0;
+  const [pausesMs, slicesMs] = [[0, 20, 400, 1], [0]];
+  t.mock.method(clock, 'nowMs', () => nowMs);
+  t.mock.method(clock, 'sleep', () => {
+    nowMs += pausesMs.shift() ?? NaN;
+    return Promise.resolve(void slicesMs.push(0));
+  });
+  await clock.inSlices(Array<number>(85).fill(1), (tookMs) => {
+    nowMs += tookMs;
+    slicesMs.push(slicesMs.pop()! + tookMs);
+  });
+  assert.deepEqual(slicesMs, [5, 5, 20, 50, 5]);
+});

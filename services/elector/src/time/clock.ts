@@ -10,7 +10,7 @@ import { firstOf } from './wait.ts';
 import type { Changes } from './wait.ts';
 
 /** How long `inSlices` may block the event loop at a time. */
-const sliceMs = 5;
+const sliceMs = { min: 5, max: 50 } as const;
 
 export abstract class Clock implements LeaseClock {
   /** Monotonic time in milliseconds, including time during which the machine was suspended. */
@@ -52,15 +52,21 @@ export abstract class Clock implements LeaseClock {
     return new Promise((resolve) => process.nextTick(resolve));
   }
 
-  /** Calls `act` for each item, and yields to the event loop between time slices. */
+  /**
+   * Calls `act` for each item, and yields to the event loop between time slices. A slice lasts as long
+   * as the pause before it. Otherwise a busy loop would starve a leader's renewals, and the requests
+   * for the missing ones would keep it busy.
+   */
   async inSlices<Item>(items: Iterable<Item>, act: (item: Item) => void): Promise<void> {
-    let sinceMs: number | undefined;
+    let untilMs: number | undefined;
     for (const item of items) {
-      if (sinceMs !== undefined && this.nowMs() - sinceMs >= sliceMs) {
+      if (untilMs !== undefined && this.nowMs() >= untilMs) {
+        const pausedAtMs = this.nowMs();
         await this.sleep(0);
-        sinceMs = undefined;
+        const nowMs = this.nowMs();
+        untilMs = nowMs + Math.min(Math.max(nowMs - pausedAtMs, sliceMs.min), sliceMs.max);
       }
-      sinceMs ??= this.nowMs();
+      untilMs ??= this.nowMs() + sliceMs.min;
       act(item);
     }
   }
