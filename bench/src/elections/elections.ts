@@ -34,6 +34,7 @@ interface Contender {
 type Plan = BenchContext<{ readonly elections: number }>;
 type Measured = Awaited<ReturnType<typeof measure>>;
 type Runs = readonly Measured[];
+type Sides = Readonly<Record<'direct' | 'keys' | 'limited' | 'plain', Measured[]>>;
 type Figure = (run: Measured, index: number) => number | undefined;
 
 export const elections = defineBenchmark({
@@ -43,27 +44,33 @@ export const elections = defineBenchmark({
     "it plain text, and etcd's own concurrency package if there is Go",
   options: {
     elections: countOption('elections', 1_000, 'How many elections', { max: 1_024 }),
+    millicores: countOption('millicores', 333, 'The CPU of each elector on the limited side', {
+      max: 999,
+    }),
     runs: countOption('runs', 1, 'How often each side is measured'),
   },
   run: async (bench) => {
     await using folder = await temporaryFolder('herald-bench');
     const concurrency = buildGoProgram('.', `${folder.path}/concurrency`);
     await makeKeys(`${folder.path}/keys`);
-    const [keys, plain, direct]: [Measured[], Measured[], Measured[]] = [[], [], []];
+    const sides: Sides = { keys: [], limited: [], plain: [], direct: [] };
+    const { keys, limited, plain, direct } = sides;
     const note = (name: string, side: Measured[], measured: Measured): void => {
       side.push(measured);
       bench.log(`run ${side.length}, ${name}: taken over after ${formatMs(measured.takeoverMs)}`);
     };
+    const cores = bench.options.millicores / 1_000;
     for (let run = 0; run < bench.options.runs; run++) {
       note('with keys', keys, await measureHerald(bench, `${folder.path}/keys`));
+      note('limited', limited, await measureHerald(bench, `${folder.path}/keys`, cores));
       note('plain text', plain, await measureHerald(bench, undefined));
       if (concurrency) note('concurrency', direct, await measureConcurrency(bench, concurrency));
     }
-    return report(keys, plain, direct);
+    return report(sides, bench.options.millicores);
   },
 });
 
-function report(keys: Runs, plain: Runs, direct: Runs): Table {
+function report({ keys, limited, plain, direct }: Sides, millicores: number): Table {
   const cpuOf = (who: 'leader' | 'node' | 'standby') => (side: Runs) => {
     const [share, plainShare] = [side, plain].map((runs) => middle(runs, (run) => run[who]?.cpu));
     if (side !== keys || !share || !plainShare) return percent(share);
@@ -79,6 +86,7 @@ function report(keys: Runs, plain: Runs, direct: Runs): Table {
   return tableOf(
     {
       'Herald, keys': keys,
+      [`keys, ${millicores}m of CPU`]: limited,
       'plain text': plain,
       ...(direct.length > 0 && { '`concurrency`': direct }),
     },
@@ -111,13 +119,19 @@ function middle(runs: Runs, figure: Figure): number | undefined {
   return values.length === 0 ? undefined : median(values);
 }
 
-async function measureHerald(bench: Plan, keys: string | undefined): Promise<Measured> {
+/** @param cores Limits each elector from the moment that it has joined. */
+async function measureHerald(
+  bench: Plan,
+  keys: string | undefined,
+  cores?: number,
+): Promise<Measured> {
   await using etcd = await startEtcd({ signal: bench.signal });
   await using fleet = new ElectionsCluster(etcd.endpoint, keys);
   const elections = electionNames(bench.options.elections);
   const start = async (id: string): Promise<Contender> => {
     const program = fleet.startWorker(id);
     await fleet.startElector(program, { id, elections, lastWill: true });
+    if (cores !== undefined) await fleet.limit(program, cores);
     return {
       program,
       leading: () => program.call('leading'),

@@ -1,7 +1,7 @@
 /** The processes of a cluster with many elections: electors as a library, and nodes as the program. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
-import { startHerald, totalUsage, Worker } from '@herald/testbed';
+import { limitCpu, startHerald, totalUsage, Worker } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import { sum } from '../figures.ts';
 import { keyVariables } from '../keys.ts';
@@ -20,6 +20,7 @@ export function electionNames(count: number): readonly string[] {
 export class ElectionsCluster implements AsyncDisposable {
   readonly nodes: Program[] = [];
   readonly #workers: Program[] = [];
+  readonly #limits: AsyncDisposable[] = [];
   readonly #seeds: string[] = [];
   readonly #etcd: string;
   readonly #keys: string | undefined;
@@ -51,6 +52,10 @@ export class ElectionsCluster implements AsyncDisposable {
     );
   }
 
+  async limit(program: Program, cores: number): Promise<void> {
+    this.#limits.push(await limitCpu(program, cores));
+  }
+
   async startNodes(seeds: readonly string[] = this.#seeds): Promise<void> {
     const variables = this.#keys === undefined ? {} : keyVariables(this.#keys, 'node');
     const join = seeds.slice(0, nodeCount).join();
@@ -68,6 +73,7 @@ export class ElectionsCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    for (const limit of this.#limits) await limit[Symbol.asyncDispose]();
     await Promise.all([...this.#workers, ...this.nodes].map((each) => each[Symbol.asyncDispose]()));
   }
 }
