@@ -113,16 +113,24 @@ test('P4.3: another elector vouches for a successor that falls silent in the mid
   await world.until('c vouches for the rest', () => vouched().length >= 96, 700);
 });
 
-test('P4.3: a successor that is still taking over is vouched for in the elections whose renewals are lost', async (t) => {
+test('P13.10: a leader whose renewals are late is vouched for only when none of its records arrives any more', async (t) => {
   const { b, led, vouched, world } = await takeover();
   const { gossip } = b.life;
   const publish = gossip.publish.bind(gossip);
   t.mock.method(gossip, 'publish', (record: LeaderRecord) =>
     record.version.renewal === 0 ? publish(record) : true,
   );
-  await world.until('c vouches', () => vouched().length > 0, 15_000);
-  assert.equal(vouched()[0]?.election, 'shard-0');
-  assert.ok(led() < 101, 'before the takeover has ended');
+  await world.until('b leads everywhere', () => led() === 101, 15_000);
+  assert.deepEqual(vouched(), []);
+  await world.until('c vouches', () => vouched().length > 0, 1_000);
+});
+
+test('P15: a successor of a few elections keeps them if its program works for a tenth of the lease at each', async () => {
+  const { b, led, world } = await takeover({ count: 20, workMs: 300 });
+  await world.until('b leads', () => led() > 0, 15_000);
+  const first = world.elections.map((each) => b.candidacy(each)?.term).find(Boolean);
+  await world.until('b leads everywhere', () => led() === 20, 15_000);
+  assert.ok(first?.ticket.isLeader());
 });
 
 test('a successor that dies with unpublished leaderships is replaced when its lease ends', async () => {

@@ -117,10 +117,10 @@ export const pace = {
   /** How much longer a successor may need for its first record, if its read shows this many changed elections. */
   takeoverReadMs: (electionCount: number): number => electionCount / 2,
   /**
-   * The longest pause between two new records of a successor that still counts as one takeover.
-   * Many records leave in batches, and queue behind renewals at both ends.
+   * The longest pause between two records of a leader that is still working through its elections.
+   * Many records leave in batches, and queue at both ends.
    */
-  takeoverPauseMs: (electionCount: number): number => 500 + electionCount,
+  recordPauseMs: (electionCount: number): number => 500 + electionCount,
   /** An elector without a lease reads its elections this often, even if the watch reports nothing. */
   rereadIntervalMs: (ttlMs: number): number => (ttlMs * 2) / 3,
   /** A warning of trouble that may pass by itself waits this long: thirty times the limit for a write to the state folder. */

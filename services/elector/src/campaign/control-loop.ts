@@ -21,6 +21,7 @@ import type { LoopHandle } from './campaign.ts';
 import type { Profile } from './candidate.ts';
 import type { LoopContext } from './context.ts';
 import { isUrgent } from './decide.ts';
+import type { CandidateKey } from './election-cache.ts';
 import { ElectionReader } from './election-reader.ts';
 import type { ElectionsRead } from './election-reader.ts';
 import { ElectorSeeds } from './elector-seeds.ts';
@@ -31,13 +32,18 @@ import { Reconciler } from './reconciler.ts';
 import { Renewer } from './renewer.ts';
 import type { RenewerParts } from './renewer.ts';
 import { Strangers } from './strangers.ts';
-import { takeOverIfMany } from './takeover.ts';
+import { takeOver } from './takeover.ts';
 
 export interface Refusals {
   /** Why etcd refuses the keys of one election. */
   readonly byEtcd?: string | undefined;
   /** Why the cluster refuses this elector, or another candidate. */
   readonly byCluster?: string | undefined;
+}
+
+interface SilentLeader {
+  readonly leader: CandidateKey;
+  readonly reconciler: Reconciler;
 }
 
 export class ControlLoop implements LoopHandle {
@@ -57,7 +63,7 @@ export class ControlLoop implements LoopHandle {
   /** Elections that the next pass must reconcile even if their keys are unchanged. */
   readonly #due: Set<ElectionName>;
   /** See `planVouch`. */
-  readonly #takeovers = new Map<NodeId, number>();
+  readonly #heardUntilMs = new Map<NodeId, number>();
   #signingKeyId = '';
   /** When the next pass begins, at the latest. */
   #passAtMs = 0;
@@ -113,14 +119,14 @@ export class ControlLoop implements LoopHandle {
       for (const campaign of this.#all) campaign.reconsider();
     });
     gossip.observers.add({
-      applied: ({ sealed }, isChange) => {
-        const reconciler = this.#reconcilers.get(sealed.record.election);
-        if (!isChange || reconciler === undefined) return;
-        reconciler.endIfSucceeded();
-        const { record } = sealed;
+      applied: ({ sealed: { record } }, isChange) => {
+        const reconciler = this.#reconcilers.get(record.election);
+        if (reconciler === undefined) return;
         if (record.kind === 'leader' && record.leader.id === record.issuer) {
-          this.#takeovers.set(record.issuer, clock.nowMs() + pace.takeoverPauseMs(profiles.size));
+          this.#heardUntilMs.set(record.issuer, clock.nowMs() + pace.recordPauseMs(profiles.size));
         }
+        if (!isChange) return;
+        reconciler.endIfSucceeded();
         // The next read of etcd has to confirm the change that this record reports.
         this.#due.add(reconciler.election);
       },
@@ -164,8 +170,8 @@ export class ControlLoop implements LoopHandle {
     return this.#acting?.catch(() => undefined);
   }
 
-  takesOverUntilMs(leaderId: NodeId): number {
-    return this.#takeovers.get(leaderId) ?? 0;
+  heardUntilMs(leaderId: NodeId): number {
+    return this.#heardUntilMs.get(leaderId) ?? 0;
   }
 
   start(): void {
@@ -316,13 +322,28 @@ export class ControlLoop implements LoopHandle {
   }
 
   async #act(due: readonly Reconciler[]): Promise<void> {
-    const { clock } = this.#context;
-    await takeOverIfMany(due, clock);
+    const { clock, gossip } = this.#context;
+    await takeOver(due, clock, gossip);
+    const silent = new Map<bigint, SilentLeader[]>();
     await clock.inSlices(due, (reconciler) => {
-      reconciler.act();
+      const leader = reconciler.act();
+      if (leader !== undefined) {
+        const ofLease = silent.get(leader.leaseId) ?? [];
+        silent.set(leader.leaseId, ofLease);
+        ofLease.push({ leader, reconciler });
+      }
       const { election } = reconciler;
       const own = this.campaigns.get(election)?.profile.electorAddress;
       this.#seeds.update(election, this.#reader.cache.of(election).candidates, own);
+    });
+    for (const [leaseId, ofLease] of silent) this.inBackground(this.#vouch(leaseId, ofLease));
+  }
+
+  /** P15: signing a thousand records in one turn can cost a slow standby its own lease. */
+  async #vouch(leaseId: bigint, silent: readonly SilentLeader[]): Promise<void> {
+    const life = await this.#reader.lifeOf(leaseId);
+    await this.#context.clock.inSlices(silent, ({ leader, reconciler }) => {
+      reconciler.vouch(leader, life);
     });
   }
 
@@ -340,7 +361,8 @@ export class ControlLoop implements LoopHandle {
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
       this.#signingKeyId = gossip.signingKeyId;
       const nowMs = clock.nowMs();
-      for (const [id, untilMs] of this.#takeovers) if (untilMs < nowMs) this.#takeovers.delete(id);
+      for (const [id, untilMs] of this.#heardUntilMs)
+        if (untilMs < nowMs) this.#heardUntilMs.delete(id);
       const isDue = ({ election, vouchAtMs }: Reconciler): boolean =>
         hasNewSigningKey || due.has(election) || read.changed.has(election) || vouchAtMs <= nowMs;
       // Elections that are left out of the reads stay due until a read includes them again.

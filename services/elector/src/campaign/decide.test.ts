@@ -452,8 +452,8 @@ test('P4.3: an elector vouches for a silent leader, but lets a successor publish
   const [a, b, foreign] = viewOf({ revision: 9n, line }).candidates;
   const times = { atMs: 1_000, changedCount: 0 };
   const usual = { ...times, leader: b!, leaderBefore: b, isClosing: false, mayVouch: undefined };
-  // The read, the tier's epoch, the end of the takeover; then the step now, and the next read.
-  for (const [name, change, epoch, takesOverUntilMs, expected] of [
+  // The read, the tier's epoch, until when the leader counts as heard; then the step now, and the next read.
+  for (const [name, change, epoch, heardUntilMs, expected] of [
     ['silent', {}, 5n, 0, 'vouch 7, 1500'],
     ['first read', { leaderBefore: undefined }, 5n, 0, 'vouch 7, 1500'],
     ['new', { leaderBefore: a }, 5n, 0, 'wait, 1150'],
@@ -464,14 +464,14 @@ test('P4.3: an elector vouches for a silent leader, but lets a successor publish
     ['no longer busy', {}, 5n, 1_000, 'vouch 7, 1500'],
     ['busy only at the read', { mayVouch: false }, 5n, 0, 'wait, 1150'],
     ['busy, and has published', {}, 7n, 1_400, 'wait, 2100'],
-    ['busy for longer than its record lasts', {}, 7n, 9_000, 'wait, 2100'],
+    ['busy for longer than its record lasts', {}, 7n, 9_000, 'wait, 9000'],
   ] as const) {
     const read = { ...usual, ...change };
     const view = { ...viewOf({ revision: 9n }), candidates: [read.leader] };
     const gossip = held('leader', { epoch });
     const situation = { self, view, gossip, own: undefined, nowMs: read.atMs, patience: 0.7 };
     const silentAtMs = read.atMs + silentInMs(situation);
-    const plan = planVouch(read, gossip.sealed.record.version, silentAtMs, takesOverUntilMs);
+    const plan = planVouch(read, silentAtMs, heardUntilMs);
     const step = (plan.mayVouch && describeSteps(decide(situation))) || 'wait';
     assert.equal(`${step}, ${plan.atMs}`, expected, name);
   }

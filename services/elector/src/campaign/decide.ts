@@ -194,26 +194,25 @@ export interface LeaderRead {
  * Whether this elector may vouch after this read, and when it has to read again in order to vouch.
  * A new leader gets time to publish its own record, unless this elector is closing and cannot wait.
  *
- * @param known The version that the member holds now.
+ * Rule P13.10: Nobody vouches for a leader whose own records keep arriving, in whichever election. Its
+ * remaining records are late because it or this elector is slow, and vouching would slow down both.
+ *
  * @param silentAtMs See `silentInMs`.
- * @param takesOverUntilMs A successor publishes many leaderships one after the other, and each
- *   postpones this time. Vouching for the remaining ones earlier would double the work of all members.
+ * @param heardUntilMs Each record that the leader has issued itself postpones this time.
  */
 export function planVouch(
   read: LeaderRead,
-  known: Version | undefined,
   silentAtMs: number,
-  takesOverUntilMs: number,
+  heardUntilMs: number,
 ): { readonly mayVouch: boolean; readonly atMs: number } {
   const { leader, leaderBefore = leader } = read;
-  const busyUntilMs = known?.epoch === leader.createRevision ? 0 : takesOverUntilMs;
   const isNew = leaderBefore.createRevision !== leader.createRevision;
   // A candidate that is not Herald's publishes nothing.
-  const isExpected = (isNew && leader.proposal.kind === 'herald') || busyUntilMs > read.atMs;
+  const isExpected = (isNew && leader.proposal.kind === 'herald') || heardUntilMs > read.atMs;
   const mayVouch = read.mayVouch ?? (!isExpected || read.isClosing);
   const firstRecordMs = pace.bystanderDelayMs + pace.takeoverReadMs(read.changedCount);
   const retryAtMs = read.atMs + (mayVouch ? pace.vouchRetryMs : firstRecordMs);
-  return { mayVouch, atMs: Math.max(retryAtMs, silentAtMs, busyUntilMs) };
+  return { mayVouch, atMs: Math.max(retryAtMs, silentAtMs, heardUntilMs) };
 }
 
 /**

@@ -14,15 +14,10 @@ export const lists = [
       [
         'P4.3',
         'nobody vouches for a successor that has fallen silent',
-        '? 0 : takesOverUntilMs',
-        '? 0 : Infinity',
+        'heardUntilMs > read.atMs',
+        'heardUntilMs > 0',
       ],
-      [
-        'P4.3',
-        'a takeover delays the vouching in elections that it has finished',
-        'known?.epoch === leader.createRevision',
-        'false',
-      ],
+      ['P4.3', 'a leader whose records arrive is vouched for', ' || heardUntilMs > read.atMs', ''],
     ],
   },
   {

@@ -2,18 +2,17 @@
  * Brings one election in line with what a read of etcd shows: this elector leads or resigns, and
  * the cluster learns who leads. `decide.ts` decides, and this class carries out the steps.
  */
-import { assertNever } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId } from '@herald/core';
-import type { Campaign, LoopHandle } from './campaign.ts';
+import type { Campaign } from './campaign.ts';
 import type { LoopContext } from './context.ts';
 import { decide, hasSuccessor, planVouch, silentInMs, versionOf, vouchedForMs } from './decide.ts';
 import type { ElectionView, LeaderRead, Situation, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
-import type { ElectionReader, ElectionsRead } from './election-reader.ts';
+import type { DatedLife, ElectionReader, ElectionsRead } from './election-reader.ts';
 
-interface Loop extends Pick<LoopHandle, 'inBackground'> {
+interface Loop {
   /** See `planVouch`. */
-  takesOverUntilMs(leaderId: NodeId): number;
+  heardUntilMs(leaderId: NodeId): number;
 }
 
 export class Reconciler {
@@ -52,8 +51,8 @@ export class Reconciler {
   }
 
   /**
-   * Decides what to do after a read. Refusals and resignations take effect at once, and the other
-   * steps wait for `act`.
+   * Decides what to do after a read. Refusals and resignations take effect at once. A leadership
+   * waits for `begin`, and the other steps for `act`.
    */
   decide({ changed, lineage, revision, gossipBefore }: ElectionsRead): void {
     const { clock, lineageTracker } = this.#context;
@@ -96,13 +95,13 @@ export class Reconciler {
     this.#steps = [];
   }
 
-  /** Whether `act` would begin a leadership. */
+  /** Whether the read has granted a leadership that has not begun. */
   get isAboutToLead(): boolean {
     const isWaiting = this.#campaign.ticket?.phase === 'waiting';
     return isWaiting && this.#steps.some((step) => step.do === 'lead') && !this.#isSucceeded();
   }
 
-  /** Begins that leadership ahead of `act`, and leaves its record to `announce`. */
+  /** Begins that leadership, and leaves its record to `announce`. */
   begin(): void {
     if (this.isAboutToLead) this.#campaign.begin();
   }
@@ -111,10 +110,13 @@ export class Reconciler {
     this.#campaign.announce();
   }
 
-  act(): void {
+  /** @returns the leader to vouch for, if there is one */
+  act(): CandidateKey | undefined {
     const steps = this.#steps;
     this.#steps = [];
-    for (const step of steps) this.#act(step);
+    for (const step of steps)
+      if (step.do === 'publish') this.#campaign.publisher.publish(step.record);
+    return steps.find((step) => step.do === 'vouch')?.leader;
   }
 
   /**
@@ -131,8 +133,8 @@ export class Reconciler {
     if (this.#silence === undefined || this.#silence.held !== held) {
       this.#silence = { held, atMs: silentInMs(this.#situation(view)) + clock.nowMs() };
     }
-    const takesOverUntilMs = this.#loop.takesOverUntilMs(read.leader.proposal.leader.id);
-    return planVouch(read, held?.sealed.record.version, this.#silence.atMs, takesOverUntilMs);
+    const heardUntilMs = this.#loop.heardUntilMs(read.leader.proposal.leader.id);
+    return planVouch(read, this.#silence.atMs, heardUntilMs);
   }
 
   /**
@@ -150,33 +152,13 @@ export class Reconciler {
     return hasSuccessor(ticket, version);
   }
 
-  #act(step: Step): void {
-    switch (step.do) {
-      case 'lead':
-        if (!this.#isSucceeded()) this.#campaign.lead();
-        break;
-      case 'vouch':
-        this.#loop.inBackground(this.#vouch(step.leader));
-        break;
-      case 'publish':
-        this.#campaign.publisher.publish(step.record);
-        break;
-      case 'refuse':
-      case 'resign':
-        break;
-      default:
-        assertNever(step);
-    }
-  }
-
   /**
    * Publishes a record on behalf of a silent leader, if the leader's lease proves that it still
    * leads.
    */
-  async #vouch(leader: CandidateKey): Promise<void> {
-    const life = await this.#reader.lifeOf(leader.leaseId);
+  vouch(leader: CandidateKey, life: DatedLife): void {
     if (this.#view === undefined || this.#read === undefined) return;
-    // The leader's own record may have arrived meanwhile, or another one of its takeover.
+    // The leader's own record may have arrived meanwhile, in this election or in another.
     const nowMs = this.#context.clock.nowMs();
     const { mayVouch } = this.#plan(this.#view, {
       ...this.#read,

@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { stat } from 'node:fs/promises';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import { Batches } from '@herald/wire';
 import { createElector } from '../create-elector.ts';
 import { processClock } from '../time/clock.ts';
-import { takeOverIfMany } from './takeover.ts';
+import { takeOver } from './takeover.ts';
 
 for (const [workMs, count] of [
   [1, 16],
@@ -31,9 +32,13 @@ for (const [workMs, count] of [
       begin: () => void program(),
       announce: () => (announced += 1),
     };
-    await takeOverIfMany(Array<typeof each>(200).fill(each), clock);
-    assert.equal(Math.max(...workOfTurns), count * workMs);
-    assert.deepEqual([nowMs, announced], [200 * workMs, 200]);
+    for (const won of [60, 200]) {
+      [nowMs, announced] = [0, 0];
+      await takeOver(Array<typeof each>(won).fill(each), clock);
+      await nextTurn();
+      assert.equal(Math.max(...workOfTurns.splice(0, Infinity, 0)), count * workMs);
+      assert.deepEqual([nowMs, announced], [won * workMs, won]);
+    }
   });
 }
 
@@ -48,7 +53,7 @@ test('P15: work that a program puts off with a timer does not pile up over turns
     while (performance.now() < untilMs);
   };
   const each = { isAboutToLead: true, begin, announce: () => undefined };
-  await takeOverIfMany(Array<typeof each>(200).fill(each), processClock);
+  await takeOver(Array<typeof each>(200).fill(each), processClock);
   // Those of one turn, and those of the last 2 ms before it, whose timers may not have been due.
   assert.ok(openMax <= 16 + 8, `${openMax} at once`);
 });
@@ -57,7 +62,7 @@ test("P13.9: a takeover goes on although the program's test has faked the timers
   t.mock.timers.enable({ apis: ['setTimeout'] });
   let announced = 0;
   const each = { isAboutToLead: true, begin: () => undefined, announce: () => (announced += 1) };
-  await takeOverIfMany(Array<typeof each>(200).fill(each), processClock);
+  await takeOver(Array<typeof each>(200).fill(each), processClock);
   assert.equal(announced, 200);
 });
 

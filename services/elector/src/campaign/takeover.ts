@@ -1,18 +1,18 @@
 /**
- * Begins the leaderships that one read has granted, if they are many, as after the death of a leader.
+ * Begins the leaderships that one read has granted, at a pace that leaves time to renew the lease.
  *
  * Rule P13.9: An elector that takes over many elections begins their leaderships first, and publishes
  * their records afterwards. A record costs several times as much as a beginning, and keeps all other
  * members busy, which may share the successor's cores. A record that somebody asks the successor for
  * is published at once, so that its member agrees with `isLeader()`.
  */
+import type { Gossip } from '../gossip.ts';
 import type { Clock } from '../time/clock.ts';
 import type { Reconciler } from './reconciler.ts';
 
 /**
- * Up to this many leaderships are left to the usual pass, and have their record before the program
- * sees them. Holding it back would gain only milliseconds, and records that are published one by one
- * share no batch.
+ * Up to this many leaderships have their record before the program sees them. Holding it back would
+ * gain only milliseconds.
  */
 const fewElections = 100;
 /**
@@ -20,7 +20,7 @@ const fewElections = 100;
  * beginning costs. If the program's work makes the beginnings slower, the order gains little.
  */
 const leadAheadMsEach = 1;
-/** Meanwhile one record leaves this often, so that no other elector vouches (`takeoverPauseMs`). */
+/** Meanwhile one record leaves this often, so that no other elector vouches (`recordPauseMs`). */
 const progressMs = 150;
 /**
  * P15: how much may begin in one turn of the event loop. The time includes the program's work for these
@@ -30,21 +30,32 @@ const turn = { msMax: 50, leadershipsMax: 16 } as const;
 
 type Due = Pick<Reconciler, 'isAboutToLead' | 'begin' | 'announce'>;
 
-export async function takeOverIfMany(due: readonly Due[], clock: Clock): Promise<void> {
+export async function takeOver(
+  due: readonly Due[],
+  clock: Clock,
+  gossip?: Pick<Gossip, 'expectRecords'>,
+): Promise<void> {
   const won = due.filter(({ isAboutToLead }) => isAboutToLead);
-  if (won.length <= fewElections) return;
+  const isHeldBack = won.length > fewElections;
   const unpublished: Due[] = [];
+  const begin = (each: Due): void => {
+    each.begin();
+    if (isHeldBack) unpublished.push(each);
+    else each.announce();
+  };
   const publish = (count: number): Promise<void> =>
     clock.inSlices(unpublished.splice(0, count), (each) => each.announce());
   const holdUntilMs = clock.nowMs() + won.length * leadAheadMsEach;
   let publishAtMs = -Infinity;
   while (won.length > 0) {
-    await beginSome(won, unpublished, clock);
+    if (!isHeldBack && won.length > 1) gossip?.expectRecords?.();
+    await fillTurn(won, begin, clock);
     const nowMs = clock.nowMs();
     if (nowMs >= publishAtMs) {
       publishAtMs = nowMs + progressMs;
       await publish(nowMs < holdUntilMs ? 1 : Infinity);
     }
+    if (won.length + unpublished.length === 0) return;
     // Twice, so that work which the program has put off with a timer runs before more begins. A timer
     // of our own would never fire in a test that fakes them.
     await clock.sleep(0);
@@ -53,15 +64,13 @@ export async function takeOverIfMany(due: readonly Due[], clock: Clock): Promise
   await publish(Infinity);
 }
 
-/** Begins the leaderships of one turn, and moves them from `waiting` to `begun`. */
-async function beginSome(waiting: Due[], begun: Due[], clock: Clock): Promise<void> {
+/** Begins the leaderships of one turn, and removes them from `waiting`. */
+async function fillTurn(waiting: Due[], begin: (each: Due) => void, clock: Clock): Promise<void> {
   const untilMs = clock.nowMs() + turn.msMax;
-  let count = 0;
   for (const each of waiting.slice(0, turn.leadershipsMax)) {
-    each.begin();
-    count++;
-    await clock.afterPromises();
-    if (clock.nowMs() >= untilMs) break;
+    waiting.shift();
+    begin(each);
+    if (waiting.length > 0) await clock.afterPromises();
+    if (clock.nowMs() >= untilMs) return;
   }
-  begun.push(...waiting.splice(0, count));
 }
