@@ -31,6 +31,7 @@ import { checkProfile } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
 import type { ControlLoop, Refusals } from './campaign/control-loop.ts';
 import { healthOf } from './campaign/health.ts';
+import { pace } from './config.ts';
 import type { Leadership } from './term/leadership.ts';
 import { LeadershipLoops } from './hand-over/leadership-loops.ts';
 import { handOverToPreferred } from './campaign/priority.ts';
@@ -419,12 +420,9 @@ export class Candidacy {
     const service = () => ({ election: this.election, address: this.profile.address });
     const { closing } = this.#campaign;
     const trouble = this.#healthTrouble;
-    for await (const problem of healthOf(
-      health,
-      service,
-      { clock, conditions, trouble },
-      closing,
-    )) {
+    const startedByMs = clock.nowMs() + pace.health.startMs;
+    const context = { clock, conditions, trouble, isStarting: () => clock.nowMs() < startedByMs };
+    for await (const problem of healthOf(health, service, context, closing)) {
       this.#campaign.setHealth(problem);
     }
   }

@@ -132,9 +132,16 @@ export const pace = {
   formerLifeMs: (ttlMs: number): number => 2 * ttlMs,
   /**
    * How often a service is checked. It loses the leadership after three timeouts in a row, or at
-   * once after an explicit failure. It then has to pass three checks in a row.
+   * once after an explicit failure. It then has to pass three checks in a row. `startMs` is the
+   * time that a service may usually take to pass its first check.
    */
-  health: { intervalMs: 1_000, timeoutMs: 1_000, silencesMax: 3, answersToReturn: 3 },
+  health: {
+    startMs: 45_000,
+    intervalMs: 1_000,
+    timeoutMs: 1_000,
+    silencesMax: 3,
+    answersToReturn: 3,
+  },
   /**
    * The fraction of a record's validity after which other electors vouch for a silent leader
    * (publish a record on its behalf). Each adds a random part of the second fraction, so that

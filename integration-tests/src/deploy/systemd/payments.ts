@@ -13,14 +13,15 @@ function note(word: string): void {
   appendFileSync('/var/lib/herald/notes', `${word}\n`);
 }
 
-process.on('SIGTERM', () => {
-  note('SIGTERM');
+function stop(signal: string): void {
+  note(signal);
   isStopping = true;
   setTimeout(() => {
     note('finished');
     process.exit(0);
   }, finishMs);
-});
+}
+process.on('SIGTERM', stop).on('SIGQUIT', stop);
 
 createServer(({ url = '' }, response) => {
   if (url === '/panic') response.once('close', () => process.exit(2));

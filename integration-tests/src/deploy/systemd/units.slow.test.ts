@@ -155,6 +155,27 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
     },
   );
 
+  await step('with KillSignal, a killed leader still gives its lease back', async () => {
+    const restartWith = async (...settings: string[]): Promise<void> => {
+      await first.edit(['[Service]', ...settings].join('\n'), 'signal');
+      await first.run('systemctl restart herald-elector');
+      await first.ready();
+    };
+    await restartWith(
+      'Environment=HERALD_STOP_SIGNAL=SIGQUIT',
+      'KillSignal=SIGQUIT',
+      'SuccessExitStatus=131',
+    );
+    await handTo(first);
+    const notes = await notesOf(first, async () => {
+      await first.run('systemctl kill --kill-who=main --signal=KILL herald-elector');
+      await eventually('a successor', async () => (await serves(second)) || serves(earlier));
+    });
+    assert.deepEqual(notes, ['SIGQUIT', 'finished']);
+    await first.ready();
+    await restartWith();
+  });
+
   await step('a node beside an elector leaves the keys of the elector alone', () =>
     withoutFailure('a node is installed beside an elector', async () => {
       const forNode = (words: string): string =>

@@ -123,7 +123,7 @@ export const conditionKinds = {
     severity: 'info',
     meaning: "only the service's port is checked",
     remedy:
-      "to check more: --check http://HOST:PORT/PATH, or the service's own probe: --check-command 'redis-cli -e ping'",
+      "to check more: --check http://HOST:PORT/PATH, or --check-command with the service's own probe",
     section: 'a-protection-is-missing',
   },
   STATE_UNUSABLE: {

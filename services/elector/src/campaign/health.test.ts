@@ -8,7 +8,7 @@ import { failedCheck, healthOf } from './health.ts';
 const service = () => ({ election: parseElectionName('a'), address: 'a:1' });
 
 /** The seconds at which the first three results come, and those of all checks until then. */
-async function checkUntilThreeResults(intervalMs: number, servesAtMs: number) {
+async function checkUntilThreeResults(intervalMs: number, servesAtMs: number, startMs = Infinity) {
   const clock = new JumpingClock();
   const [asked, results] = [[] as number[], [] as string[]];
   const ask = () => {
@@ -19,7 +19,7 @@ async function checkUntilThreeResults(intervalMs: number, servesAtMs: number) {
   const checks = healthOf(
     { intervalMs, ask },
     service,
-    { clock, hasExtraChecks: true },
+    { clock, isStarting: () => clock.nowMs() < startMs },
     ending.signal,
   );
   const collect = async (): Promise<void> => {
@@ -49,3 +49,45 @@ test('the failures of extra checks count for nothing', async () => {
 test('an interval of a second has no extra checks', async () => {
   assert.deepEqual((await checkUntilThreeResults(1_000, 9_000)).asked, [0, 1, 2]);
 });
+
+test('the extra checks end with the time for a start', async () => {
+  assert.deepEqual((await checkUntilThreeResults(30_000, 90_000, 2_500)).asked, [0, 1, 2, 30, 60]);
+});
+
+/** Each letter is a check: passed, failed or late. The result has an x wherever the service is unhealthy. */
+for (const [failuresMax, checks, expected] of [
+  [1, 'pfppp', '.xxx.'],
+  [1, 'pllplll', '......x'],
+  [1, 'plf', '..x'],
+  [2, 'pfpff', '....x'],
+  [2, 'pfll', '...x'],
+  [2, 'plf', '..x'],
+  [3, 'pffpflf', '......x'],
+  [5, 'plllll', '.....x'],
+  [3, 'fp', 'x.'],
+] as const) {
+  test(`with --check-failures ${failuresMax}, the checks ${checks} give ${expected}`, async () => {
+    const clock = new JumpingClock();
+    const findings = {
+      p: undefined,
+      f: failedCheck('failure', 'no'),
+      l: failedCheck('timeout', 'late'),
+    };
+    let results = '';
+    const ask = () => Promise.resolve(findings[checks[results.length] as keyof typeof findings]);
+    const checker = { intervalMs: 1_000, failuresMax, ask };
+    const collect = async (): Promise<void> => {
+      for await (const problem of healthOf(
+        checker,
+        service,
+        { clock },
+        new AbortController().signal,
+      )) {
+        results += problem === undefined ? '.' : 'x';
+        if (results.length === checks.length) return;
+      }
+    };
+    await clock.runUntil(collect());
+    assert.equal(results, expected);
+  });
+}

@@ -3,7 +3,7 @@
  *
  * Rule K1: `herald elector` leads only while its service passes its health check.
  *
- * An explicit failure counts at once. A timeout can be the fault of this process, so only several
+ * An explicit failure counts at once, unless the checker tolerates more. A timeout can be the fault of this process, so only several
  * in a row count. An unhealthy service has to pass several checks, so that a flapping service does
  * not move the leadership each time. A check that cannot be started counts for nothing.
  */
@@ -42,6 +42,8 @@ export interface CheckPace {
 /** A check that keeps its own time limit. */
 export interface Checker {
   readonly intervalMs: number;
+  /** After how many checks in a row without a pass a service is unhealthy. Default: 1. */
+  readonly failuresMax?: number;
   /**
    * @param signal Aborts when the checks end.
    * @returns undefined if the service has passed
@@ -96,8 +98,8 @@ interface HealthContext {
   readonly clock: Clock;
   readonly trouble?: Trouble;
   readonly conditions?: Conditions;
-  /** Until the first pass, extra checks fill a long interval. Only a pass of theirs counts. */
-  readonly hasExtraChecks?: boolean;
+  /** While this holds, and until the first pass, extra checks fill a long interval. Only a pass of theirs counts. */
+  readonly isStarting?: () => boolean;
 }
 
 /**
@@ -108,32 +110,33 @@ interface HealthContext {
 export async function* healthOf(
   check: Checker | HealthCheck | undefined,
   service: () => CheckedService & { readonly election: ElectionName },
-  { clock, conditions, trouble, hasExtraChecks = false }: HealthContext,
+  { clock, conditions, trouble, isStarting = () => false }: HealthContext,
   signal: AbortSignal,
 ): AsyncGenerator<ElectorError | undefined, void, undefined> {
   if (check === undefined) return;
   const checker = typeof check === 'function' ? checkerOf(check, clock, pace.health) : check;
   const { answersToReturn, silencesMax } = pace.health;
+  const { failuresMax = 1 } = checker;
   const { election } = service();
   let isFit = false;
   let problem: ElectorError | undefined;
-  let [answers, answersNeeded, silences, timeouts] = [0, 1, 0, 0];
+  let [answers, answersNeeded, failures, timeouts] = [0, 1, 0, 0];
   // A check that has answered once works, and its later failures are the service's. An error is an
   // answer too, because a database may refuse for long, unless it shows a mistake in the check.
   let hasAnswered = false;
-  let isHurried = hasExtraChecks;
+  let hasPassed = false;
   let [next, nextAtMs] = [Promise.resolve(), -Infinity];
   const askNow = () => checker.ask(service(), signal);
   while (!signal.aborted) {
     const hasPassedEarly: boolean =
-      isHurried && (await passesBefore(nextAtMs, askNow, clock, signal));
+      !hasPassed && (await passesBefore(nextAtMs, askNow, { clock, isStarting }, signal));
     if (!hasPassedEarly) await next;
     if (isAborted(signal)) break;
     nextAtMs = clock.nowMs() + checker.intervalMs;
     next = clock.sleep(checker.intervalMs, signal);
-    const found = hasPassedEarly ? undefined : await askNow();
+    const found: FailedCheck | undefined = hasPassedEarly ? undefined : await askNow();
     if (isAborted(signal)) break;
-    isHurried &&= found !== undefined;
+    hasPassed ||= found === undefined;
     if (found?.kind === 'not-started') {
       conditions?.set('CHECK_NOT_STARTED', { election, text: `the health check ${found.what}` });
       continue;
@@ -142,7 +145,7 @@ export async function* healthOf(
     hasAnswered ||= found === undefined || (found.kind === 'failure' && found.isMistake !== true);
     timeouts = found?.kind === 'timeout' ? timeouts + 1 : 0;
     if (found === undefined) {
-      [answers, silences] = [answers + 1, 0];
+      [answers, failures] = [answers + 1, 0];
       if (answers >= answersNeeded) isFit = true;
     } else {
       const { detail, kind, what } = found;
@@ -150,8 +153,9 @@ export async function* healthOf(
       // hang, because a service that drains fails in those ways while it still answers requests.
       const isHang = kind === 'own-timeout' || timeouts >= silencesMax;
       problem = new CheckError(`the health check ${what}`, detail, isHang);
-      [answers, silences] = [0, silences + 1];
-      if (kind === 'failure' || kind === 'own-timeout' || silences >= silencesMax) isFit = false;
+      [answers, failures] = [0, failures + 1];
+      const isExplicit = kind === 'failure' || kind === 'own-timeout';
+      if (failures >= Math.max(failuresMax, isExplicit ? 1 : silencesMax)) isFit = false;
     }
     if (isFit) {
       answersNeeded = answersToReturn;
@@ -171,13 +175,13 @@ export async function* healthOf(
 async function passesBefore(
   untilMs: number,
   askNow: () => Promise<FailedCheck | undefined>,
-  clock: Clock,
+  { clock, isStarting }: Required<Pick<HealthContext, 'clock' | 'isStarting'>>,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { intervalMs } = pace.health;
   while (!signal.aborted && clock.nowMs() + intervalMs < untilMs) {
     await clock.sleep(intervalMs, signal);
-    if (!isAborted(signal) && (await askNow()) === undefined) return true;
+    if (!isAborted(signal) && isStarting() && (await askNow()) === undefined) return true;
   }
   return false;
 }

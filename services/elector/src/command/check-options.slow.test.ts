@@ -81,6 +81,34 @@ describe('--check-command', { concurrency: 3 }, () => {
     assert.equal(a.stderr, '');
   });
 
+  test('with --check-failures 3, only the third failure in a row ends the leadership', async () => {
+    const log = join(scene.folder, 'checks');
+    const command = `echo >>${log}; case $(($(wc -l <${log}))) in 1 | 4) ;; *) echo "check $(($(wc -l <${log})))"; false ;; esac`;
+    const check = ['--check-command', command, '--check-interval', '100ms'];
+    const { runOther } = scene.newElection([]);
+    await using a = runOther(
+      ['sh', '-c', 'exec sleep 600'],
+      'a',
+      ...check,
+      '--check-timeout',
+      '1h',
+      '--check-failures',
+      '3',
+    );
+    assert.match(
+      String((await a.logged('leadership ended'))['reason']),
+      /check 7; its command was killed/,
+    );
+  });
+
+  test('an elector with a long interval leads as soon as its service has started', async () => {
+    const asked = join(scene.folder, 'asked');
+    const command = `[ -e ${asked} ] || { touch ${asked}; false; }`;
+    const check = ['--check-command', command, '--check-interval', '1h'];
+    await using a = elector('start', ['--election', 'cache', ...check]);
+    await a.logged('leadership started');
+  });
+
   test('a --check that is given has to pass too', async () => {
     const words = ['--election', 'cache=127.0.0.1:1', '--check-command', 'true'];
     await using byFlag = elector('flag', [...words, '--check', 'tcp']);

@@ -1,5 +1,5 @@
 /** The options beside `--check` that `herald elector` and `herald run` share, and the check that they describe. */
-import { defineOptions, durationMs, formatDurationMs, text } from '@herald/program';
+import { defineOptions, durationMs, formatDurationMs, text, wholeNumber } from '@herald/program';
 import type { CommandContext } from '@herald/program';
 import { allOf, checkerOf } from '../campaign/health.ts';
 import type { Checker } from '../campaign/health.ts';
@@ -22,7 +22,7 @@ export const checkOptions = defineOptions({
     optional: true,
     secret: true,
     description:
-      "Health check by a shell command that exits with 0, such as 'redis-cli -e ping'. It replaces the default of " +
+      'Health check by a shell command that exits with 0 while the service is well. It replaces the default of ' +
       '--check. If both are given, both must pass',
     group,
   },
@@ -38,7 +38,17 @@ export const checkOptions = defineOptions({
     env: 'HERALD_CHECK_TIMEOUT',
     ...duration,
     default: formatDurationMs(pace.health.timeoutMs),
-    description: 'Time limit of a health check. Three late checks in a row count as a failure',
+    description:
+      'Time limit of a health check. It takes at least three late checks in a row to be unhealthy',
+  },
+  checkFailures: {
+    flag: '--check-failures <count>',
+    env: 'HERALD_CHECK_FAILURES',
+    schema: wholeNumber({ min: 1, max: 1_000 }),
+    default: '1',
+    description:
+      'How many health checks in a row have to fail before the service counts as unhealthy',
+    group,
   },
 });
 
@@ -54,7 +64,12 @@ export function openChecker(
   const { checkCommand: command, checkIntervalMs: intervalMs, checkTimeoutMs: timeoutMs } = options;
   const health = createHealthCheck(check, elections);
   const overNetwork = health && checkerOf(health, processClock, { intervalMs, timeoutMs });
-  if (command === undefined) return overNetwork;
+  const tolerant = (checker: Checker): Checker => ({
+    intervalMs,
+    failuresMax: options.checkFailures,
+    ask: (service, signal) => checker.ask(service, signal),
+  });
+  if (command === undefined) return overNetwork && tolerant(overNetwork);
 
   // One probe answers for all elections, so it is told only what they have in common.
   const [first] = elections;
@@ -80,5 +95,5 @@ export function openChecker(
     }),
   });
   own('health check', probe);
-  return overNetwork === undefined ? probe : allOf(overNetwork, probe);
+  return tolerant(overNetwork === undefined ? probe : allOf(overNetwork, probe));
 }

@@ -1,8 +1,9 @@
 /** What `herald run` and `herald once` have in common: a command that runs only under a lease. */
-import { defineOptions, durationMs, oneOf } from '@herald/program';
+import { constants } from 'node:os';
+import { defineOptions, durationMs, oneOf, parsedBy } from '@herald/program';
 import type { CommandContext, ParsedOptions } from '@herald/program';
 import { electorLimits } from '../config.ts';
-import { killModes } from '../last-will/index.ts';
+import { killModes, unfitStopSignals } from '../last-will/index.ts';
 import { watchTerminal } from '../run/index.ts';
 import type { Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
@@ -15,14 +16,35 @@ const closingMs = 9_000;
  */
 const passedOn = ['SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
+/** Takes the forms of Docker's STOPSIGNAL: SIGQUIT, QUIT or 3. */
+function parseStopSignal(given: string): NodeJS.Signals {
+  const name = given.toUpperCase().replace(/^(SIG)?/, 'SIG');
+  const [signal] =
+    Object.entries(constants.signals).find(
+      ([each, number]) => each === name || `${number}` === given,
+    ) ?? [];
+  if (signal === undefined || unfitStopSignals.includes(signal))
+    throw new Error('must be a signal that a program can handle, such as SIGINT or SIGQUIT');
+  return signal as NodeJS.Signals;
+}
+
 export const leasedOptions = defineOptions({
+  stopSignal: {
+    flag: '--stop-signal <signal>',
+    env: 'HERALD_STOP_SIGNAL',
+    schema: parsedBy(parseStopSignal),
+    default: 'SIGTERM',
+    description:
+      'Signal that asks the command to end, such as SIGQUIT for nginx. Herald itself is still stopped by SIGTERM or SIGINT',
+    group: 'Command',
+  },
   stopTimeoutMs: {
     flag: '--stop-timeout <duration>',
     env: 'HERALD_STOP_TIMEOUT',
     schema: durationMs({ minMs: 0, maxMs: electorLimits.stopTimeoutMsMax }),
     default: '8s',
     description:
-      "Time for the command to end after SIGTERM, before it gets SIGKILL. A job's background processes get as long to end by themselves",
+      "Time for the command to end after --stop-signal, before it gets SIGKILL. A job's background processes get as long to end by themselves",
     group: 'Command',
   },
   killMode: {
@@ -31,7 +53,7 @@ export const leasedOptions = defineOptions({
     schema: oneOf(killModes),
     default: 'all',
     description:
-      'Which processes of the command get SIGTERM: all at once, or with mixed the main process first, and the others when it has ended',
+      'Which processes of the command get --stop-signal: all, or with mixed only the main process. The others then get SIGTERM when it has ended',
     group: 'Command',
   },
   finishTimeoutMs: {
@@ -40,7 +62,7 @@ export const leasedOptions = defineOptions({
     schema: durationMs({ minMs: 0, maxMs: electorLimits.finishTimeoutMsMax }),
     optional: true,
     description:
-      'Time for a run of the job to finish before a planned change of leader sends it SIGTERM; default: --stop-timeout',
+      'Time for a run of the job to finish before a planned change of leader sends it --stop-signal; default: --stop-timeout',
     group: 'Command',
   },
   ttlMs: {

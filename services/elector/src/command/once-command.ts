@@ -130,6 +130,7 @@ export const onceCommand = defineCommand({
       logger,
       stopTimeoutMs,
       killMode: options.killMode,
+      stopSignal: options.stopSignal,
       restart: false,
       standby: undefined,
     });

@@ -7,6 +7,7 @@ import {
   defineOptions,
   durationMs,
   exitCodes,
+  formatDurationMs,
   onOff,
   parsedBy,
   ProcessError,
@@ -104,7 +105,7 @@ const runOptions = defineOptions({
     flag: '--start-timeout <duration>',
     env: 'HERALD_START_TIMEOUT',
     schema: durationMs({ minMs: 1_000, maxMs: 86_400_000 }),
-    default: '45s',
+    default: formatDurationMs(pace.health.startMs),
     description:
       'Time for the command to pass its first health check, from the moment at which it leads',
     group: 'Command',
@@ -140,7 +141,11 @@ function scheduleProblems(options: RunOptions): readonly OptionProblem[] {
   return [...checkTimezone(timezone), ...problems];
 }
 
-function standbyProblems({ standby }: RunOptions): readonly OptionProblem[] {
+function standbyProblems({ standby, stopSignal }: RunOptions): readonly OptionProblem[] {
+  if (standby?.kind === 'signal' && standby.signal === stopSignal) {
+    const message = `must not be ${stopSignal}, by which --standby tells the command that it leads`;
+    return [{ field: '--stop-signal', message }];
+  }
   const message = standbyProblem(standby);
   return message === undefined ? [] : [{ field: '--standby', message }];
 }
@@ -203,7 +208,7 @@ export const runCommand = defineCommand({
     if (problem !== undefined)
       logger.error({ reason: problem.message }, 'the command cannot be started');
     const check = checkOf(context);
-    const { killMode } = options;
+    const { killMode, stopSignal } = options;
     const runner = new Runner({
       check,
       command,
@@ -211,6 +216,7 @@ export const runCommand = defineCommand({
       logger,
       restart,
       standby,
+      stopSignal,
       stopTimeoutMs,
     });
     passSignalsOn(runner, context);

@@ -7,20 +7,22 @@
  * Node's own modules, and has no connection until there is something to do.
  */
 import { writeSync } from 'node:fs';
+import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { atDeadline, overdueMs } from './deadline.ts';
 import type { LeasedGroup, Will } from './last-will.ts';
 import { removeNotice } from './notice.ts';
-import { ProcessSession } from './process-session.ts';
+import { ProcessSession, unfitStopSignals } from './process-session.ts';
 import { revokeLeases } from './revoke.ts';
 
 /** The pipe closes a moment before the kernel has finished removing the process. */
 const deathMsMax = 1_000;
 const pollMs = 2;
 
-// A service manager sends its signals to all processes of a service. The guardian must outlive the
-// leader.
-for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const) process.on(signal, () => undefined);
+// A service manager sends its stop signal to all processes of a service. The guardian must outlive
+// the leader, and cannot wait for its will to learn which signal that is.
+for (const signal of Object.keys(constants.signals))
+  if (!unfitStopSignals.includes(signal)) process.on(signal, () => undefined);
 
 try {
   // Tells the parent that this process has started up.
@@ -67,14 +69,16 @@ async function isEnded({ group, pid }: Will): Promise<boolean> {
   const waitWhile = async (isAlive: () => boolean): Promise<void> => {
     while (overdueMs(group.deadline) < 0 && isAlive()) await pause(pollMs);
   };
-  // Under Herald's systemd unit, systemd already sends SIGTERM when the leader dies. Do not send
+  // Under Herald's systemd unit, systemd already sends its signal when the leader dies. Do not send
   // another, because many programs exit immediately on a second one.
   if (process.env['HERALD_SYSTEMD'] !== String(pid)) {
     if (group.killMode === 'mixed') {
-      session.terminateMain();
+      session.terminateMain(group.stopSignal);
       await waitWhile(() => session.isMainAlive());
+      session.terminate();
+    } else {
+      session.terminate(group.stopSignal);
     }
-    session.terminate();
   }
   await waitWhile(() => session.isAlive());
   return isKilled(session);

@@ -61,6 +61,8 @@ export interface GuardedGroup extends SessionIdentity {
   readonly leads: boolean;
   /** Default: `all`. */
   readonly killMode?: KillMode | undefined;
+  /** Default: SIGTERM. */
+  readonly stopSignal?: NodeJS.Signals | undefined;
   /** The file to remove when the session is ended. */
   readonly notice?: Notice | undefined;
 }

@@ -8,11 +8,21 @@
 import { closeSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs';
 
 /**
- * Which processes get SIGTERM first: all of the session, or with `mixed` only its first process. The others then get it
- * when that process has ended.
+ * Which processes get the stop signal: all of the session, or with `mixed` only its first process. The others then get
+ * SIGTERM when that process has ended.
  */
 export const killModes = ['all', 'mixed'] as const;
 export type KillMode = (typeof killModes)[number];
+
+/** The guardian has to survive the stop signal. It cannot catch the first two, and the others report faults of its own. */
+export const unfitStopSignals: readonly string[] = [
+  'SIGKILL',
+  'SIGSTOP',
+  'SIGBUS',
+  'SIGFPE',
+  'SIGILL',
+  'SIGSEGV',
+];
 
 export interface SessionIdentity {
   /** The session id, which is also the id of its first process and its first group. */
@@ -46,15 +56,15 @@ export class ProcessSession {
     return new ProcessSession({ id: pid, startTicks: readStat(pid)?.startTicks });
   }
 
-  /** Sends SIGTERM once to each process of the session. */
-  terminate(): void {
+  /** Sends the signal once to each process of the session. */
+  terminate(signal: NodeJS.Signals = 'SIGTERM'): void {
     const groups = new Set([this.identity.id, ...this.#findGroups()]);
-    if (!this.#hasEnded) for (const group of groups) signalGroup(group, 'SIGTERM');
+    if (!this.#hasEnded) for (const group of groups) signalGroup(group, signal);
   }
 
-  /** Sends SIGTERM only to the session's first process. */
-  terminateMain(): void {
-    if (this.isMainAlive()) send(this.identity.id, 'SIGTERM');
+  /** Sends the signal only to the session's first process. */
+  terminateMain(signal: NodeJS.Signals = 'SIGTERM'): void {
+    if (this.isMainAlive()) send(this.identity.id, signal);
   }
 
   /** Whether the session's first process can still run. */

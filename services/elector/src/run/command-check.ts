@@ -102,10 +102,18 @@ export class CommandCheck {
     const isUncheckable = (): boolean =>
       processClock.nowMs() >= startedByMs &&
       candidacy.conditions.find('CHECK_NOT_STARTED', candidacy.election) !== undefined;
-    this.#checked = { leadership: term.open, isReady: () => hasStarted || isUncheckable() };
+    let isAwaited = false;
+    const isReady = (): boolean => {
+      isAwaited = true;
+      return hasStarted || isUncheckable();
+    };
+    this.#checked = { leadership: term.open, isReady };
     let warnAtMs = sinceMs + slowStartMs;
     term.idleBecause = notStarted;
-    const context = { clock: processClock, conditions: candidacy.conditions, hasExtraChecks: true };
+    // A command that is late is killed only at the next regular check. Until then, callers that a
+    // proxy holds must not wait for longer than the command needs.
+    const isStarting = (): boolean => isAwaited || processClock.nowMs() < startedByMs;
+    const context = { clock: processClock, conditions: candidacy.conditions, isStarting };
     for await (const problem of healthOf(this.#check, service, context, over)) {
       if (problem === undefined) {
         hasStarted = true;

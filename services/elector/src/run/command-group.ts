@@ -27,10 +27,12 @@ const gateSteps = [
 ];
 
 export interface StopOptions {
-  /** The time between the first SIGTERM and SIGKILL. */
+  /** The time between the stop signal and SIGKILL. */
   readonly stopTimeoutMs: number;
   /** Default: `all`. */
   readonly killMode?: KillMode | undefined;
+  /** Default: SIGTERM. */
+  readonly stopSignal?: NodeJS.Signals | undefined;
 }
 
 export class CommandGroup {
@@ -88,7 +90,8 @@ export class CommandGroup {
 
   /** Tells the guardian which session to end, and how. */
   get identity(): Omit<GuardedGroup, 'leads'> {
-    return { ...this.#session.identity, killMode: this.#options.killMode };
+    const { killMode, stopSignal } = this.#options;
+    return { ...this.#session.identity, killMode, stopSignal };
   }
 
   /** Aborts when the command itself has ended. Processes that it has started may still run. */
@@ -137,7 +140,7 @@ export class CommandGroup {
     this.#process.kill(name);
   }
 
-  /** Sends SIGTERM as the kill mode says, and SIGKILL to what is left after the timeout. */
+  /** Sends the stop signal as the kill mode says, and SIGKILL to what is left after the timeout. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#terminate();
@@ -173,14 +176,14 @@ export class CommandGroup {
   }
 
   #terminate(): void {
-    const { killMode, stopTimeoutMs } = this.#options;
+    const { killMode, stopSignal = 'SIGTERM', stopTimeoutMs } = this.#options;
     const isFirst = this.#killTimer === undefined;
     this.#killTimer ??= setTimeout(() => this.#session.kill(), stopTimeoutMs);
     if (killMode === 'mixed' && !this.exited.aborted) {
-      if (isFirst) this.signal('SIGTERM');
+      if (isFirst) this.signal(stopSignal);
     } else if (!this.#isTerminated) {
       this.#isTerminated = true;
-      this.#session.terminate();
+      this.#session.terminate(killMode === 'mixed' ? 'SIGTERM' : stopSignal);
     }
   }
 }

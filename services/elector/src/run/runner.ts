@@ -10,6 +10,8 @@
  * | it fails its check                  | SIGKILL, and then the leadership is given up       |
  * | this process is killed              | by its guardian: SIGTERM, SIGKILL at the deadline  |
  * | this process is stopped             | by its guardian: SIGKILL at the deadline           |
+ *
+ * `--stop-signal` replaces each SIGTERM of this table.
  */
 import { assert, messageOf } from '@herald/core';
 import { aborted, visibleText } from '@herald/program';
