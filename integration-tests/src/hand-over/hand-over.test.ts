@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { electorCommand } from '@herald/elector/command';
 import { heraldWith, ProgramHere } from '@herald/program/test-support';
-import { eventually, runHerald, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, runHerald, startEtcd } from '@herald/testbed';
 import type { EndedProgram, EtcdServer } from '@herald/testbed';
 
 let etcd: EtcdServer;
@@ -45,7 +45,8 @@ async function untilDone(...words: readonly string[]): Promise<EndedProgram> {
   const errors = new Set<string>();
   try {
     return await eventually(`herald ${words.join(' ')}`, async () => {
-      const outcome = await runHerald([...words, ...join]);
+      // An order that times out may still take effect, and would then be refused for ever.
+      const outcome = await runHerald([...words, ...join, '--timeout', `${patienceMs}ms`]);
       errors.add(outcome.stderr);
       return outcome.exit === 0 && outcome;
     });

@@ -133,9 +133,14 @@ describe('succession', { concurrency: 4 }, () => {
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     await a.candidacy.stepDown('test');
-    assert.match(ground.gossip.describe(election), new RegExp(`^vacancy 0\\.${epoch}\\.`));
     assert.equal(a.candidacy.isLeader(), false);
     await waitForLeader([a]);
+    // The vacancy follows the first read that succeeds, which can be after `stepDown` has returned.
+    const vacancies = ground.gossip.published.filter(({ kind }) => kind === 'vacancy');
+    assert.deepEqual(
+      vacancies.map(({ version }) => version.epoch),
+      [epoch],
+    );
     assert.ok(a.candidacy.epoch > epoch);
   });
 

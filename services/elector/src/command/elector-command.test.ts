@@ -237,8 +237,12 @@ describe('the process', { concurrency: 3 }, () => {
     );
 
     await a.logged('leadership started', ({ election }) => election === 'env-1');
-    const ready = await fetch(`${String(url)}/readyz`);
-    assert.equal(ready.status, 200);
+    // A call to etcd that was late counts against it until the next one succeeds.
+    await eventually('readiness', async (note) => {
+      const ready = await fetch(`${String(url)}/readyz`);
+      note(await ready.text());
+      return ready.status === 200;
+    });
     const leads = await fetch(`${String(url)}/leader?election=env-1`);
     assert.equal(leads.status, 200);
     assert.equal(((await leads.json()) as { electorId: string }).electorId, 'a');
