@@ -3,6 +3,7 @@
  * inject requests that only resemble Node's, as `fastify.inject()` and `injectWS()` do, so fields
  * may be missing.
  */
+import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
@@ -39,6 +40,10 @@ export function endConnection(request: AnyRequest, response: ServerResponse, bod
   socket?.on('error', () => socket.destroy());
   response.end(body);
   socket?.end(() => socket.destroy());
+}
+
+export function finishListenersOf(stream: Partial<EventEmitter>): readonly (() => void)[] {
+  return (stream.rawListeners?.('finish') ?? []) as (() => void)[];
 }
 
 /** The connection of a request. A request that a test injects may have none. */

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import { isArriving, socketOf } from './http-exchange.ts';
+import { finishListenersOf, isArriving, socketOf } from './http-exchange.ts';
 import { guardLateOutput } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
 import { afterRealMs } from '../time/real-timers.ts';
@@ -10,14 +10,15 @@ import { afterRealMs } from '../time/real-timers.ts';
 /** How long a caller has to read the goodbye, and to close its side of the connection. */
 const lingerMs = 1_000;
 
-/** The response is never ended, because the caller would assume that the stream is complete. */
+/** The response is never ended, because the caller would assume that the stream is complete. See `guardLateOutput` for the listeners. */
 export function eventStream(
   request: IncomingMessage,
   response: ServerResponse,
   isWriting: () => boolean,
+  serverListeners: readonly unknown[] = [],
 ): ResponseStream {
   const isHttp2 = request.httpVersionMajor === 2;
-  const output = guardLateOutput(response);
+  const output = guardLateOutput(response, serverListeners);
   const cut = (): void => {
     // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
     response.destroy();
@@ -87,7 +88,7 @@ export function upgradedStream(socket: Socket): ResponseStream {
     isCompressed ??= String(args[0]).includes('permessage-deflate');
     return write(...args);
   };
-  const output = guardLateOutput(socket);
+  const output = guardLateOutput(socket, finishListenersOf(socket));
   return {
     mute: (onInput) => {
       // Node has removed its own listener, so a reset by the caller would be an uncaught error.

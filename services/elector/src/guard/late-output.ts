@@ -5,10 +5,11 @@
  * reports either on a closed connection, and a leader's loop that waits for them would never lead again.
  */
 import type { Writable } from 'node:stream';
-import { afterRealMs } from '../time/real-timers.ts';
+import { setImmediate } from 'node:timers';
+import { finishListenersOf } from './http-exchange.ts';
 
-/** A handler that writes on for ever is left waiting after this many, or it would occupy a core. */
-const drainsMax = 1_024;
+/** A handler that writes on for ever is left waiting after this many waits, or it would occupy a core. */
+const waitsMax = 10_000;
 
 export interface LateOutput {
   /** Drops writes after the end. They would be an uncaught error, or destroy the stream before its goodbye has left. */
@@ -17,23 +18,36 @@ export interface LateOutput {
   abandon(): void;
 }
 
-export function guardLateOutput(stream: Writable): LateOutput {
+/**
+ * @param serverListeners The listeners of `finish` from before the handler ran. To them a cut is a lost connection, and
+ *   Node's own would take the response for a complete one.
+ */
+export function guardLateOutput(stream: Writable, serverListeners: readonly unknown[]): LateOutput {
   const write = stream.write.bind(stream) as (...args: unknown[]) => boolean;
   const end = stream.end.bind(stream) as (...args: unknown[]) => Writable;
-  let [isMuted, isCut, hasEnded, drainCount] = [false, false, false, 0];
+  let [isMuted, isCut, hasEnded, waitCount] = [false, false, false, 0];
 
   const drain = (): void => {
-    if (drainCount++ < drainsMax) afterRealMs(0, () => stream.emit('drain'));
+    if (stream.listenerCount('drain') > 0 && waitCount++ < waitsMax) stream.emit('drain');
   };
-  const finish = (): void => process.nextTick(() => stream.emit('finish'));
-  // Node may still emit the event by itself, and its own listener must not run twice.
-  stream.on('finish', () => stream.removeAllListeners('finish'));
+  const told = new Set(serverListeners);
+  stream.on('finish', () => finishListenersOf(stream).forEach((each) => told.add(each)));
+  const finish = (): void => {
+    // `writableEnded` shows a call of `end` within which the stream has begun.
+    if (!hasEnded && !stream.writableEnded) return;
+    for (const listener of finishListenersOf(stream).filter((each) => !told.has(each))) {
+      stream.off('finish', listener);
+      listener.call(stream);
+    }
+  };
 
   stream.write = (...args: unknown[]) => {
     if (!isCut && !(isMuted && stream.writableEnded)) return write(...args);
     const done = args.at(-1);
     if (typeof done === 'function') process.nextTick(done, new Error('the stream has ended'));
-    drain();
+    // A wrapper such as Express's `compression` keeps the listeners of `drain` out of reach.
+    if (Object.hasOwn(stream, 'on')) return waitCount++ < waitsMax;
+    setImmediate(drain);
     return false;
   };
   stream.end = (...args: unknown[]) => {
@@ -43,9 +57,9 @@ export function guardLateOutput(stream: Writable): LateOutput {
     if (typeof done === 'function') {
       const doneOnce = firstCallOnly(done as Callback);
       args.splice(-1, 1, doneOnce);
-      stream.on('finish', doneOnce);
+      stream.once('finish', doneOnce);
     }
-    if (isOver) finish();
+    if (isOver) process.nextTick(finish);
     return end(...args);
   };
 
@@ -57,8 +71,8 @@ export function guardLateOutput(stream: Writable): LateOutput {
   const abandon = (): void => {
     mute();
     isCut = true;
-    if (stream.listenerCount('drain') > 0) drain();
-    if (hasEnded) finish();
+    setImmediate(drain);
+    process.nextTick(finish);
   };
   return { mute, abandon };
 }

@@ -12,6 +12,7 @@ import { GuardedCall } from './guarded-call.ts';
 import type { CallGuard } from './guarded-call.ts';
 import {
   endConnection,
+  finishListenersOf,
   isArriving,
   isUpgraded,
   onClose,
@@ -69,10 +70,11 @@ export function guardMiddleware(
     const stream = (toEnd: (() => ResponseStream) | undefined): void =>
       call.stream(endStreams ? toEnd : undefined);
     const socket = socketOf(request, response);
+    const serverListeners = finishListenersOf(response);
     if (isUpgraded(request)) stream(socket === null ? undefined : () => upgradedStream(socket));
     else
       onEventStream(response, (isWriting) =>
-        stream(() => eventStream(request, response, isWriting)),
+        stream(() => eventStream(request, response, isWriting, serverListeners)),
       );
     onClose(request, response, () => {
       if (response.writableEnded) call.answer();

@@ -64,8 +64,13 @@ export const lists = [
     file: 'late-output.ts',
     tests: ['./stream-ending'],
     edits: [
-      ['P12.9', 'an end after the cut never finishes', 'if (isOver) finish();', ''],
-      ['P12.9', 'a late write never drains', '    drain();\n    return false', '    return false'],
+      ['P12.9', 'an end after the cut never finishes', 'if (isOver) process.nextTick(finish);', ''],
+      [
+        'P12.9',
+        'a late write never drains',
+        'setImmediate(drain);\n    return false',
+        'return false',
+      ],
     ],
   },
   {

@@ -6,11 +6,13 @@ import { createServer, request as httpRequest, ServerResponse } from 'node:http'
 import type { IncomingMessage } from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
+import { connect } from 'node:net';
 import type { Server as NetServer, Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import type { Writable } from 'node:stream';
 import { finished, pipeline } from 'node:stream/promises';
 import { after, afterEach, before, describe, mock, it as test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createGzip } from 'node:zlib';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { ServerDuplexStream, ServiceError } from '@grpc/grpc-js';
@@ -72,6 +74,12 @@ function compress(response: ServerResponse): void {
   const gzip = createGzip();
   gzip.on('data', response.write.bind(response)).on('end', response.end.bind(response));
   response.setHeader('content-encoding', 'gzip');
+  const on = response.on.bind(response);
+  response.on = (event: string, listener: Parameters<typeof on>[1]) => {
+    if (event === 'drain') gzip.on(event, listener);
+    else on(event, listener);
+    return response;
+  };
   response.write = (text: string) => {
     gzip.write(text);
     gzip.flush();
@@ -439,14 +447,59 @@ describe('P12.9: after the cut', () => {
     });
   }
 
-  it('a handler that writes on for ever comes to rest', async () => {
-    const { handOver, response } = await newEventStream();
+  for (const isCompressed of [false, true]) {
+    it(`a long backlog ends, and an endless one comes to rest, ${isCompressed ? 'with' : 'without'} compression`, async () => {
+      const { handOver, response } = await newEventStream('HTTP/1', { isCompressed });
+      await handOver(false);
+      let count = 0;
+      void (async () => {
+        for (; ; count++) if (!response.write('late')) await once(response, 'drain');
+      })();
+      await eventually('the backlog', () => count >= 10_000);
+      await nextTurn().then(() => nextTurn());
+      assert.equal(count, 10_000);
+    });
+  }
+
+  it('the server sees a lost connection, although the handler ends the response', async () => {
+    const { handOver, first, response } = await newEventStream();
+    first.open = () => response.end('bye');
+    const aborted = once(response.req, 'aborted').catch(() => undefined);
+    await Promise.all([handOver(false), aborted]);
+  });
+
+  it('a wait for the end of a stream that waits behind another call ends, and crashes nothing', async () => {
+    const { guard, handOver, signal } = await newLeader();
+    const responses: ServerResponse[] = [];
+    const server = createServer((request, response) => {
+      if (responses.push(response) === 1) return;
+      guard.middleware()(request, response, () =>
+        response.writeHead(200, { 'content-type': 'text/event-stream' }),
+      );
+    });
+    await listen(server);
+    const caller = connect(portOf(server), '127.0.0.1').on('error', () => undefined);
+    disposals.push(() => caller.destroy());
+    caller.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(2));
+    const stream = await eventually('both calls', () => responses[1]);
+    const ended = once(signal, 'abort').then(() => new Promise((done) => stream.end(done)));
+    await Promise.all([handOver(), ended]);
+  });
+
+  it('a wait for the end of a stream that begins only then ends', async () => {
+    const { guard, handOver } = await newLeader();
+    const server = createServer();
+    const answer = fetch(`http://${await listen(server)}`).catch(() => 'broken');
+    const [request, response] = (await once(server, 'request')) as [
+      IncomingMessage,
+      ServerResponse,
+    ];
+    guard.middleware()(request, response, () =>
+      response.setHeader('content-type', 'text/event-stream'),
+    );
     await handOver(false);
-    let drainCount = 0;
-    response.on('drain', () => drainCount++);
-    for (let count = 0; count < 2_000; count++) response.write('late');
-    await new Promise((done) => setTimeout(done, 1));
-    assert.equal(drainCount, 1_024);
+    await new Promise<void>((done) => response.end('late', done));
+    assert.equal(await answer, 'broken');
   });
 });
 
