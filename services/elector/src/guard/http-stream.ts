@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import { finishListenersOf, isArriving, socketOf } from './http-exchange.ts';
+import { finishListenersOf, isArriving, onClose, socketOf } from './http-exchange.ts';
 import { guardLateOutput } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
 import { afterRealMs } from '../time/real-timers.ts';
@@ -18,7 +18,8 @@ export function eventStream(
   serverListeners: readonly unknown[] = [],
 ): ResponseStream {
   const isHttp2 = request.httpVersionMajor === 2;
-  const output = guardLateOutput(response, serverListeners);
+  const closed = new Promise<void>((resolve) => onClose(request, response, resolve));
+  const output = guardLateOutput(response, closed, serverListeners);
   const cut = (): void => {
     // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
     response.destroy();
@@ -88,7 +89,10 @@ export function upgradedStream(socket: Socket): ResponseStream {
     isCompressed ??= String(args[0]).includes('permessage-deflate');
     return write(...args);
   };
-  const output = guardLateOutput(socket, finishListenersOf(socket));
+  const closed = new Promise((resolve) =>
+    socket.destroyed ? resolve(0) : socket.once('close', resolve),
+  );
+  const output = guardLateOutput(socket, closed, finishListenersOf(socket));
   return {
     mute: (onInput) => {
       // Node has removed its own listener, so a reset by the caller would be an uncaught error.

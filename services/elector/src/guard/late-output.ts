@@ -1,8 +1,11 @@
 /**
  * What becomes of a handler's writes, and of its call of `end`, once its stream can take no more.
  *
- * Rule P12.9: No wait for a write or for the end hangs because the guard has cut the stream. Node never
- * reports either on a closed connection, and a leader's loop that waits for them would never lead again.
+ * Rule P12.9: A handler that writes to a cut stream, or ends it, does not wait for ever. Node reports
+ * neither on a closed connection, and a leader's loop that awaits them would never lead again.
+ *
+ * The events for those waits follow `close`, so that a pipeline still fails and takes nothing more from its source.
+ * A wait for `drain` from before the cut gets none, as on any lost connection. It may be a pump whose source is closed.
  */
 import type { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers';
@@ -22,14 +25,23 @@ export interface LateOutput {
  * @param serverListeners The listeners of `finish` from before the handler ran. To them a cut is a lost connection, and
  *   Node's own would take the response for a complete one.
  */
-export function guardLateOutput(stream: Writable, serverListeners: readonly unknown[]): LateOutput {
+export function guardLateOutput(
+  stream: Writable,
+  closed: Promise<unknown>,
+  serverListeners: readonly unknown[],
+): LateOutput {
   const write = stream.write.bind(stream) as (...args: unknown[]) => boolean;
   const end = stream.end.bind(stream) as (...args: unknown[]) => Writable;
-  let [isMuted, isCut, hasEnded, waitCount] = [false, false, false, 0];
+  let [isMuted, isCut, hasEnded] = [false, false, false];
+  const afterClose = (then: () => void): void => void closed.then(() => setImmediate(then));
 
+  let waitCount = 0;
+  let isDrainOwed = false;
   const drain = (): void => {
-    if (stream.listenerCount('drain') > 0 && waitCount++ < waitsMax) stream.emit('drain');
+    isDrainOwed = false;
+    if (waitCount < waitsMax && stream.emit('drain')) waitCount++;
   };
+
   const told = new Set(serverListeners);
   stream.on('finish', () => finishListenersOf(stream).forEach((each) => told.add(each)));
   const finish = (): void => {
@@ -41,17 +53,20 @@ export function guardLateOutput(stream: Writable, serverListeners: readonly unkn
     }
   };
 
+  const takeDrainBack = firstCallOnly(() => keepDrainListeners(stream));
   stream.write = (...args: unknown[]) => {
     if (!isCut && !(isMuted && stream.writableEnded)) return write(...args);
     const done = args.at(-1);
-    if (typeof done === 'function') process.nextTick(done, new Error('the stream has ended'));
-    // A wrapper such as Express's `compression` keeps the listeners of `drain` out of reach.
-    if (Object.hasOwn(stream, 'on')) return waitCount++ < waitsMax;
-    setImmediate(drain);
+    if (typeof done === 'function') {
+      const error = new Error('the stream has ended');
+      process.nextTick(done, Object.assign(error, isCut && { code: 'ERR_STREAM_DESTROYED' }));
+    }
+    takeDrainBack();
+    if (!isDrainOwed) afterClose(drain);
+    isDrainOwed = true;
     return false;
   };
   stream.end = (...args: unknown[]) => {
-    const isOver = isCut || (isMuted && stream.writableFinished);
     const done = args.at(-1);
     hasEnded = true;
     if (typeof done === 'function') {
@@ -59,7 +74,7 @@ export function guardLateOutput(stream: Writable, serverListeners: readonly unkn
       args.splice(-1, 1, doneOnce);
       stream.once('finish', doneOnce);
     }
-    if (isOver) process.nextTick(finish);
+    if (isMuted) afterClose(finish);
     return end(...args);
   };
 
@@ -71,10 +86,16 @@ export function guardLateOutput(stream: Writable, serverListeners: readonly unkn
   const abandon = (): void => {
     mute();
     isCut = true;
-    setImmediate(drain);
-    process.nextTick(finish);
+    afterClose(finish);
   };
   return { mute, abandon };
+}
+
+/** A wrapper such as Express's `compression` moves the listeners of `drain` to a stream of its own. */
+function keepDrainListeners(stream: Writable): void {
+  const on = stream.on.bind(stream) as (...args: unknown[]) => Writable;
+  stream.on = (event: string | symbol, listener: Parameters<Writable['addListener']>[1]) =>
+    event === 'drain' ? stream.addListener(event, listener) : on(event, listener);
 }
 
 type Callback = (...args: unknown[]) => unknown;

@@ -64,13 +64,8 @@ export const lists = [
     file: 'late-output.ts',
     tests: ['./stream-ending'],
     edits: [
-      ['P12.9', 'an end after the cut never finishes', 'if (isOver) process.nextTick(finish);', ''],
-      [
-        'P12.9',
-        'a late write never drains',
-        'setImmediate(drain);\n    return false',
-        'return false',
-      ],
+      ['P12.9', 'an end after the cut never finishes', 'if (isMuted) afterClose(finish);', ''],
+      ['P12.9', 'a late write never drains', 'if (!isDrainOwed) afterClose(drain);', ''],
     ],
   },
   {

@@ -8,7 +8,7 @@ import { connect as connectHttp2, createServer as createHttp2Server } from 'node
 import { createServer as createTlsServer } from 'node:https';
 import { connect } from 'node:net';
 import type { Server as NetServer, Socket } from 'node:net';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import type { Writable } from 'node:stream';
 import { finished, pipeline } from 'node:stream/promises';
 import { after, afterEach, before, describe, mock, it as test } from 'node:test';
@@ -435,17 +435,27 @@ describe('P12.9: after the cut', () => {
   }
 
   for (const protocol of ['HTTP/1', 'HTTP/2'] as const) {
-    it(`the waits of a handler whose caller does not read end, over ${protocol}`, async () => {
-      for (const isEnding of [false, true]) {
-        const { handOver, response } = await newEventStream(protocol);
-        assert.equal(response.write(Buffer.alloc(30_000_000)), false);
-        const waited = new Promise<void>((done) =>
-          isEnding ? response.end(done) : response.once('drain', done),
-        );
-        await Promise.all([handOver(false), waited]);
-      }
+    it(`a wait for the end of a stream that its caller does not read ends, over ${protocol}`, async () => {
+      const { handOver, response } = await newEventStream(protocol);
+      assert.equal(response.write(Buffer.alloc(30_000_000)), false);
+      await Promise.all([new Promise<void>((done) => response.end(done)), handOver(false)]);
     });
   }
+
+  it('a stalled pump stays stopped, and a pipeline fails', async () => {
+    const { handOver, response } = await newEventStream();
+    response.write(Buffer.alloc(30_000_000));
+    const pump = mock.fn();
+    response.once('drain', pump);
+    await Promise.all([handOver(false), once(response, 'close')]);
+    await nextTurn().then(() => nextTurn());
+    assert.equal(pump.mock.callCount(), 0);
+
+    const piped = await newEventStream();
+    const source = new PassThrough({ objectMode: true });
+    piped.first.open = () => [source.write('next'), source.end('last')];
+    await Promise.all([assert.rejects(pipeline(source, piped.response)), piped.handOver(false)]);
+  });
 
   for (const isCompressed of [false, true]) {
     it(`a long backlog ends, and an endless one comes to rest, ${isCompressed ? 'with' : 'without'} compression`, async () => {
@@ -483,7 +493,10 @@ describe('P12.9: after the cut', () => {
     caller.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(2));
     const stream = await eventually('both calls', () => responses[1]);
     const ended = once(signal, 'abort').then(() => new Promise((done) => stream.end(done)));
-    await Promise.all([handOver(), ended]);
+    const handingOver = handOver();
+    await nextTurn().then(() => nextTurn());
+    responses[0]?.end();
+    await Promise.all([handingOver, ended]);
   });
 
   it('a wait for the end of a stream that begins only then ends', async () => {
