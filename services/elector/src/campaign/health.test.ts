@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { JumpingClock } from '../test-support/jumping-clock.ts';
-import { failedCheck, healthOf } from './health.ts';
+import { failedCheck, healthOf, sharingExtraChecks } from './health.ts';
 
 const service = () => ({ election: parseElectionName('a'), address: 'a:1' });
 
@@ -91,3 +91,18 @@ for (const [failuresMax, checks, expected] of [
     assert.equal(results, expected);
   });
 }
+
+test('elections share the extra checks of one target, and no others', async (t) => {
+  const ask = t.mock.fn(() => Promise.resolve(undefined));
+  const checker = sharingExtraChecks({ intervalMs: 30_000, ask }, ({ address }) => address);
+  const countFor = async (isExtra: boolean): Promise<number> => {
+    ask.mock.resetCalls();
+    await Promise.all(
+      ['a:1', 'a:1', 'b:1'].map((address) =>
+        checker.ask({ election: 'a', address }, t.signal, isExtra),
+      ),
+    );
+    return ask.mock.callCount();
+  };
+  assert.deepEqual([await countFor(true), await countFor(true), await countFor(false)], [2, 2, 3]);
+});

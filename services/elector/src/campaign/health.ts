@@ -46,9 +46,14 @@ export interface Checker {
   readonly failuresMax?: number;
   /**
    * @param signal Aborts when the checks end.
+   * @param isExtra Whether only a pass counts.
    * @returns undefined if the service has passed
    */
-  ask(service: CheckedService, signal: AbortSignal): Promise<FailedCheck | undefined>;
+  ask(
+    service: CheckedService,
+    signal: AbortSignal,
+    isExtra?: boolean,
+  ): Promise<FailedCheck | undefined>;
 }
 
 /** The ways in which a check does not pass, from the strongest evidence against the service to none. */
@@ -126,15 +131,17 @@ export async function* healthOf(
   let hasAnswered = false;
   let hasPassed = false;
   let [next, nextAtMs] = [Promise.resolve(), -Infinity];
-  const askNow = () => checker.ask(service(), signal);
+  const askExtra = () => checker.ask(service(), signal, true);
   while (!signal.aborted) {
     const hasPassedEarly: boolean =
-      !hasPassed && (await passesBefore(nextAtMs, askNow, { clock, isStarting }, signal));
+      !hasPassed && (await passesBefore(nextAtMs, askExtra, { clock, isStarting }, signal));
     if (!hasPassedEarly) await next;
     if (isAborted(signal)) break;
     nextAtMs = clock.nowMs() + checker.intervalMs;
     next = clock.sleep(checker.intervalMs, signal);
-    const found: FailedCheck | undefined = hasPassedEarly ? undefined : await askNow();
+    const found: FailedCheck | undefined = hasPassedEarly
+      ? undefined
+      : await checker.ask(service(), signal);
     if (isAborted(signal)) break;
     hasPassed ||= found === undefined;
     if (found?.kind === 'not-started') {
@@ -204,12 +211,31 @@ export function checkerOf(
   };
 }
 
+/** Elections with the same target share an extra check, or their number would multiply the load on a starting service. */
+export function sharingExtraChecks(
+  checker: Checker,
+  targetOf: (service: CheckedService) => string,
+): Checker {
+  const running = new Map<string, ReturnType<Checker['ask']>>();
+  return {
+    intervalMs: checker.intervalMs,
+    ask: (service, signal, isExtra = false) => {
+      if (!isExtra) return checker.ask(service, signal);
+      const target = targetOf(service);
+      const finding =
+        running.get(target) ?? checker.ask(service, signal).finally(() => running.delete(target));
+      running.set(target, finding);
+      return finding;
+    },
+  };
+}
+
 /** Asks all at once, at the pace of the first. The strongest evidence counts. */
 export function allOf(...checkers: readonly [Checker, ...Checker[]]): Checker {
   return {
     intervalMs: checkers[0].intervalMs,
-    ask: async (service, signal) => {
-      const found = await Promise.all(checkers.map((each) => each.ask(service, signal)));
+    ask: async (...asking) => {
+      const found = await Promise.all(checkers.map((each) => each.ask(...asking)));
       return kinds.flatMap((kind) => found.filter((each) => each?.kind === kind))[0];
     },
   };

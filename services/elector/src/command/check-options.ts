@@ -1,7 +1,7 @@
 /** The options beside `--check` that `herald elector` and `herald run` share, and the check that they describe. */
 import { defineOptions, durationMs, formatDurationMs, text, wholeNumber } from '@herald/program';
 import type { CommandContext } from '@herald/program';
-import { allOf, checkerOf } from '../campaign/health.ts';
+import { allOf, checkerOf, sharingExtraChecks } from '../campaign/health.ts';
 import type { Checker } from '../campaign/health.ts';
 import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
@@ -63,11 +63,15 @@ export function openChecker(
   const { logger, options, own } = context;
   const { checkCommand: command, checkIntervalMs: intervalMs, checkTimeoutMs: timeoutMs } = options;
   const health = createHealthCheck(check, elections);
-  const overNetwork = health && checkerOf(health, processClock, { intervalMs, timeoutMs });
+  const overNetwork =
+    health &&
+    sharingExtraChecks(checkerOf(health, processClock, { intervalMs, timeoutMs }), ({ address }) =>
+      check === 'tcp' ? address : '',
+    );
   const tolerant = (checker: Checker): Checker => ({
     intervalMs,
     failuresMax: options.checkFailures,
-    ask: (service, signal) => checker.ask(service, signal),
+    ask: (...asking) => checker.ask(...asking),
   });
   if (command === undefined) return overNetwork && tolerant(overNetwork);
 

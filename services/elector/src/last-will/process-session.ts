@@ -22,6 +22,7 @@ export const unfitStopSignals: readonly string[] = [
   'SIGFPE',
   'SIGILL',
   'SIGSEGV',
+  'SIGTRAP',
 ];
 
 export interface SessionIdentity {
