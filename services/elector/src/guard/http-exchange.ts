@@ -42,8 +42,8 @@ export function endConnection(request: AnyRequest, response: ServerResponse, bod
   socket?.end(() => socket.destroy());
 }
 
-export function finishListenersOf(stream: Partial<EventEmitter>): readonly (() => void)[] {
-  return (stream.rawListeners?.('finish') ?? []) as (() => void)[];
+export function listenersOf(stream: Partial<EventEmitter>, event: string): readonly (() => void)[] {
+  return (stream.rawListeners?.(event) ?? []) as (() => void)[];
 }
 
 /** The connection of a request. A request that a test injects may have none. */

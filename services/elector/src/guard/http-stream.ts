@@ -2,24 +2,24 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import { finishListenersOf, isArriving, onClose, socketOf } from './http-exchange.ts';
+import { isArriving, listenersOf, socketOf } from './http-exchange.ts';
 import { guardLateOutput } from './late-output.ts';
+import type { Connection } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
 import { afterRealMs } from '../time/real-timers.ts';
 
 /** How long a caller has to read the goodbye, and to close its side of the connection. */
 const lingerMs = 1_000;
 
-/** The response is never ended, because the caller would assume that the stream is complete. See `guardLateOutput` for the listeners. */
+/** The response is never ended, because the caller would assume that the stream is complete. */
 export function eventStream(
   request: IncomingMessage,
   response: ServerResponse,
   isWriting: () => boolean,
-  serverListeners: readonly unknown[] = [],
+  connection: Connection,
 ): ResponseStream {
   const isHttp2 = request.httpVersionMajor === 2;
-  const closed = new Promise<void>((resolve) => onClose(request, response, resolve));
-  const output = guardLateOutput(response, closed, serverListeners);
+  const output = guardLateOutput(response, connection);
   const cut = (): void => {
     // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
     response.destroy();
@@ -81,7 +81,7 @@ function isData(given: unknown): boolean {
     : typeof given === 'string' && given !== '';
 }
 
-export function upgradedStream(socket: Socket): ResponseStream {
+export function upgradedStream(socket: Socket, { closed }: Connection): ResponseStream {
   // Browsers always offer compression, so only the server's answer, its first write, shows whether it is used.
   let isCompressed: boolean | undefined;
   const write = socket.write.bind(socket) as (...args: unknown[]) => boolean;
@@ -89,10 +89,12 @@ export function upgradedStream(socket: Socket): ResponseStream {
     isCompressed ??= String(args[0]).includes('permessage-deflate');
     return write(...args);
   };
-  const closed = new Promise((resolve) =>
-    socket.destroyed ? resolve(0) : socket.once('close', resolve),
-  );
-  const output = guardLateOutput(socket, closed, finishListenersOf(socket));
+  // The guard's own end must not count as the handler's.
+  const end = socket.end.bind(socket);
+  const output = guardLateOutput(socket, {
+    closed,
+    serverListeners: listenersOf(socket, 'finish'),
+  });
   return {
     mute: (onInput) => {
       // Node has removed its own listener, so a reset by the caller would be an uncaught error.
@@ -101,7 +103,7 @@ export function upgradedStream(socket: Socket): ResponseStream {
       discardInput(socket, 'show-end', onInput);
     },
     stopSender: () => {
-      if (socket.writable) socket.end();
+      if (socket.writable) end();
     },
     written: () => socket.bytesWritten,
     isCompressed: () => isCompressed === true,
@@ -110,7 +112,7 @@ export function upgradedStream(socket: Socket): ResponseStream {
       output.abandon();
     },
     cutGently: () => {
-      linger(socket);
+      linger(socket, end);
       output.abandon();
     },
   };
@@ -128,14 +130,15 @@ function closeWithServer(response: ServerResponse): void {
  * Closes only the sending side at first. Data that arrives at a closed socket provokes a reset,
  * which discards what the caller has not read yet.
  */
-function linger(socket: Socket): void {
+function linger(socket: Socket, end = (): unknown => socket.end()): void {
   const isStalled = socket.writableLength > 0;
   if (isStalled || socket.destroyed) {
     socket.destroy();
     return;
   }
   const cancelLimit = afterRealMs(lingerMs, () => socket.destroy(), { ref: false });
-  socket.once('close', cancelLimit).end();
+  socket.once('close', cancelLimit);
+  end();
 }
 
 /** Keeps reading, but passes nothing on. A pause would not do, because the handler could resume, and unread data provokes a reset. */

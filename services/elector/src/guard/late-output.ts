@@ -1,69 +1,90 @@
 /**
  * What becomes of a handler's writes, and of its call of `end`, once its stream can take no more.
  *
- * Rule P12.9: A handler that writes to a cut stream, or ends it, does not wait for ever. Node reports
- * neither on a closed connection, and a leader's loop that awaits them would never lead again.
+ * Rule P12.9: A handler's wait for the end of a cut stream, for the callback of a write, or for `drain` after its goodbye
+ * or its own `end`, does not hang. Node reports none of them on a closed connection, and a leader's loop that awaits them
+ * would never lead again.
  *
- * The events for those waits follow `close`, so that a pipeline still fails and takes nothing more from its source.
- * A wait for `drain` from before the cut gets none, as on any lost connection. It may be a pump whose source is closed.
+ * These events follow `close`, so that a pipeline still fails. Any other wait for `drain` gets none, as on any lost
+ * connection, because it may belong to a pump whose source has been closed.
  */
 import type { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers';
-import { finishListenersOf } from './http-exchange.ts';
+import { listenersOf } from './http-exchange.ts';
 
 /** A handler that writes on for ever is left waiting after this many waits, or it would occupy a core. */
 const waitsMax = 10_000;
 
+export interface Connection {
+  readonly closed: Promise<void>;
+  /**
+   * The listeners of `finish` from before the handler ran. To them a cut is a lost connection, and Node's own would take
+   * the response for a complete one.
+   */
+  readonly serverListeners: readonly unknown[];
+}
+
 export interface LateOutput {
   /** Drops writes after the end. They would be an uncaught error, or destroy the stream before its goodbye has left. */
   mute(): void;
-  /** Call it when the stream has been cut. Drops all further writes, and ends the waits. */
+  /** Call it when the stream has been cut, in the same turn as the leadership's signal. */
   abandon(): void;
 }
 
-/**
- * @param serverListeners The listeners of `finish` from before the handler ran. To them a cut is a lost connection, and
- *   Node's own would take the response for a complete one.
- */
 export function guardLateOutput(
   stream: Writable,
-  closed: Promise<unknown>,
-  serverListeners: readonly unknown[],
+  { closed, serverListeners }: Connection,
 ): LateOutput {
   const write = stream.write.bind(stream) as (...args: unknown[]) => boolean;
   const end = stream.end.bind(stream) as (...args: unknown[]) => Writable;
-  let [isMuted, isCut, hasEnded] = [false, false, false];
+  let [isMuted, isCut, hasEnded, isGoodbye] = [false, false, false, false];
   const afterClose = (then: () => void): void => void closed.then(() => setImmediate(then));
 
-  let waitCount = 0;
-  let isDrainOwed = false;
-  const drain = (): void => {
-    isDrainOwed = false;
-    if (waitCount < waitsMax && stream.emit('drain')) waitCount++;
+  /** A goodbye is written by the listeners that run now, or by the promise callbacks that they cause. */
+  const expectGoodbye = (): void => {
+    isGoodbye = true;
+    queueMicrotask(() => process.nextTick(() => (isGoodbye = false)));
   };
-
-  const told = new Set(serverListeners);
-  stream.on('finish', () => finishListenersOf(stream).forEach((each) => told.add(each)));
-  const finish = (): void => {
-    // `writableEnded` shows a call of `end` within which the stream has begun.
-    if (!hasEnded && !stream.writableEnded) return;
-    for (const listener of finishListenersOf(stream).filter((each) => !told.has(each))) {
-      stream.off('finish', listener);
+  const tell = (event: string, earlier: readonly unknown[]): void => {
+    expectGoodbye();
+    for (const listener of listenersOf(stream, event).filter((each) => !earlier.includes(each))) {
+      stream.off(event, listener);
       listener.call(stream);
     }
   };
 
+  let finished = serverListeners;
+  stream.on('finish', () => (finished = listenersOf(stream, 'finish')));
+  const finish = (): void => {
+    // `writableEnded` shows a call of `end` within which the stream has begun.
+    if (hasEnded || stream.writableEnded) tell('finish', finished);
+  };
+
+  let waitCount = 0;
+  let isDrainOwed = false;
   const takeDrainBack = firstCallOnly(() => keepDrainListeners(stream));
+  const oweDrain = (): void => {
+    if (isDrainOwed || waitCount++ >= waitsMax) return;
+    isDrainOwed = true;
+    takeDrainBack();
+    const earlier = listenersOf(stream, 'drain');
+    afterClose(() => {
+      isDrainOwed = false;
+      tell('drain', earlier);
+    });
+  };
+
   stream.write = (...args: unknown[]) => {
-    if (!isCut && !(isMuted && stream.writableEnded)) return write(...args);
     const done = args.at(-1);
-    if (typeof done === 'function') {
+    const hasCallback = typeof done === 'function';
+    const isDropped =
+      (isMuted && stream.writableEnded) || (isCut && (isGoodbye || hasEnded || hasCallback));
+    if (!isDropped) return write(...args);
+    if (hasCallback) {
       const error = new Error('the stream has ended');
       process.nextTick(done, Object.assign(error, isCut && { code: 'ERR_STREAM_DESTROYED' }));
     }
-    takeDrainBack();
-    if (!isDrainOwed) afterClose(drain);
-    isDrainOwed = true;
+    if (isGoodbye || hasEnded) oweDrain();
     return false;
   };
   stream.end = (...args: unknown[]) => {
@@ -75,7 +96,10 @@ export function guardLateOutput(
       stream.once('finish', doneOnce);
     }
     if (isMuted) afterClose(finish);
-    return end(...args);
+    if (!isCut || !('stream' in stream)) return end(...args);
+    // A cut response of HTTP/2 emits its events within `end`, before a pipeline waits for them.
+    process.nextTick(end, ...args);
+    return stream;
   };
 
   const mute = (): void => {
@@ -86,6 +110,7 @@ export function guardLateOutput(
   const abandon = (): void => {
     mute();
     isCut = true;
+    expectGoodbye();
     afterClose(finish);
   };
   return { mute, abandon };

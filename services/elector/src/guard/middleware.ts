@@ -12,15 +12,16 @@ import { GuardedCall } from './guarded-call.ts';
 import type { CallGuard } from './guarded-call.ts';
 import {
   endConnection,
-  finishListenersOf,
   isArriving,
   isUpgraded,
+  listenersOf,
   onClose,
   onEventStream,
   onLateEnd,
   socketOf,
 } from './http-exchange.ts';
 import { eventStream, upgradedStream } from './http-stream.ts';
+import type { Connection } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
 
 export interface GuardMiddlewareOptions {
@@ -70,13 +71,22 @@ export function guardMiddleware(
     const stream = (toEnd: (() => ResponseStream) | undefined): void =>
       call.stream(endStreams ? toEnd : undefined);
     const socket = socketOf(request, response);
-    const serverListeners = finishListenersOf(response);
-    if (isUpgraded(request)) stream(socket === null ? undefined : () => upgradedStream(socket));
+    const serverListeners = listenersOf(response, 'finish');
+    let isClosed = false;
+    let tellStream: (() => void) | undefined;
+    const connection = (): Connection => ({
+      serverListeners,
+      closed: isClosed ? Promise.resolve() : new Promise((resolve) => (tellStream = resolve)),
+    });
+    if (isUpgraded(request))
+      stream(socket === null ? undefined : () => upgradedStream(socket, connection()));
     else
       onEventStream(response, (isWriting) =>
-        stream(() => eventStream(request, response, isWriting, serverListeners)),
+        stream(() => eventStream(request, response, isWriting, connection())),
       );
     onClose(request, response, () => {
+      isClosed = true;
+      tellStream?.();
       if (response.writableEnded) call.answer();
       else onLateEnd(response, () => call.answer());
       call.close();

@@ -65,7 +65,8 @@ export const lists = [
     tests: ['./stream-ending'],
     edits: [
       ['P12.9', 'an end after the cut never finishes', 'if (isMuted) afterClose(finish);', ''],
-      ['P12.9', 'a late write never drains', 'if (!isDrainOwed) afterClose(drain);', ''],
+      ['P12.9', 'a late write never drains', 'if (isGoodbye || hasEnded) oweDrain();', ''],
+      ['P12.9', 'a goodbye wakes a stalled pump', "tell('drain', earlier)", "tell('drain', [])"],
     ],
   },
   {

@@ -188,7 +188,10 @@ describe('P12.7: server-sent events', () => {
     request.on('end', () => heard.push('(complete)'));
     await eventually('the handler has the first half', () => heard.length > 0);
     // Not by a hand-over, whose rounds could cut the stream before the second half arrives.
-    eventStream(request, response, () => false).mute(() => undefined);
+    eventStream(request, response, () => false, {
+      closed: Promise.resolve(),
+      serverListeners: [],
+    }).mute(() => undefined);
     upload.end('second half');
     await eventually('the second half has arrived', () => request.complete);
     assert.deepEqual(heard, ['first half']);
@@ -443,11 +446,15 @@ describe('P12.9: after the cut', () => {
   }
 
   it('a stalled pump stays stopped, and a pipeline fails', async () => {
-    const { handOver, response } = await newEventStream();
+    const { first, handOver, response } = await newEventStream();
+    first.open = () => response.write('bye');
     response.write(Buffer.alloc(30_000_000));
     const pump = mock.fn();
     response.once('drain', pump);
     await Promise.all([handOver(false), once(response, 'close')]);
+    await nextTurn().then(() => nextTurn());
+    // This one had a read under way at the cut.
+    if (!response.write('row')) response.once('drain', pump);
     await nextTurn().then(() => nextTurn());
     assert.equal(pump.mock.callCount(), 0);
 
@@ -460,8 +467,8 @@ describe('P12.9: after the cut', () => {
   for (const isCompressed of [false, true]) {
     it(`a long backlog ends, and an endless one comes to rest, ${isCompressed ? 'with' : 'without'} compression`, async () => {
       const { handOver, response } = await newEventStream('HTTP/1', { isCompressed });
-      await handOver(false);
       let count = 0;
+      void handOver(false);
       void (async () => {
         for (; ; count++) if (!response.write('late')) await once(response, 'drain');
       })();
