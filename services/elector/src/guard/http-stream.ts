@@ -20,10 +20,10 @@ export function eventStream(
 ): ResponseStream {
   const isHttp2 = request.httpVersionMajor === 2;
   const output = guardLateOutput(response, connection);
-  const cut = (): void => {
+  const cut = (isNew?: boolean): void => {
     // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
     response.destroy();
-    output.abandon();
+    output.abandon(isNew);
   };
   const cutGently = (): void => {
     if (!isHttp2 && isArriving(request) && response.socket !== null) linger(response.socket);
@@ -107,9 +107,9 @@ export function upgradedStream(socket: Socket, { closed }: Connection): Response
     },
     written: () => socket.bytesWritten,
     isCompressed: () => isCompressed === true,
-    cut: () => {
+    cut: (isNew) => {
       socket.destroy();
-      output.abandon();
+      output.abandon(isNew);
     },
     cutGently: () => {
       linger(socket, end);

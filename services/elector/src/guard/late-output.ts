@@ -27,8 +27,12 @@ export interface Connection {
 export interface LateOutput {
   /** Drops writes after the end. They would be an uncaught error, or destroy the stream before its goodbye has left. */
   mute(): void;
-  /** Call it when the stream has been cut, in the same turn as the leadership's signal. */
-  abandon(): void;
+  /**
+   * Call it when the stream has been cut.
+   *
+   * @param isNew It was cut as it began, so its first writes are no goodbye.
+   */
+  abandon(isNew?: boolean): void;
 }
 
 export function guardLateOutput(
@@ -75,26 +79,22 @@ export function guardLateOutput(
   };
 
   stream.write = (...args: unknown[]) => {
-    const done = args.at(-1);
-    const hasCallback = typeof done === 'function';
-    const isDropped =
-      (isMuted && stream.writableEnded) || (isCut && (isGoodbye || hasEnded || hasCallback));
-    if (!isDropped) return write(...args);
-    if (hasCallback) {
-      const error = new Error('the stream has ended');
-      process.nextTick(done, Object.assign(error, isCut && { code: 'ERR_STREAM_DESTROYED' }));
+    const isDropped = (isMuted && stream.writableEnded) || (isCut && hasEnded);
+    if (!isDropped && !isCut) return write(...args);
+    const done = shareCallback(args);
+    if (done !== undefined) {
+      const fail = (): unknown => done(new Error('the stream has ended'));
+      if (isDropped) process.nextTick(fail);
+      else afterClose(fail);
     }
+    if (!isDropped && write(...args)) return true;
     if (isGoodbye || hasEnded) oweDrain();
     return false;
   };
   stream.end = (...args: unknown[]) => {
-    const done = args.at(-1);
+    const done = shareCallback(args);
+    if (done !== undefined) stream.once('finish', done);
     hasEnded = true;
-    if (typeof done === 'function') {
-      const doneOnce = firstCallOnly(done as Callback);
-      args.splice(-1, 1, doneOnce);
-      stream.once('finish', doneOnce);
-    }
     if (isMuted) afterClose(finish);
     if (!isCut || !('stream' in stream)) return end(...args);
     // A cut response of HTTP/2 emits its events within `end`, before a pipeline waits for them.
@@ -107,10 +107,10 @@ export function guardLateOutput(
     if (!isMuted) stream.on('error', () => undefined);
     isMuted = true;
   };
-  const abandon = (): void => {
+  const abandon = (isNew = false): void => {
     mute();
     isCut = true;
-    expectGoodbye();
+    if (!isNew) expectGoodbye();
     afterClose(finish);
   };
   return { mute, abandon };
@@ -119,11 +119,21 @@ export function guardLateOutput(
 /** A wrapper such as Express's `compression` moves the listeners of `drain` to a stream of its own. */
 function keepDrainListeners(stream: Writable): void {
   const on = stream.on.bind(stream) as (...args: unknown[]) => Writable;
-  stream.on = (event: string | symbol, listener: Parameters<Writable['addListener']>[1]) =>
-    event === 'drain' ? stream.addListener(event, listener) : on(event, listener);
+  stream.on = (event: string | symbol, listener: Parameters<Writable['addListener']>[1]) => {
+    on(event, listener);
+    const isMoved = event === 'drain' && !listenersOf(stream, event).includes(listener);
+    return isMoved ? stream.addListener(event, listener) : stream;
+  };
 }
 
 type Callback = (...args: unknown[]) => unknown;
+
+/** Replaces a call's callback, so that both Node and the guard may call it. */
+function shareCallback(args: unknown[]): Callback | undefined {
+  const done = args.at(-1);
+  if (typeof done !== 'function') return undefined;
+  return (args[args.length - 1] = firstCallOnly(done as Callback));
+}
 
 function firstCallOnly(callback: Callback): Callback {
   let isCalled = false;

@@ -83,7 +83,7 @@ function compress(response: ServerResponse): void {
   response.write = (text: string) => {
     gzip.write(text);
     gzip.flush();
-    return true;
+    return !response.destroyed;
   };
   response.end = (text?: unknown) => {
     if (!gzip.writableEnded) gzip.end(text);
@@ -506,7 +506,7 @@ describe('P12.9: after the cut', () => {
     await Promise.all([handingOver, ended]);
   });
 
-  it('a wait for the end of a stream that begins only then ends', async () => {
+  it('a stream that begins only then gets no drain, but its end is reported', async () => {
     const { guard, handOver } = await newLeader();
     const server = createServer();
     const answer = fetch(`http://${await listen(server)}`).catch(() => 'broken');
@@ -518,7 +518,10 @@ describe('P12.9: after the cut', () => {
       response.setHeader('content-type', 'text/event-stream'),
     );
     await handOver(false);
-    await new Promise<void>((done) => response.end('late', done));
+    const pump = mock.fn();
+    if (!response.writeHead(200).write('row')) response.once('drain', pump);
+    await new Promise<void>((done) => response.end(done));
+    assert.equal(pump.mock.callCount(), 0);
     assert.equal(await answer, 'broken');
   });
 });

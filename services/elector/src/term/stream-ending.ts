@@ -34,8 +34,12 @@ export interface ResponseStream {
   written(): number;
   /** Whether its writes may be waiting for the thread pool. */
   isCompressed?(): boolean;
-  /** Ends the stream so that it looks broken, without waiting for its reader. */
-  cut(): void;
+  /**
+   * Ends the stream so that it looks broken, without waiting for its reader.
+   *
+   * @param isNew It has begun only after the leadership's end.
+   */
+  cut(isNew?: boolean): void;
   /** Like `cut`, but takes care that what was written since `mute` can still arrive. */
   cutGently?(): void;
 }
@@ -77,7 +81,7 @@ export class Streams {
   /** @returns a function that unregisters the stream */
   add(stream: ResponseStream): () => void {
     if (this.#stage === 'cut') {
-      stream.cut();
+      stream.cut(true);
     } else {
       const progress = { written: 0, rounds: 0, isDone: false, isFlushed: false };
       this.#open.set(stream, progress);
