@@ -307,7 +307,9 @@ const streamRows: readonly Row[] = [
     run: (stage) =>
       stage.each(async ({ machine }) => {
         const ask = 'exec 3<>/dev/tcp/127.0.0.1/9498; echo "show stat -1 4 -1" >&3; cat <&3';
-        const up = (await machine.run('bash', '-c', ask)).match(/^[^,]+,[^,]+(?=(,[^,]*){15},UP,)/gm);
+        const up = (await machine.run('bash', '-c', ask)).match(
+          /^[^,]+,[^,]+(?=(,[^,]*){15},UP,)/gm,
+        );
         assert.deepEqual(up?.sort(), [
           'electors,elector-1',
           'leader,payments-1',
