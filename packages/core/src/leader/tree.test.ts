@@ -240,6 +240,18 @@ describe('leader plane: the tree', () => {
     assert.ok(bench.plane.isEager(link2));
   });
 
+  it('an early repair grafts its link if it skips a renewal', () => {
+    const isGraftedBy = (renewal: number): boolean => {
+      const bench = new PlaneBench();
+      bench.tree.publish(sealed({ version: version(1) }), 0, 0);
+      bench.tree.receivePrune(link1);
+      const repair = push(sealed({ version: version(1, renewal) }), { mode: 'repair', ageMs: 100 });
+      bench.receive(link1, repair, 2_100);
+      return bench.plane.isEager(link1);
+    };
+    assert.deepEqual([isGraftedBy(1), isGraftedBy(2)], [false, true]);
+  });
+
   it('a repair that overtook the tree prunes no link of the tree', () => {
     const bench = new PlaneBench();
     const record = sealed({ version: version(1) });
