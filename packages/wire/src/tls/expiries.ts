@@ -61,7 +61,7 @@ export function expiriesOf(
 function parsed(material: EtcdMaterial): Parsed {
   const known = parsedByMaterial.get(material);
   if (known !== undefined && known.ca === material.ca && known.cert === material.cert) return known;
-  const result = { ...material, ...parse(material) };
+  const result = parse(material);
   parsedByMaterial.set(material, result);
   return result;
 }
@@ -80,6 +80,8 @@ function parse({ ca, cert }: EtcdMaterial): Parsed {
     if (issuer !== undefined) chain.push(issuer);
   }
   return {
+    ...(ca !== undefined && { ca }),
+    ...(cert !== undefined && { cert }),
     chain: chain.toSorted(byExpiry).map(lifeOf),
     authorities: authorities.map((each) => ({ life: lifeOf(each), isAnchor: each === anchor })),
   };
