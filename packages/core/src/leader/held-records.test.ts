@@ -13,6 +13,7 @@ import {
   sent,
   version,
 } from '../test-support/fixtures.ts';
+import type { PushMode } from '../frames.ts';
 import { parseElectionName } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { defaultTuning } from '../tuning.ts';
@@ -128,25 +129,46 @@ it('P3.5: the renewal of a record that seemed old on arrival is requested before
 });
 
 describe('P14.7: a late renewal', () => {
-  const other = parseElectionName('other');
-  /** When the record of `payments` first counts as overdue, and as missed, while another election is renewed. */
-  const timesBeside = (issuer: string): readonly (number | undefined)[] => {
-    const { plane, tree } = new PlaneBench();
-    let [overdueMs, missedMs]: (number | undefined)[] = [];
+  /**
+   * When the record of `payments` first counts as overdue, and as missed, while a record of one of
+   * `count` other elections arrives every 100 ms.
+   */
+  const timesBeside = (
+    issuer: string,
+    count: number,
+    mode: PushMode = 'eager',
+  ): readonly (number | undefined)[] => {
+    const bench = new PlaneBench();
+    const { plane, tree } = bench;
+    const renew = (n: number, nowMs: number): void => {
+      const election = parseElectionName(`other-${n % count}`);
+      const record = sealed({ version: version(1, nowMs), election, issuer });
+      bench.receive(link1, push(record, { mode }), nowMs);
+    };
+    for (let n = 0; n < count; n++) renew(n, 0);
     tree.publish(sealed({ version: version(1) }), 0, 0);
+    let [overdueMs, missedMs]: (number | undefined)[] = [];
     for (let nowMs = 100; nowMs < 3_000; nowMs += 100) {
-      tree.publish(sealed({ version: version(1, nowMs), election: other, issuer }), 0, nowMs);
-      if (plane.isOverdue(nowMs)) overdueMs ??= nowMs;
+      renew(nowMs / 100, nowMs);
+      if (plane.records.isOverdue(() => true, nowMs)) overdueMs ??= nowMs;
       if (plane.records.wake(nowMs).includes(payments)) missedMs ??= nowMs;
     }
     return [overdueMs, missedMs];
   };
 
-  it('is requested only at the last moment while other records of its issuer arrive', () => {
-    assert.deepEqual(timesBeside('elector-1'), [undefined, 2_900]);
+  it('is not requested while its slow issuer is renewing older records', () => {
+    assert.deepEqual(timesBeside('elector-1', 40), [undefined, undefined]);
   });
 
-  it('is requested early if only the records of another issuer arrive', () => {
-    assert.deepEqual(timesBeside('elector-2'), [1_600, 2_100]);
+  it('is requested if its issuer has passed it by', () => {
+    assert.deepEqual(timesBeside('elector-1', 2), [1_600, 2_100]);
+  });
+
+  it('is requested if the older records arrive only as repairs', () => {
+    assert.deepEqual(timesBeside('elector-1', 40, 'repair'), [1_600, 2_100]);
+  });
+
+  it('is requested if only the records of another issuer arrive', () => {
+    assert.deepEqual(timesBeside('elector-2', 40), [1_600, 2_100]);
   });
 });

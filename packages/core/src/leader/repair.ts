@@ -80,12 +80,13 @@ export class LeaderRepair {
     const peer = this.#plane.peers.get(link);
     if (peer === undefined) return;
     const theirs = new Map(frame.entries.map((entry) => [entry.election, entry.version]));
-    for (const [election, { held }] of this.#plane.records.entries()) {
+    const { records } = this.#plane;
+    for (const [election, { held }] of records.entries()) {
       if (!isInPage(election, frame)) continue;
       const { version } = held.sealed.record;
       const their = theirs.get(election);
       if (!isNewer(version, their)) {
-        if (held.sealed.record.kind === 'leader' && isOverdue(held, nowMs))
+        if (held.sealed.record.kind === 'leader' && isOverdue(records.inTurn(held), nowMs))
           peer.awaited.add(election);
         continue;
       }
@@ -99,13 +100,14 @@ export class LeaderRepair {
     for (const [election, version] of theirs) {
       const held = this.#plane.held(election);
       if (held === undefined) {
-        if (!this.#plane.records.isFull) wanted.push(election); // there would be no room for it
+        if (!records.isFull) wanted.push(election); // there would be no room for it
         continue;
       }
       if (isNewer(version, peer.known.get(election))) peer.known.set(election, version);
       if (!isNewer(version, held.sealed.record.version)) continue;
       const isOnItsWay =
-        isNextRenewal(version, held.sealed.record.version) && !isOverdue(held, nowMs);
+        isNextRenewal(version, held.sealed.record.version) &&
+        !isOverdue(records.inTurn(held), nowMs);
       if (!isOnItsWay) wanted.push(election);
     }
     for (let start = 0; start < wanted.length; start += limits.electionsPerFrameMax) {
