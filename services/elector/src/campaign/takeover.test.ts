@@ -42,6 +42,25 @@ for (const [workMs, count] of [
   });
 }
 
+for (const [party, ownMs, programMs, isHeldToTheEnd] of [
+  ['a throttled machine', 1, 4, true],
+  ['a program that works at each leadership', 0.05, 4.95, false],
+] as const) {
+  test(`P13.9: with ${party}, records ${isHeldToTheEnd ? 'wait' : 'do not wait'} for the last beginning`, async (t) => {
+    const clock = Object.create(processClock) as typeof processClock;
+    let [nowMs, announced, announcedAtLast] = [0, 0, 0];
+    t.mock.method(clock, 'nowMs', () => nowMs);
+    const begin = (): void => {
+      nowMs += ownMs;
+      announcedAtLast = announced;
+      queueMicrotask(() => (nowMs += programMs));
+    };
+    const each = { isAboutToLead: true, begin, announce: () => (announced += 1) };
+    await takeOver(Array<typeof each>(1_000).fill(each), clock);
+    assert.ok(isHeldToTheEnd ? announcedAtLast < 40 : announcedAtLast > 950, `${announcedAtLast}`);
+  });
+}
+
 test('P15: work that a program puts off with a timer does not pile up over turns', async () => {
   // As after an answer of etcd: an immediate that is set now comes before any timer.
   await stat('.');

@@ -16,10 +16,11 @@ import type { Reconciler } from './reconciler.ts';
  */
 const fewElections = 100;
 /**
- * Records are held back for at most this long for each leadership, which is several times what a
- * beginning costs. If the program's work makes the beginnings slower, the order gains little.
+ * If the program's work makes the beginnings slow, the order gains little, so records are held back for a
+ * limited time. A slow or throttled machine looks the same, but there Herald's own part is slow too,
+ * and records that left early would starve the beginnings. So the limit grows with that part.
  */
-const leadAheadMsEach = 1;
+const leadAhead = { msEach: 1, timesOwnWork: 20 } as const;
 /** Meanwhile one record leaves this often, so that no other elector vouches (`recordPauseMs`). */
 const progressMs = 150;
 /**
@@ -38,14 +39,16 @@ export async function takeOver(
   const won = due.filter(({ isAboutToLead }) => isAboutToLead);
   const isHeldBack = won.length > fewElections;
   const unpublished: Due[] = [];
+  let holdUntilMs = clock.nowMs() + won.length * leadAhead.msEach;
   const begin = (each: Due): void => {
+    const startMs = clock.nowMs();
     each.begin();
+    holdUntilMs += (clock.nowMs() - startMs) * leadAhead.timesOwnWork;
     if (isHeldBack) unpublished.push(each);
     else each.announce();
   };
   const publish = (count: number): Promise<void> =>
     clock.inSlices(unpublished.splice(0, count), (each) => each.announce());
-  const holdUntilMs = clock.nowMs() + won.length * leadAheadMsEach;
   let publishAtMs = -Infinity;
   while (won.length > 0) {
     if (!isHeldBack && won.length > 1) gossip?.expectRecords?.();
@@ -54,6 +57,7 @@ export async function takeOver(
     if (nowMs >= publishAtMs) {
       publishAtMs = nowMs + progressMs;
       await publish(nowMs < holdUntilMs ? 1 : Infinity);
+      holdUntilMs += clock.nowMs() - nowMs;
     }
     if (won.length + unpublished.length === 0) return;
     // Twice, so that work which the program has put off with a timer runs before more begins. A timer
