@@ -168,6 +168,17 @@ describe('P14.7: a late renewal', () => {
     assert.deepEqual(timesBeside('elector-1', 40, 'repair'), [1_600, 2_100]);
   });
 
+  it('is not requested early because the last renewal along the tree is older', () => {
+    const bench = new PlaneBench();
+    for (const [renewal, mode] of (['eager', 'eager', 'repair'] as const).entries())
+      bench.receive(
+        link1,
+        push(sealed({ version: version(1, renewal) }), { mode }),
+        renewal * 1_000,
+      );
+    assert.deepEqual(bench.plane.records.wake(3_500), []);
+  });
+
   it('is requested if only the records of another issuer arrive', () => {
     assert.deepEqual(timesBeside('elector-2', 40), [1_600, 2_100]);
   });
