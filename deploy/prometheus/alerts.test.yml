@@ -220,6 +220,37 @@ tests:
               description: Run herald certs again and copy the folders. Herald needs no restart, but etcd does if its CA was renewed.
               runbook: docs/TROUBLE.md#heraldcertificateendssoon
 
+  - name: certificates that live a day, of which one is fresh, one overdue and one expired
+    interval: 15s
+    input_series:
+      - series: 'herald_certificate_file_expiry_timestamp_seconds{instance="fresh", file="cert"}'
+        values: 80060x8
+      - series: 'herald_certificate_file_start_timestamp_seconds{instance="fresh", file="cert"}'
+        values: -6340x8
+      - { series: 'herald_certificate_expiry_timestamp_seconds{instance="fresh"}', values: 80060x8 }
+      - series: 'herald_certificate_file_expiry_timestamp_seconds{instance="overdue", file="cert"}'
+        values: 3660x8
+      - series: 'herald_certificate_file_start_timestamp_seconds{instance="overdue", file="cert"}'
+        values: -82740x8
+      - {
+          series: 'herald_certificate_expiry_timestamp_seconds{instance="overdue"}',
+          values: 3660x8,
+        }
+      - series: 'herald_certificate_file_expiry_timestamp_seconds{instance="expired", file="cert"}'
+        values: -3540x8
+      - series: 'herald_certificate_file_start_timestamp_seconds{instance="expired", file="cert"}'
+        values: -89940x8
+      - {
+          series: 'herald_certificate_expiry_timestamp_seconds{instance="expired"}',
+          values: -3540x8,
+        }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="HeraldCertificateEndsSoon"})
+        eval_time: 1m
+        exp_samples:
+          - { labels: '{instance="overdue"}', value: 1 }
+          - { labels: '{instance="expired"}', value: 1 }
+
   - name: a new certificate that cannot be used
     interval: 15s
     input_series:

@@ -132,10 +132,16 @@ groups:
           runbook: docs/TROUBLE.md#heraldisolated
 
       - alert: HeraldCertificateEndsSoon
-        # Members of an earlier build have only the second metric.
+        # As the condition: less than 14 days, and less than a sixth of its life. Members before 0.8 do not report the
+        # start, and the earliest ones have only the last metric.
         expr: >-
-          (min without (file) (herald_certificate_file_expiry_timestamp_seconds)
-          or herald_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+          min without (file) (
+          herald_certificate_file_expiry_timestamp_seconds - time() < 14 * 86400
+          unless herald_certificate_file_expiry_timestamp_seconds - time()
+          >= (herald_certificate_file_expiry_timestamp_seconds - herald_certificate_file_start_timestamp_seconds) / 6
+          )
+          or (herald_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless ignoring (file) herald_certificate_file_expiry_timestamp_seconds)
         labels:
           severity: warning
         annotations:

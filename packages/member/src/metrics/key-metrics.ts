@@ -24,6 +24,14 @@ export function exposeKeys(
     () =>
       expiries().map(({ expiresAtMs, file }) => ({ labels: { file }, value: expiresAtMs / 1_000 })),
   );
+  metrics.gauge(
+    'herald_certificate_file_start_timestamp_seconds',
+    'When that certificate became valid, so that an alert can allow for a short life',
+    () =>
+      expiries().flatMap(({ file, validFromMs }) =>
+        validFromMs === undefined ? [] : { labels: { file }, value: validFromMs / 1_000 },
+      ),
+  );
   if (tls === undefined) return;
   metrics.gauge(
     'herald_certificate_expiry_timestamp_seconds',
