@@ -23,7 +23,13 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
   useEffect(() => followNode(setNews), []);
   const [chosen, choose] = useState<string>();
   const { node, elections, electionsAtMs, electors, jobs, members, timeline, lostSinceMs } = news;
-  const election = elections.find(({ election }) => election === chosen) ?? elections[0];
+  // The page opens on an election in trouble, and then stays with it.
+  const opening = useMemo(
+    () => elections.find(({ status }) => status !== 'current')?.election,
+    [elections.length > 0],
+  );
+  const election =
+    elections.find(({ election }) => election === (chosen ?? opening)) ?? elections[0];
   const query = useCensus(election, members);
   const isLost = lostSinceMs !== undefined;
   // Without a connection it is unknown who leads.

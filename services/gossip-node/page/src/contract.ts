@@ -115,6 +115,11 @@ export interface PastEvent {
   readonly endedInTime?: true;
   /** Set if this state began earlier, and `at` is only when the node learnt of it. */
   readonly beganEarlier?: true;
+  /**
+   * Set if this leadership was under way before the node heard of it again. The times above then show how long the node
+   * had no news, and no outage.
+   */
+  readonly wasMissed?: true;
 }
 
 /** The answer of `GET /v1/elections/{election}/history`. */

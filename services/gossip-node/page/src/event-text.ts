@@ -25,7 +25,10 @@ export function describeEvent(event: PastEvent): EventText {
             ];
       const unheard =
         unheardMs === undefined ? [] : [`former leader last heard ${formatSpan(unheardMs)} before`];
-      const detail = [`epoch ${epoch}`, ...earlier, ...unheard, ...gap, ...because].join(' · ');
+      const times = event.wasMissed
+        ? [`this node knew no leader for ${formatSpan(withoutLeaderMs ?? 0)}`]
+        : [...unheard, ...gap];
+      const detail = [`epoch ${epoch}`, ...earlier, ...times, ...because].join(' · ');
       return { tone: 'good', headline: `${leaderId} leads ${election}`, detail };
     }
     case 'vacant':
@@ -75,7 +78,9 @@ export function describeLeaderships(events: readonly PastEvent[], election: stri
   if (changes.length === 0) return '';
   // A leader whose record has expired can return in the same epoch. After a restore an epoch can recur, but not twice in a row.
   const count = changes.filter(({ epoch }, index) => epoch !== changes[index - 1]?.epoch).length;
-  const ms = changes.reduce((sum, each) => sum + (silenceMs(each) ?? each.withoutLeaderMs ?? 0), 0);
+  const ms = changes
+    .filter(({ wasMissed }) => !wasMissed)
+    .reduce((sum, each) => sum + (silenceMs(each) ?? each.withoutLeaderMs ?? 0), 0);
   const total = ms > 0 ? ` In total, nobody led for about ${formatSpan(ms)}.` : '';
   return `This node has seen ${counted(count, 'leadership')} of ${election}.${total}`;
 }

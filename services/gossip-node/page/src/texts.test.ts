@@ -36,6 +36,14 @@ describe('texts of the page', () => {
     assert.equal(again, two, 'a leader that returns in its epoch is counted once');
   });
 
+  it('do not call it an outage if only this node was cut off', () => {
+    const first = { at, kind: 'leader', election: 'payments', leaderId: 'a', epoch: '17' } as const;
+    const back = { ...first, withoutLeaderMs: 47_000, wasMissed: true } as const;
+    assert.equal(describeEvent(back).detail, 'epoch 17 · this node knew no leader for 47 s');
+    const summary = describeLeaderships([first, back], 'payments');
+    assert.equal(summary, 'This node has seen 1 leadership of payments.');
+  });
+
   it('count an outage from when the former leader was last heard', () => {
     const event = {
       at,

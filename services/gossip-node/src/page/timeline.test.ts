@@ -91,7 +91,14 @@ describe('the timeline', () => {
     const expired = { at: '4000', kind: 'expired', epoch: '1', leaderId: 'a' };
     assert.deepEqual(eventsOf(timeline, 5_000)[1], expired, 'it stands where it belongs');
     timeline.applied(leads(6_000, 'a', 1n));
-    const again = { at: '6000', kind: 'leader', epoch: '1', leaderId: 'a', withoutLeaderMs: 2_000 };
+    const again = {
+      at: '6000',
+      kind: 'leader',
+      epoch: '1',
+      leaderId: 'a',
+      withoutLeaderMs: 2_000,
+      wasMissed: true,
+    };
     assert.deepEqual(eventsOf(timeline, 6_000).at(-1), again);
     assert.equal(timeline.sinceMs(election), 1_000, 'it is the same epoch');
   });

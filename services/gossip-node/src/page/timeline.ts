@@ -47,6 +47,11 @@ export interface TimelineEvent {
   readonly endedInTime?: true;
   /** Set if this state began earlier, and `at` is only when this member learnt of it. */
   readonly beganEarlier?: true;
+  /**
+   * Set if this leadership was under way before the node heard of it again. The times above then show how long the node
+   * had no news, and no outage.
+   */
+  readonly wasMissed?: true;
 }
 
 interface TimelineEntry {
@@ -173,7 +178,8 @@ export class Timeline {
     const beganEarlier = (before === undefined && !sawStart) || undefined;
     const wasSilent = this.#silences.get(election)?.isSilent(appliedAtMs) ?? true;
     const endedInTime = (!isSameEpoch && !wasSilent) || undefined;
-    const times = { withoutLeaderMs, unheardMs, endedInTime, beganEarlier };
+    const wasMissed = (withoutLeaderMs !== undefined && (isSameEpoch || !sawStart)) || undefined;
+    const times = { withoutLeaderMs, unheardMs, endedInTime, beganEarlier, wasMissed };
     const event = { ...this.#facts(election), kind: 'leader', ...times } as const;
     this.#add(appliedAtMs, isSameEpoch ? undefined : before?.leaderId, event);
   }
