@@ -12,6 +12,7 @@ const SLOW_TESTS = {
   release: [
     '/deploy/systemd/',
     '/deploy/proxies/long-rows.',
+    '/production/remedies.',
     '/compose-1.',
     '/compose-upgrade.',
     '/first-screen.',

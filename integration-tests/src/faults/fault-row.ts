@@ -79,6 +79,8 @@ function observe(cluster: Cluster): StatusObserver {
   return new StatusObserver({
     ask: (join = cluster.seeds.join()) =>
       runHerald([...status, '--join', join], { HERALD_INSECURE: '' }),
+    unplannedChanges: () =>
+      cluster.leaderships().filter((each) => each.election === election).length - 1,
     troubles: () => {
       const present = cluster.leading();
       const led = cluster.leaderships().filter((each) => each.election === election);

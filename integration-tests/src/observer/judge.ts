@@ -31,6 +31,8 @@ export interface Truth {
   readonly troubles: readonly Trouble[];
   /** The periods in which every process is back, and no fault is left. */
   readonly calms: readonly Period[];
+  /** The most changes of leader that the test's faults can have caused. Default: none. */
+  readonly unplannedChanges?: number;
 }
 
 export interface WrongVerdict {
@@ -42,13 +44,20 @@ export function saysWell({ stdout }: Answer): boolean {
   return stdout.trimEnd().split('\n').at(-1) === 'All is well.';
 }
 
+/** Whether it says that all is well, or would but for the note that three unplanned changes deserve. */
+export function findsNothingElse(answer: Answer, unplannedChanges = 0): boolean {
+  const flapping =
+    /^Note: .* has changed unplanned .*\n\nNo problem was found, but 1 note needs attention\.$/m;
+  return saysWell(answer) || (unplannedChanges >= 3 && flapping.test(answer.stdout));
+}
+
 export function findWrongVerdicts(answers: readonly Answer[], truth: Truth): WrongVerdict[] {
   return answers.flatMap((answer) => {
     const wrong = (text: string, { startMs }: Period): WrongVerdict => {
       const seconds = ((answer.askedMs - startMs) / 1_000).toFixed(1);
       return { atMs: answer.askedMs, text: `${text} for ${seconds} s: ${describeAnswer(answer)}` };
     };
-    return saysWell(answer)
+    return findsNothingElse(answer, truth.unplannedChanges)
       ? truth.troubles
           .filter((trouble) => liesIn(answer, trouble, unreportedMsMax))
           .map((trouble) => wrong(`"All is well.", although ${trouble.what}`, trouble))

@@ -13,7 +13,7 @@ import {
   documentedWaitMs,
   findWrongVerdicts,
   liesIn,
-  saysWell,
+  findsNothingElse,
   unreportedMsMax,
 } from './judge.ts';
 import type { Answer, Period, Trouble, WrongVerdict } from './judge.ts';
@@ -39,6 +39,8 @@ export interface Observed {
   readonly ask: (join?: string) => Promise<EndedProgram>;
   /** All troubles so far. */
   readonly troubles: () => readonly Trouble[];
+  /** See `Truth`. */
+  readonly unplannedChanges?: () => number;
 }
 
 export class StatusObserver {
@@ -53,7 +55,11 @@ export class StatusObserver {
 
   get wrongVerdicts(): readonly WrongVerdict[] {
     const troubles = this.#observed.troubles();
-    return findWrongVerdicts(this.#answers, { troubles, calms: this.#calms });
+    return findWrongVerdicts(this.#answers, {
+      troubles,
+      calms: this.#calms,
+      unplannedChanges: this.#unplannedChanges,
+    });
   }
 
   /** Asks when `act` begins, and every few seconds until it has ended. */
@@ -78,7 +84,11 @@ export class StatusObserver {
    */
   async hold(sight: Sight, join?: string): Promise<void> {
     if (sight.kind === 'passing') return;
-    let last = await this.#askUntil(describeSight(sight), (answer) => shows(answer, sight), join);
+    let last = await this.#askUntil(
+      describeSight(sight),
+      (answer) => shows(answer, sight, this.#unplannedChanges),
+      join,
+    );
     const isUnjudged = (trouble: Trouble): boolean =>
       trouble.endMs === Infinity && !liesIn(last, trouble, unreportedMsMax);
     for (let trouble; (trouble = this.#observed.troubles().find(isUnjudged));) {
@@ -91,9 +101,13 @@ export class StatusObserver {
   async expectWell(): Promise<void> {
     const calm = { startMs: monotonicNowMs(), endMs: Infinity };
     const isFinal = (answer: Answer): boolean =>
-      saysWell(answer) || liesIn(answer, calm, documentedWaitMs);
+      findsNothingElse(answer, this.#unplannedChanges) || liesIn(answer, calm, documentedWaitMs);
     const { answeredMs } = await this.#askUntil('its verdict', isFinal);
     this.#calms.push({ ...calm, endMs: answeredMs });
+  }
+
+  get #unplannedChanges(): number {
+    return this.#observed.unplannedChanges?.() ?? 0;
   }
 
   async #askUntil(what: string, isSo: (answer: Answer) => boolean, join?: string): Promise<Answer> {
@@ -115,11 +129,12 @@ export class StatusObserver {
 
 type LastingSight = Exclude<Sight, { kind: 'passing' }>;
 
-function shows(answer: Answer, sight: LastingSight): boolean {
-  if (sight.kind === 'unseen') return saysWell(answer);
+function shows(answer: Answer, sight: LastingSight, unplannedChanges: number): boolean {
+  const isWell = findsNothingElse(answer, unplannedChanges);
+  if (sight.kind === 'unseen') return isWell;
   const lines = answer.stdout.replaceAll(/\n +->/g, ' ->').split('\n');
   const isNamed = lines.some((line) => sight.names.test(line.trim()));
-  return isNamed && !saysWell(answer) && answer.exit === (sight.kind === 'problem' ? 5 : 0);
+  return isNamed && !isWell && answer.exit === (sight.kind === 'problem' ? 5 : 0);
 }
 
 function describeSight(sight: LastingSight): string {

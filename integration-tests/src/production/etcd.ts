@@ -1,6 +1,6 @@
 /** The etcd of the production setting: three hosts, the flags of docs/SETUP.md, and the users of docs/ETCD.md. */
 import { EtcdMember } from '@herald/testbed';
-import type { TlsFiles } from '@herald/testbed';
+import type { EndedProgram, TlsFiles } from '@herald/testbed';
 import type { Host } from '@herald/testbed/hosts';
 import { keysOf } from './keys.ts';
 
@@ -19,14 +19,20 @@ export class ProductionEtcd implements AsyncDisposable {
   #token = 'first';
 
   /** @param hosts Each has the key folder of its name. */
-  constructor(hosts: readonly Host[]) {
+  constructor(hosts: readonly Host[], flags: readonly string[] = []) {
     this.#hosts = hosts;
     this.members = hosts.map((host) => {
       const tls = filesIn(host.path(keysOf(host.name)));
       return new EtcdMember({
         name: host.name,
         clientEndpoint: clientUrl(host.name),
-        words: () => [...host.enter, 'etcd', ...this.#identity(host), ...serverFlags(host)],
+        words: () => [
+          ...host.enter,
+          'etcd',
+          ...this.#identity(host),
+          ...serverFlags(host),
+          ...flags,
+        ],
         env: process.env,
         access: () => ({ tls }),
       });
@@ -52,19 +58,23 @@ export class ProductionEtcd implements AsyncDisposable {
 
   /** Runs etcdctl with all permissions, on the host of the first member. */
   ctl(...words: readonly string[]): Promise<string> {
-    const host = this.#hosts[0]!;
-    const { ca, cert, key } = filesIn(keysOf(host.name));
-    const access = [
-      '--endpoints',
-      clientUrl(host.name),
-      '--cacert',
-      ca,
-      '--cert',
-      cert,
-      '--key',
-      key,
-    ];
-    return host.output(['etcdctl', ...access, ...words]);
+    return this.#hosts[0]!.output(['etcdctl', ...words], { env: this.#variables });
+  }
+
+  /** Runs a line in the shell of etcd's administrator, which is set up as in docs/ETCD.md. */
+  shell(line: string): Promise<EndedProgram> {
+    return this.#hosts[0]!.run(['sh', '-c', line], { env: this.#variables });
+  }
+
+  get #variables(): Record<string, string> {
+    const { name } = this.#hosts[0]!;
+    const { ca, cert, key } = filesIn(keysOf(name));
+    return {
+      ETCDCTL_ENDPOINTS: clientUrl(name),
+      ETCDCTL_CACERT: ca,
+      ETCDCTL_CERT: cert,
+      ETCDCTL_KEY: key,
+    };
   }
 
   /** Takes a backup, and restores it on all members under a new cluster token. */

@@ -33,12 +33,13 @@ export interface ProductionOptions {
   readonly herald: string;
   /** The electors with a key folder of their own. Default: all share the folder `elector`. */
   readonly electors?: readonly string[];
+  readonly etcdFlags?: readonly string[];
 }
 
 /** Resolves when the keys are made and etcd is ready. Call it once. */
 export async function startProduction(
   network: OwnNetwork,
-  { herald, electors = [] }: ProductionOptions,
+  { herald, electors = [], etcdFlags = [] }: ProductionOptions,
 ): Promise<Production> {
   const hosts = await openHosts(network);
   await hosts.install('herald', herald);
@@ -55,7 +56,7 @@ export async function startProduction(
   const members: Host[] = [];
   for (const name of etcdHosts) members.push(await hosts.add(name));
   for (const host of members) await keys.give(host.name, host);
-  const etcd = new ProductionEtcd(members);
+  const etcd = new ProductionEtcd(members, etcdFlags);
   await etcd.start();
   await etcd.admitOnly(electors.length > 0 ? electors : ['elector'], `${prefix}/${cluster}/`);
   return new Production(hosts, keys, etcd);

@@ -295,6 +295,11 @@ export class Candidacy {
     return this.#context.conditions;
   }
 
+  /** @internal The known candidates, with the leader first. */
+  get candidates(): readonly Leader[] {
+    return this.#campaign.candidates.map(({ proposal }) => proposal.leader);
+  }
+
   /** @internal What is refused in this election. */
   get refusals(): Refusals {
     return this.#loop.refusalsIn?.(this.#campaign) ?? {};

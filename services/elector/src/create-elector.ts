@@ -30,6 +30,11 @@ import { closeOnSignal, warnOfWorkerThread } from './hand-over/signals.ts';
 import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument, isElectorError } from './errors.ts';
+import { formatClusterPath } from './campaign/candidate.ts';
+import { CredentialTrial } from './etcd/credential-trial.ts';
+import type { EtcdCredentials } from './etcd/credential-trial.ts';
+import type { EtcdUser } from './etcd/sign-in.ts';
+import { markKey } from './lineage/index.ts';
 import { ElectorMeter } from './metrics.ts';
 import type { ElectorOptions } from './options/options.ts';
 import {
@@ -115,7 +120,13 @@ export async function startElector(
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     if (!logger) warnOfStateFolder(options, conditions);
     const tls = etcdTls?.fresh ?? (() => credentials.etcd);
-    const etcdAccess = { ...access, tls, refresh: extras.refreshUser };
+    let lastUser: EtcdUser | undefined;
+    const { user } = access;
+    const etcdAccess = {
+      ...(user && { user: () => (lastUser = user()) }),
+      tls,
+      refresh: extras.refreshUser,
+    };
     const meter = registry && new ElectorMeter();
     // A command's function only returns what its files hold.
     const watchedEtcdTls = extras.keyFiles ? undefined : etcdTls?.known;
@@ -132,6 +143,20 @@ export async function startElector(
     watchElector(elector, conditions, { checksPortOnly, isNamedByCertificate, warn });
     const { keyFiles } = extras;
     watchKeyFiles(conditions, keyFiles ?? credentials);
+    if (usesTls || user !== undefined) {
+      // Files are followed as they change, and a program's functions only when they are called anyway.
+      const latest = (): EtcdCredentials => ({
+        tls: usesTls ? (keyFiles || !etcdTls ? tls : etcdTls.last)() : undefined,
+        user: lastUser && { ...lastUser, password: keyFiles?.etcd.password ?? lastUser.password },
+      });
+      const trial = new CredentialTrial({
+        ...{ clock, conditions, endpoints, latest, openChannel: extras.openChannel },
+        markKey: markKey(formatClusterPath(taken.prefix, taken.cluster)),
+        random: extras.random ?? Math.random,
+        closing: elector.member.closing,
+      });
+      conditions.watch(() => void trial.check());
+    }
     if (registry && meter) {
       const metrics = meter.expose(elector, keyFiles ?? credentials, etcdAccess.tls);
       unregister = register(registry, metrics, keyFiles ? {} : { elector: elector.id, warn });

@@ -1,9 +1,13 @@
 /** The conditions that follow from an elector's state. They are read from that state, so none outlasts its cause. */
-import type { Warn } from '@herald/core';
+import { hostOf } from '@herald/core';
+import type { Leader, Warn } from '@herald/core';
+import { isLoopback } from '@herald/program/embedding';
 import { conditionKinds } from '@herald/wire';
 import type { ConditionCode, Conditions, Finding } from '@herald/wire';
 import type { Candidacy } from './candidacy.ts';
 import type { Elector } from './elector.ts';
+import { remedyOfRefusal } from './etcd/etcd-errors.ts';
+import { notStarted } from './term/term.ts';
 
 interface Watching {
   /** See `ElectorExtras`. */
@@ -14,6 +18,9 @@ interface Watching {
 }
 
 const portOnly = 'a service that hangs keeps the leadership, since only its port is checked';
+// A successor would have to start the same program.
+const awaitStart =
+  'wait, or find the cause in the log of the command. It is killed after --start-timeout, and then a standby leads';
 const ownAddress = 'start one of the two with an --advertise of its own (advertise in the library)';
 
 export function watchElector(elector: Elector, conditions: Conditions, watching: Watching): void {
@@ -22,6 +29,7 @@ export function watchElector(elector: Elector, conditions: Conditions, watching:
     if (text === undefined) conditions.clear(code, more.election);
     else conditions.set(code, { ...more, text });
   };
+  const owners = new Map<Candidacy, Leader>();
   let hasWarnedOfTwin = false;
   conditions.watch(() => {
     // Only the first sentence says what happened.
@@ -30,21 +38,54 @@ export function watchElector(elector: Elector, conditions: Conditions, watching:
     for (const candidacy of elections) {
       const { double, election, profile, refusals, term } = candidacy;
       const about = { election };
-      show('ETCD_REFUSED', refusals.byEtcd, { election, topic: 'keys' });
+      const { byEtcd } = refusals;
+      show('ETCD_REFUSED', byEtcd, {
+        election,
+        topic: 'keys',
+        remedy: byEtcd && remedyOfRefusal(byEtcd),
+      });
       show('CLUSTER_REFUSES', refusals.byCluster, about);
       const isById = double?.id === profile.id;
       show('TWIN', describeTwin(candidacy), isById ? about : { election, remedy: ownAddress });
       show(
         'LEADER_IDLE',
         term?.idleBecause && `it leads, but may do no work: ${term.idleBecause}`,
-        about,
+        term?.idleBecause === notStarted ? { election, remedy: awaitStart } : about,
       );
       // Without a service address, the elector's own address stands in, and no port is checked.
       const isLax = watching.checksPortOnly && profile.address !== profile.electorAddress;
       show('CHECKS_PORT_ONLY', isLax ? portOnly : undefined, about);
+      const owner = ownerOfService(candidacy, owners.get(candidacy));
+      if (owner !== undefined) owners.set(candidacy, owner);
+      show(
+        'SERVICE_OF_ANOTHER',
+        owner && `it would publish ${profile.address}, which is on the host of ${owner.id}`,
+        about,
+      );
     }
     hasWarnedOfTwin ||= warnOfTwin(elector, watching);
   });
+}
+
+/**
+ * The other elector on whose host this candidate's service is, as after a copied configuration. A virtual address
+ * that all replicas share is no elector's host.
+ *
+ * @param former The last result. It stands while this elector is no candidate, because the two fail their checks of that
+ *   one service together.
+ */
+export function ownerOfService(
+  candidacy: Pick<Candidacy, 'candidates' | 'epoch' | 'profile'>,
+  former: Leader | undefined,
+): Leader | undefined {
+  const { address, electorAddress, id } = candidacy.profile;
+  const hostIn = (text = ''): string => hostOf(text).toLowerCase();
+  const host = hostIn(address);
+  if (host === '' || host === hostIn(electorAddress)) return undefined;
+  const others = candidacy.candidates.concat(candidacy.epoch === 0n ? (former ?? []) : []);
+  const owner = others.find((each) => each.id !== id && hostIn(each.electorAddress) === host);
+  // Each machine has its own loopback address.
+  return owner && !isLoopback(address) ? owner : undefined;
 }
 
 function describeTwin({ double: twin, profile }: Candidacy): string | undefined {

@@ -21,11 +21,12 @@ import type { Finding } from './finding.ts';
 
 /** The remedy for each file whose certificate expires. */
 const renewals = {
-  ca: 'run "herald certs" again, and copy ca.pem to every machine before the old CA expires',
-  cert: 'run "herald certs" again, and copy the new folder here; running programs read it automatically',
+  ca: 'run "herald certs" again with the same options, and copy ca.pem to every machine before the old CA expires',
+  cert: 'run "herald certs" again with the same options, and copy the new folder here; running programs read it automatically',
   etcdCa:
     "renew the CA of etcd's certificates, copy it here and to etcd, and restart etcd's members one after the other",
-  etcdCert: 'run "herald certs" again, or ask the operator of etcd for a new certificate',
+  etcdCert:
+    'run "herald certs" again with the same options, or ask the operator of etcd for a new certificate',
 } as const;
 
 export function checkFiles(paths: KeyPaths, nowMs: number): Finding[] {

@@ -185,6 +185,9 @@ async function members(context: CheckContext): Promise<readonly Finding[]> {
   return seeds.length === 0 ? ofMembers : [...ofMembers, ...(await checkCluster(seeds, context))];
 }
 
+const afterEtcdCheck =
+  'see the lines about etcd. If they find nothing, compare the options, the user and the machine of this command with those of the elector';
+
 /** Reports the same problems and notes as `herald status`. */
 async function checkCluster(
   join: readonly Address[],
@@ -206,7 +209,10 @@ async function checkCluster(
   const { infos, problems, warnings } = verdictOn(state);
   const found = `${counted(elections.length, 'election')} with a leader and somebody to take over`;
   return [
-    ...problems.map(({ problem, remedy }) => finding('cluster', cluster, problem, remedy)),
+    ...problems.map(({ problem, remedy }) => {
+      const isCircle = options.etcd.length > 0 && remedy.includes('herald doctor --etcd');
+      return finding('cluster', cluster, problem, isCircle ? afterEtcdCheck : remedy);
+    }),
     ...(problems.length === 0 ? [finding('cluster', cluster, found)] : []),
     ...infos.map(({ text }) => finding('cluster', cluster, text)),
     ...warnings.map(({ code, text }) => {

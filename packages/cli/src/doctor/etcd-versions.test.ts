@@ -17,13 +17,13 @@ test('a release of etcd has the faults that later releases of its minor version 
     assert.equal(judgeVersion(version), undefined, version);
 });
 
-test('the remedy is the next release without faults that still gets fixes', () => {
+test('the remedy is the release that the manual recommends', () => {
   const remedyOf = (version: string) => judgeVersion(version)?.[1];
   const step = 'one minor version after the other';
-  assert.equal(remedyOf('3.5.9'), 'upgrade it to 3.5.28 or later');
-  assert.equal(remedyOf('3.6.0-rc.4'), 'upgrade it to 3.6.9 or later');
+  assert.equal(remedyOf('3.5.9'), 'upgrade it to 3.5.33 or later');
+  assert.equal(remedyOf('3.6.0-rc.4'), 'upgrade it to 3.6.14 or later');
   for (const old of ['3.3.27', '3.4.23'])
-    assert.equal(remedyOf(old), `upgrade it to 3.5.28 or later, ${step}`);
+    assert.equal(remedyOf(old), `upgrade it to 3.5.33 or later, ${step}`);
   assert.deepEqual(judgeVersion('3.4.45')?.[0], 'version 3.4.45 gets no more fixes');
 });
 

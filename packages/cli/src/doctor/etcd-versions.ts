@@ -85,7 +85,7 @@ export function judgeVersion(
     ...(faults.length === 0 ? [] : [`can ${faults.map(({ does }) => does).join('; ')}`]),
   ];
   if (complaints.length === 0) return undefined;
-  const target = firstWithoutFaults(isMaintained ? minorOf(version) : maintainedMin);
+  const target = advisedOf(isMaintained ? minorOf(version) : maintainedMin);
   const way = isMaintained ? '' : ', one minor version after the other';
   return [
     `version ${version} ${complaints.join(', and ')}`,
@@ -105,11 +105,11 @@ export function isStatusForRootOnly(version: string): boolean {
   return statusForRootOnly.some(([from, to]) => !isBefore(version, from) && isBefore(version, to));
 }
 
-function firstWithoutFaults(minor: string): string {
-  const fixes = etcdFaults.flatMap(({ fixedIn }) => fixedIn);
-  return fixes
-    .filter((version) => minorOf(version) === minor)
-    .reduce((latest, each) => (isBefore(latest, each) ? each : latest), `${minor}.0`);
+/** The releases that docs/INSTALL.md recommends. They also have security fixes, whose lack is no complaint here. */
+const advised = ['3.5.33', '3.6.14', '3.7.1'];
+
+function advisedOf(minor: string): string {
+  return advised.find((version) => minorOf(version) === minor) ?? `${minor}.0`;
 }
 
 function minorOf(version: string): string {

@@ -39,3 +39,17 @@ test('kine is named, and not taken for an etcd without a quorum', () => {
   assert.equal(findings.length, 1);
   assert.match(JSON.stringify(findings), /not etcd .* kine .*a real etcd/);
 });
+
+test('only the member that the alarm CORRUPT names is to be replaced', () => {
+  const remedyAt = (memberId: string, named: string): string | undefined =>
+    judgeAnswers('http://etcd:2379', {
+      readError: undefined,
+      status: { version: '3.7.1', sizeBytes: 1, errors: [`memberID:${named} alarm:CORRUPT `] },
+      ids: { clusterId: '9', memberId },
+      members: ['1', '2'].map((ID) => ({ ID, name: `etcd-${ID}` })),
+      metrics: readMetrics(''),
+    })[0]?.remedy;
+  assert.match(remedyAt('2', '2') ?? '', /^replace this member/);
+  assert.match(remedyAt('1', '2') ?? '', /^keep this one, and replace etcd-2/);
+  for (const stranger of ['0', '9']) assert.match(remedyAt('1', stranger) ?? '', /^replace none/);
+});

@@ -6,8 +6,10 @@ import { messageOf } from '@herald/core';
 import { inspectEndpoint, kine, peerPortHint } from '@herald/elector/inspect-etcd';
 import type { EtcdAccess, Inspection } from '@herald/elector/inspect-etcd';
 import { timeLimit } from '@herald/program/clock';
-import { readableReason } from '@herald/wire';
+import { conditionKinds, readableReason } from '@herald/wire';
 import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
+import { corruptionIn, judgeCorruption } from './etcd-corruption.ts';
+import type { Corruption } from './etcd-corruption.ts';
 import { checkMembersNamed } from './etcd-members.ts';
 import type { MemberView } from './etcd-members.ts';
 import { downloadMetrics, readMetrics } from './etcd-metrics.ts';
@@ -30,6 +32,8 @@ export interface EtcdFacts {
   readonly version: string | undefined;
   /** Alarms that are raised, such as `NOSPACE`. */
   readonly alarms: readonly string[];
+  /** Undefined unless the alarm CORRUPT names members of the cluster. */
+  readonly corrupt?: Corruption | undefined;
   readonly sizeBytes: number | undefined;
   readonly quotaBytes: number | undefined;
   /** The number of revisions, if the member has never compacted. */
@@ -52,22 +56,16 @@ const judges: readonly EtcdCheck[] = [
     alarms.includes('NOSPACE')
       ? [
           'is full and refuses all writes (alarm NOSPACE)',
-          'compact it, "etcdctl defrag", then "etcdctl alarm disarm"; raise --quota-backend-bytes if it fills again',
+          `${conditionKinds.ETCD_FULL.remedy}. Raise --quota-backend-bytes if it fills again`,
         ]
       : undefined,
-  ({ alarms }) =>
-    alarms.includes('CORRUPT')
-      ? [
-          'found its data corrupt (alarm CORRUPT)',
-          "replace this member, or restore a backup: see etcd's guide to disaster recovery",
-        ]
-      : undefined,
+  ({ alarms, corrupt }) => (alarms.includes('CORRUPT') ? judgeCorruption(corrupt) : undefined),
   ({ alarms, trouble }) =>
     trouble === undefined || alarms.length > 0
       ? undefined
       : [
           `is not healthy: ${trouble}`,
-          'check that most of its members run and reach each other: "etcdctl endpoint status --cluster"',
+          'check that most of its members run and reach each other: etcdctl endpoint status --endpoints URLS',
         ],
   ({ version }) => (version === undefined ? undefined : judgeVersion(version)),
   ({ alarms, quotaBytes, sizeBytes = 0 }) =>
@@ -75,7 +73,7 @@ const judges: readonly EtcdCheck[] = [
       ? undefined
       : [
           `is almost full: ${megabytes(sizeBytes)} of ${megabytes(quotaBytes)}`,
-          'turn on --auto-compaction-retention and run "etcdctl defrag", or raise --quota-backend-bytes',
+          'turn on --auto-compaction-retention, and defragment it after the first compaction, or raise --quota-backend-bytes',
         ],
 ];
 
@@ -198,6 +196,7 @@ export function judgeAnswers(url: string, answers: EtcdAnswers): Finding[] {
     version: known?.version ?? metrics.version,
     sizeBytes: known?.sizeBytes,
     alarms: ['NOSPACE', 'CORRUPT'].filter((alarm) => known?.errors.join().includes(alarm)),
+    corrupt: corruptionIn(answers),
   };
   const refusedUser =
     signInError === undefined

@@ -16,14 +16,23 @@ export interface Questions {
   readonly timeoutMs: number;
 }
 
+const ownAddress = 'If the member runs at another address, correct its --advertise';
+
 const remedies: readonly (readonly [RegExp, string])[] = [
   [
     /refused/,
-    'nothing listens there: start the member, or correct the port (electors: 7400, nodes: 7410)',
+    'nothing listens there: start the member, or correct the port (electors: 7400, nodes: 7410). ' +
+      ownAddress,
   ],
-  [/unknown/, 'correct the name, or repair DNS on this machine'],
-  [/no way to that host/, 'check the routes and firewalls between this machine and that one'],
-  [/did not answer/, 'check whether its process hangs, or a firewall drops packets to it'],
+  [/unknown/, 'correct the name, or repair DNS on this machine. ' + ownAddress],
+  [
+    /no way to that host/,
+    'check the routes and firewalls between this machine and that one. ' + ownAddress,
+  ],
+  [
+    /did not answer/,
+    'check whether its process hangs, or a firewall drops packets to it. ' + ownAddress,
+  ],
   [
     /TLS|certificate|--insecure/,
     'both ends need keys of the same cluster: "herald certs" writes them',

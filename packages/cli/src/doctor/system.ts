@@ -24,7 +24,8 @@ const limits: readonly Limit[] = [
     least: 4_096,
     read: () => userLimit('open_files'),
     format: String,
-    remedy: 'raise it: "ulimit -n 65536", or LimitNOFILE=65536 in the systemd unit',
+    remedy:
+      'raise the hard limit: LimitNOFILE=65536 in the systemd unit, or nofile in /etc/security/limits.conf',
   },
   {
     subject: 'processes',
@@ -32,7 +33,8 @@ const limits: readonly Limit[] = [
     least: 256,
     read: () => userLimit('max_user_processes'),
     format: String,
-    remedy: 'raise it: "ulimit -u 4096", or TasksMax=4096 in the systemd unit',
+    remedy:
+      'raise the hard limit: LimitNPROC=4096 in the systemd unit, or nproc in /etc/security/limits.conf',
   },
   {
     subject: 'free memory',

@@ -33,7 +33,7 @@ export function leaderless(state: ClusterState): readonly Problem[] {
           : 'the cluster has no elector, so nobody can lead',
         remedy: isSilent
           ? 'ask the nodes for the last leader of an election: herald status --election NAME'
-          : 'start one beside each replica of your service: herald elector --election NAME=HOST:PORT --join MEMBER',
+          : 'start one beside each replica of your service, with a --join that names a member: see docs/DEPLOY.md',
       },
     ];
   }
@@ -88,7 +88,7 @@ function remedyOfVacancy(
     return 'stop that candidate, or start the electors with --allow-foreign (allowForeign) if it may lead';
   }
   if (standings.length === 0) {
-    return `bring back its electors, or start another: herald elector --election ${election}=HOST:PORT --join MEMBER`;
+    return `bring back its electors, or start another for ${election}, with the options that they had`;
   }
   if (standings.some(({ state }) => state === 'waiting')) {
     return 'wait: a standby takes over when the lease of the last leader ends, usually within 3 s';
@@ -142,7 +142,7 @@ export function withoutSuccessor(state: ClusterState): readonly Problem[] {
       ? `end the pause when the work is done: herald resume ${paused.elector.electorId}`
       : isMendable
         ? 'bring back the electors that are in trouble or do not answer'
-        : `start another elector beside another replica: herald elector --election ${first}=HOST:PORT`;
+        : `start another elector for ${first} beside another replica, with the leader's options and its own addresses`;
   const problem = `nobody would take over from the leader of ${listNames(lonely)}: no elector is on standby`;
   return [{ problem, remedy }];
 }
@@ -179,7 +179,7 @@ export function overdueJobs({ elections }: ClusterState, nowMs: number): readonl
     return {
       problem: `the job of ${election} was due ${formatSpan(nowMs - dueMs)} ago, and has not begun`,
       remedy: isRunning
-        ? `its last run is still in progress, on ${last.electorId}: it takes longer than the interval`
+        ? `its last run is still in progress, on ${last.electorId}: it takes longer than the interval. If it hangs, end it and let a standby go on: herald step-down ${election}`
         : 'check the log of its leader, and whether it was started with --schedule',
     };
   });

@@ -39,25 +39,41 @@ export function sharedAddresses(state: ClusterState): readonly Problem[] {
     }));
 }
 
-export function silentElectors({ elections, electors, members }: ClusterState): readonly Problem[] {
-  const shared = new Set(members.sharedAddresses.map(({ address }) => address));
-  return electors.flatMap(({ address, answeredBy, electorId, silence }) => {
+const leaveOutLost = 'herald status --lost-for 1s';
+
+export function silentElectors(state: ClusterState): readonly Problem[] {
+  const shared = new Set(state.members.sharedAddresses.map(({ address }) => address));
+  return state.electors.flatMap((elector) => {
+    const { address, answeredBy, electorId, silence } = elector;
     if (silence === undefined || (answeredBy !== undefined && shared.has(address))) return [];
-    const orOutside = members.unreachable.includes(electorId)
-      ? ''
-      : 'from outside its network, check --address-map. Otherwise ';
-    const leads = elections.some(
-      (each) => each.status === 'current' && each.leaderId === electorId,
-    );
-    const orReplace = leads ? `. It still leads. If ${unreachableLeaderAdvice}` : '';
     return {
       problem: `${electorId} at ${address} ${silence}`,
-      remedy:
-        answeredBy === undefined
-          ? `${orOutside}check whether it runs, and find the cause: herald doctor --join ${address}${orReplace}`
-          : `start ${electorId} with an --advertise at which it can be reached`,
+      remedy: remedyOfSilence(elector, state),
     };
   });
+}
+
+/** An elector dials the others itself, so they hear from it even if its address is wrong. */
+function remedyOfSilence(
+  { address, answeredBy, electorId }: ElectorState,
+  { elections, members }: ClusterState,
+): string {
+  const isLost = members.unreachable.includes(electorId);
+  if (answeredBy !== undefined) {
+    return isLost
+      ? `if ${answeredBy} has replaced it for good, it is reported for a day. To leave lost members out: ${leaveOutLost}`
+      : `start ${electorId} with an --advertise at which it can be reached`;
+  }
+  const first = isLost
+    ? 'check whether it runs'
+    : 'if it runs, check that its --advertise is its own address, and from outside its network, check --address-map';
+  const leads = elections.some((each) => each.status === 'current' && each.leaderId === electorId);
+  const last = leads
+    ? `. It still leads. If ${unreachableLeaderAdvice}`
+    : isLost
+      ? `. If it is gone for good, leave lost members out: ${leaveOutLost}`
+      : '';
+  return `${first}. To find the cause: herald doctor --join ${address}${last}`;
 }
 
 export function unreachableMembers({ electors, members }: ClusterState): readonly Problem[] {
@@ -71,7 +87,7 @@ export function unreachableMembers({ electors, members }: ClusterState): readonl
       problem: `${counted(gone.length, 'member')} cannot be reached: ${listNames(gone)}`,
       remedy:
         'start them again, or repair their network ("herald members" has the addresses). ' +
-        'Members that are gone for good are reported for a day, or for the time of "herald status --lost-for"',
+        `Members that are gone for good are reported for a day. To leave them out: ${leaveOutLost}`,
     },
   ];
 }

@@ -40,7 +40,7 @@ function withoutElectors({ withoutElectors: known = [] }: ClusterState): readonl
       known.filter(({ hasLeader }) => !hasLeader),
       (names) =>
         `nobody leads ${names}, and no elector of that service answers; start it again, unless it was retired. ` +
-        'A retired election is reported for a day, or for the time of "herald status --lost-for"',
+        'A retired election is reported for a day. To leave it out: herald status --lost-for 1s',
     ),
     ...noteOn(
       known.filter(({ hasLeader }) => hasLeader),

@@ -118,11 +118,11 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
   leaderless: [
     [
       { ...well, electors: [], elections: [] },
-      /has no elector.*start one beside each replica.* --join MEMBER/,
+      /has no elector.*start one beside each replica.* --join /,
     ],
     [{ ...well, elections: [] }, /no elector answers.*--election/],
     [withElection({ status: 'vacant' }), /^nobody leads payments -> wait/],
-    [{ ...withElection({ status: 'vacant' }), electors: [] }, /start another: .* --join MEMBER/],
+    [{ ...withElection({ status: 'vacant' }), electors: [] }, /start another for /],
     [
       { ...withElection({ status: 'vacant' }), electors: [elector('a', { state: 'joining' })] },
       /on standby \(a\): none reports trouble/,

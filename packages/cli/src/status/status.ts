@@ -1,7 +1,7 @@
 /** `herald status` shows a whole cluster on one screen. It can ask through any member. */
 import { assertNever, counted } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
-import { durationMs, exitCodes } from '@herald/program';
+import { durationMs, exitCodes, onOff } from '@herald/program';
 import {
   askCommand,
   connect,
@@ -22,7 +22,7 @@ import type { HeldExpiry } from './certificates.ts';
 import { lookAtCluster } from './cluster-state.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import type { Note } from './problem.ts';
-import { countWarnings, verdictOn } from './verdict.ts';
+import { countWarnings, isGateOpen, verdictOn } from './verdict.ts';
 import type { Verdict } from './verdict.ts';
 
 export const statusOptions = {
@@ -43,13 +43,20 @@ export const statusOptions = {
   ...security,
 } as const;
 
+const gate = {
+  flag: '--gate',
+  schema: onOff(),
+  description:
+    'Also end with 5 if the next takeover or restart would fail, so that a deployment can wait for it',
+} as const;
+
 export const statusCommand = (asking: Asking) =>
   askCommand({
     name: 'status',
     description:
       'Shows a whole cluster: leaders, standbys, members, and each problem with its remedy. Ends with 5 if there is a ' +
       'problem, and otherwise with 0.',
-    options: statusOptions,
+    options: { ...statusOptions, gate },
     argument: '--election',
     examples: ['herald status --insecure', 'herald status --keys keys/client --join 10.0.0.9:7410'],
     run: async ({ options, print, signal }) => {
@@ -59,10 +66,14 @@ export const statusCommand = (asking: Asking) =>
       const look = { client, connection, election, lostForMs, signal, timeoutMs };
       const state = await lookAtCluster({ ...look, withOtherGroups: true });
       const verdict = verdictOn(state);
+      const passes = options.gate ? isGateOpen(verdict) : verdict.kind !== 'problem';
+      const gateLine = options.gate ? `The gate is ${passes ? 'open' : 'shut'}.\n` : '';
       print(
-        options.json ? statusLine(state, verdict) : formatStatus(state, verdict, asking.screen),
+        options.json
+          ? statusLine(state, verdict)
+          : formatStatus(state, verdict, asking.screen) + gateLine,
       );
-      return verdict.kind === 'problem' ? exitCodes.unwell : exitCodes.ok;
+      return passes ? exitCodes.ok : exitCodes.unwell;
     },
   });
 

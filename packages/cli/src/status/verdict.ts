@@ -7,6 +7,8 @@
  * deployments are gated on it.
  */
 import { counted } from '@herald/core';
+import { conditionKinds } from '@herald/wire';
+import type { ConditionKind } from '@herald/wire';
 import type { ClusterState } from './cluster-state.ts';
 import { notesOf } from './notes.ts';
 import type { Note, Problem } from './problem.ts';
@@ -27,6 +29,15 @@ export function verdictOn(state: ClusterState, nowMs = new Date().getTime()): Ve
   const infos = notes.filter(({ severity }) => severity === 'info');
   const kind = problems.length > 0 ? 'problem' : warnings.length > 0 ? 'warning' : 'well';
   return { kind, problems, warnings, infos };
+}
+
+/**
+ * Whether a deployment may go on. A retired service or a leader that keeps crashing does not stop it, because waiting
+ * would not help, and the deployment may be the cure.
+ */
+export function isGateOpen({ problems, warnings }: Verdict): boolean {
+  const kinds: Readonly<Record<string, ConditionKind | undefined>> = conditionKinds;
+  return problems.length === 0 && !warnings.some(({ code = '' }) => kinds[code]?.shutsGate);
 }
 
 /** `1 note needs attention`. */

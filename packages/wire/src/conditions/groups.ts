@@ -27,12 +27,30 @@ export function groupConditions(
   hasOneCause: (code: string) => boolean = () => false,
 ): readonly ConditionGroup[] {
   // Members of different builds may differ in the severity of a code.
-  return groupedBy(conditions, ({ code, severity }) => `${code} ${severity}`).flatMap((ofCode) => {
+  return groupedBy(
+    withNewestFlapping(conditions),
+    ({ code, severity }) => `${code} ${severity}`,
+  ).flatMap((ofCode) => {
     if (hasOneCause(ofCode[0].code)) return merged(ofCode, 0);
     const byText = groupedBy(ofCode, ({ text }) => text);
     if (byText.length > textsMax) return merged(ofCode, byText.length - 1);
     return byText.map((alike) => merged(alike, 0));
   });
+}
+
+/** Each elector reports the history as it last read it, so only the newest report has an election's last cause. */
+function withNewestFlapping(conditions: readonly MemberCondition[]): readonly MemberCondition[] {
+  const isFlapping = ({ code }: MemberCondition): boolean => code === 'LEADER_FLAPPING';
+  const told = new Set<string>();
+  const newest = conditions
+    .filter(isFlapping)
+    .sort((a, b) => a.forMs - b.forMs)
+    .flatMap((each) => {
+      const elections = each.elections.filter((name) => !told.has(name));
+      for (const name of elections) told.add(name);
+      return elections.length === 0 ? [] : { ...each, elections };
+    });
+  return [...conditions.filter((each) => !isFlapping(each)), ...newest];
 }
 
 /** Groups and their items keep the order of `items`. */

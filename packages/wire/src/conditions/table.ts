@@ -27,9 +27,13 @@ export interface ConditionKind {
   readonly warnsOf?: string;
   /** That warning waits until the condition has lasted this long. Default: 0. */
   readonly patienceMs?: number;
+  /** Set for a warning with which the next takeover or restart would fail. `herald status --gate` then ends with 5. */
+  readonly shutsGate?: true;
 }
 
-const checkEtcd = 'check etcd from the machine of an elector: herald doctor --etcd URL';
+const checkEtcd =
+  'check etcd from the machine of an elector: herald doctor --etcd URL --keys FOLDER. ' +
+  'Give it the same options for etcd and for keys as the elector has';
 
 export const conditionKinds = {
   ETCD_UNREACHABLE: {
@@ -42,12 +46,14 @@ export const conditionKinds = {
     severity: 'problem',
     meaning: 'etcd refuses a request, for example for a missing permission',
     remedy: checkEtcd,
-    section: 'etcd-is-down',
+    section: 'etcd-refuses-an-elector',
   },
   ETCD_FULL: {
     severity: 'problem',
     meaning: 'etcd refuses writes with NOSPACE, so jobs stop',
-    remedy: 'compact and defragment etcd, then run: etcdctl alarm disarm',
+    remedy:
+      'compact and defragment etcd: etcdctl compact --physical REVISION && etcdctl defrag --cluster && etcdctl alarm disarm. ' +
+      'For the revision, see "etcd is full" in docs/TROUBLE.md',
     section: 'etcd-is-full',
   },
   HISTORY_LOST: {
@@ -103,6 +109,35 @@ export const conditionKinds = {
     remedy: 'to let a standby lead: herald step-down --election ELECTION',
     section: 'the-leader-does-no-work',
   },
+  LEADER_FLAPPING: {
+    severity: 'warning',
+    meaning: 'the election has had three unplanned changes of leader within 15 minutes',
+    remedy: 'to see each cause: herald history ELECTION',
+    section: 'heraldleaderflapping',
+  },
+  COMMAND_MISSING: {
+    severity: 'warning',
+    meaning: 'the command of herald run cannot be started on this machine',
+    remedy: 'install the program on that machine, or correct its path. Herald finds it within 10 s',
+    section: 'a-standby-could-not-take-over',
+    shutsGate: true,
+  },
+  ETCD_CREDENTIALS_REFUSED: {
+    severity: 'warning',
+    meaning: 'replaced certificates or passwords for etcd do not work on a new connection',
+    remedy:
+      'put the former ones back, or make etcd accept the new ones: it reads its CA only at its start, and needs a user for each name. Restart no elector until then',
+    section: 'a-standby-could-not-take-over',
+    shutsGate: true,
+  },
+  SERVICE_OF_ANOTHER: {
+    severity: 'warning',
+    meaning: "the address of the service is on another elector's host",
+    remedy:
+      'give it the address of its own replica, in --election or --address (elections in the library)',
+    section: 'a-standby-could-not-take-over',
+    shutsGate: true,
+  },
   CHECK_NOT_STARTED: {
     severity: 'warning',
     meaning: 'Herald cannot start the shell of --check-command',
@@ -153,7 +188,8 @@ export const conditionKinds = {
   ETCD_WITHOUT_AUTH: {
     severity: 'info',
     meaning: 'a user is given, but etcd asks for none',
-    remedy: 'switch authentication on: etcdctl auth enable',
+    remedy:
+      'create the users, and then switch authentication on: see "A user for Herald" in docs/ETCD.md',
     section: 'a-protection-is-missing',
     begins: 'etcd has authentication switched off, so anybody who reaches it can lead',
     ends: 'etcd has authentication switched on',
@@ -200,6 +236,7 @@ export const conditionKinds = {
       'replaced key files are invalid, so the previous ones stay in use, and a restart would fail',
     remedy: 'copy the whole folder again before the next restart',
     section: 'keys-and-certificates',
+    shutsGate: true,
   },
   KEYS_STALLED: {
     severity: 'info',
@@ -215,6 +252,7 @@ export const conditionKinds = {
     section: 'keys-and-certificates',
     warnsOf: 'etcd.tls',
     patienceMs: 30_000,
+    shutsGate: true,
   },
   ISOLATED: {
     severity: 'info',

@@ -25,6 +25,7 @@ import {
   programProblem,
   Runner,
   standbyProblem,
+  watchCommand,
 } from '../run/index.ts';
 import { checkOptions, openChecker } from './check-options.ts';
 import { serveElector } from './elector-command.ts';
@@ -204,7 +205,9 @@ export const runCommand = defineCommand({
     if (lack !== undefined) throw new ProcessError('FAILED', lack.message);
     // Only log this, because the program may be installed, or its disk mounted, before this machine
     // leads.
-    const problem = await programProblem(command[0] ?? '', process.env);
+    const look = (): ReturnType<typeof programProblem> =>
+      programProblem(command[0] ?? '', process.env);
+    const problem = await look();
     if (problem !== undefined)
       logger.error({ reason: problem.message }, 'the command cannot be started');
     const check = checkOf(context);
@@ -231,6 +234,14 @@ export const runCommand = defineCommand({
       stopTimeoutMs,
       takesAnyPort: true,
     });
+    // With --standby the command is already running.
+    if (standby === undefined)
+      void watchCommand(elector.election(election), {
+        clock: processClock,
+        look,
+        problem,
+        signal: elector.member.closing,
+      });
     const left = aborted(signal).then(() => elector.leave());
     if (options.noWait && (await isBehind(elector.election(election), signal))) {
       return exitCodes.notItsTurn;

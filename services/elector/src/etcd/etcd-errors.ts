@@ -100,6 +100,19 @@ export function isPermissionDenied(error: unknown): boolean {
   return messageOf(error).includes('permission denied');
 }
 
+/** What an operator does about a refusal of this elector's user; undefined for other errors. */
+export function remedyOfRefusal(error: unknown): string | undefined {
+  if (isPermissionDenied(error)) {
+    return (
+      "give the elector's user its role again: etcdctl user grant-role USER ROLE. " +
+      'That role has to allow all keys under --prefix: see "A user for Herald" in docs/ETCD.md'
+    );
+  }
+  return refusalKindOf(error) === 'user'
+    ? "correct the elector's --etcd-username, or the password in its --etcd-password-file (etcd.user in the library)"
+    : undefined;
+}
+
 /** etcd has raised its NOSPACE alarm. */
 export function isOutOfSpace(error: unknown): boolean {
   return messageOf(error).includes('database space exceeded');

@@ -9,6 +9,19 @@ const etcdTests = [
 
 export const lists = [
   {
+    file: 'credential-trial.ts',
+    tests: ['./credential-trial'],
+    edits: [
+      ['P10.10', 'an outage counts as a refusal', 'control === undefined && ', ''],
+      [
+        'P10.10',
+        'refused credentials are never tried again',
+        'isAccepted ? undefined : { credentials, againAtMs }',
+        '{ credentials, againAtMs: againAtMs + 1e9 }',
+      ],
+    ],
+  },
+  {
     file: 'addresses.ts',
     tests: ['./addresses'],
     edits: [

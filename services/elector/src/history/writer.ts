@@ -22,6 +22,7 @@ import type { Cause } from '../term/cause.ts';
 import { Changes, isAborted, Turns } from '../time/wait.ts';
 import { formatEntries, historyKey, mergeEntries, readEntries, withEnd } from './entries.ts';
 import type { Entry } from './entries.ts';
+import { Flapping, unplannedChanges } from './flapping.ts';
 import { causeOf, formerOf } from './list.ts';
 import { describeUnreadable } from './read.ts';
 import { Sightings } from './sightings.ts';
@@ -102,6 +103,7 @@ interface Takeover {
 export class HistoryWriter implements LeadershipRecorder {
   readonly #options: HistoryWriterOptions;
   readonly #sightings: Sightings;
+  readonly #flapping: Flapping;
   readonly #entries = new WeakMap<Ticket, Entry>();
   readonly #notes = new Map<ElectionName, Notes>();
   readonly #changes = new Changes();
@@ -113,6 +115,7 @@ export class HistoryWriter implements LeadershipRecorder {
     const sightings = new Sightings(elections);
     this.#options = options;
     this.#sightings = sightings;
+    this.#flapping = new Flapping(options.conditions, options.clock);
     for (const held of elections.flatMap((each) => gossip.held(each) ?? []))
       sightings.applied(held);
     gossip.observers.add(sightings);
@@ -257,10 +260,13 @@ export class HistoryWriter implements LeadershipRecorder {
         notes.unwritten = [];
       } else conditions.clear('HISTORY_NOT_WRITTEN', election);
       const news = notes.unwritten;
+      const entries = mergeEntries(known ?? [], news);
+      const awaited = notes.unexplained.map(({ entry }) => entry);
+      this.#flapping.judge(election, unplannedChanges(entries, awaited));
       if (known === undefined || news.length === 0) return [];
       const edit: KeyEdit = {
         do: 'replace',
-        key: { key, modRevision, value: formatEntries(mergeEntries(known, news), value) },
+        key: { key, modRevision, value: formatEntries(entries, value) },
       };
       return { edit, election, news, notes };
     });

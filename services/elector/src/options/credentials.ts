@@ -96,13 +96,14 @@ const askAgainMs = 20_000;
 
 /**
  * The program's function may be slow or costly, for example if it asks a secrets store. So the watch over
- * expiries gets `known`, which calls it only while its last answer is a reason to warn.
+ * expiries gets `known`, which calls it only while its last answer is a reason to warn, and the trial of new
+ * credentials gets `last`.
  */
 export function rememberingEtcdTls(
   ask: () => EtcdTls,
   conditions: Pick<Conditions, 'find'>,
   wallMs: () => number,
-): { readonly fresh: () => EtcdTls; readonly known: () => EtcdTls } {
+): { readonly [Way in 'fresh' | 'known' | 'last']: () => EtcdTls } {
   let last: { readonly etcd: EtcdTls; readonly atMs: number } | undefined;
   const fresh = (): EtcdTls => {
     last = { etcd: ask(), atMs: wallMs() };
@@ -120,5 +121,5 @@ export function rememberingEtcdTls(
         : isEndingAt(nowMs) || conditions.find('ETCD_TLS_REFUSED') !== undefined;
     return isDue ? fresh() : etcd;
   };
-  return { fresh, known };
+  return { fresh, known, last: () => last?.etcd ?? fresh() };
 }

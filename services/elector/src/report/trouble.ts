@@ -2,7 +2,7 @@
 import type { Logger } from '@herald/program/log';
 import type { Activity, ConditionCode, Conditions, Finding } from '@herald/wire';
 import { describeTrouble, isElectorError } from '../errors.ts';
-import { isOutOfSpace } from '../etcd/etcd-errors.ts';
+import { isOutOfSpace, remedyOfRefusal } from '../etcd/etcd-errors.ts';
 
 export class Trouble {
   readonly #about: Pick<Finding, 'election' | 'isExcused'> & { readonly activity: Activity };
@@ -33,6 +33,7 @@ export class Trouble {
       ...this.#about,
       text,
       topic,
+      remedy: condition === 'ETCD_REFUSED' ? remedyOfRefusal(error) : undefined,
       warning: false,
       ...more,
     });

@@ -10,6 +10,7 @@ import type { Candidacy } from '../candidacy.ts';
 import { CheckError, healthOf } from '../campaign/health.ts';
 import type { Checker, HealthCheck } from '../campaign/health.ts';
 import type { Leadership } from '../term/leadership.ts';
+import { notStarted } from '../term/term.ts';
 import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
@@ -28,7 +29,6 @@ const stayOutMs = (failureCount: number): number => 60_000 * Math.min(2 ** (fail
 const stayOutMsMin = 3_000;
 /** A start that takes longer gets a warning, because calls time out after this long by default. */
 const slowStartMs = 5_000;
-const notStarted = 'its command has not passed its --check yet';
 
 export class CommandCheck {
   readonly #check: Checker | HealthCheck;

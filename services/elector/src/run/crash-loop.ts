@@ -5,6 +5,7 @@
  */
 import type { Candidacy } from '../candidacy.ts';
 import { pace } from '../config.ts';
+import { timedOutExitCode } from '../term/cause.ts';
 import { ElectorError } from '../errors.ts';
 import type { Clock } from '../time/clock.ts';
 
@@ -19,8 +20,6 @@ const pausedBelowMs = 2_000;
 const reportedBelowMs = 10_000;
 /** A report lasts until the next run, here or on a standby, would have failed too. That includes a hand-over. */
 const reportMs = reportedBelowMs + 2_000;
-/** The exit code of `timeout`, which ends a healthy worker on purpose. */
-const timedOut = 124;
 
 export interface EndedCommand {
   readonly begunMs: number;
@@ -65,7 +64,7 @@ export class CrashLoop {
     this.#last = { exitCode, endedMs };
     this.#pausedCount = hasFailed ? count(this.#pausedCount, pausedBelowMs) : 0;
     this.#reportedCount =
-      hasFailed && exitCode !== timedOut ? count(this.#reportedCount, reportedBelowMs) : 0;
+      hasFailed && exitCode !== timedOutExitCode ? count(this.#reportedCount, reportedBelowMs) : 0;
     if (this.#pausedCount < 2) return 0;
     return Math.min(firstPauseMs * 2 ** (this.#pausedCount - 2), pauseMsMax);
   }

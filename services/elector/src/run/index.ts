@@ -7,3 +7,4 @@ export { Runner } from './runner.ts';
 export type { RunningElector } from './runner.ts';
 export { parseStandby, standbyProblem } from './standby.ts';
 export { watchTerminal } from './terminal.ts';
+export { watchCommand } from './watch-command.ts';

@@ -31,6 +31,9 @@ export interface Cause {
   readonly exitCode?: number | undefined;
 }
 
+/** The exit code of `timeout`, which ends a healthy worker on purpose. */
+export const timedOutExitCode = 124;
+
 export function isCauseCode(text: string): text is CauseCode {
   return Object.hasOwn(causes, text);
 }

@@ -28,6 +28,9 @@ import type { HandOverMode } from './hand-over-mode.ts';
 import { callingWork, WorkInProgress } from './work.ts';
 import type { Work, WorkFilter, WorkKind, WorkOptions } from './work.ts';
 
+/** The `idleBecause` of `herald run`. */
+export const notStarted = 'its command has not passed its --check yet';
+
 export interface HandOverRequest extends HandOverMode {
   readonly ending: Ending;
   readonly reason?: string;

@@ -1,0 +1,34 @@
+/**
+ * Shows a missing command before a takeover needs it. The elector stays a candidate, because the program may be
+ * installed, or its disk mounted, by then.
+ */
+import type { Candidacy } from '../candidacy.ts';
+import type { Clock } from '../time/clock.ts';
+import type { ProgramProblem } from './find-program.ts';
+
+const lookEveryMs = { found: 60_000, missing: 10_000 } as const;
+
+interface Watching {
+  /** The result of the look at the start. */
+  readonly problem: ProgramProblem | undefined;
+  readonly look: () => Promise<ProgramProblem | undefined>;
+  readonly clock: Pick<Clock, 'sleep'>;
+  readonly signal: AbortSignal;
+}
+
+/** One look follows the other, so a disk that hangs takes one thread, and the last result stands. */
+export async function watchCommand(
+  candidacy: Pick<Candidacy, 'conditions' | 'election' | 'state'>,
+  { clock, look, problem: first, signal }: Watching,
+): Promise<void> {
+  const { conditions, election } = candidacy;
+  for (let problem = first; ;) {
+    const text = problem && `it cannot start its command: ${problem.message}`;
+    if (text === undefined) conditions.clear('COMMAND_MISSING', election);
+    else conditions.set('COMMAND_MISSING', { election, text });
+    await clock.sleep(problem === undefined ? lookEveryMs.found : lookEveryMs.missing, signal);
+    if (signal.aborted) return;
+    // A deployment may remove the files of a command that is running.
+    if (problem !== undefined || candidacy.state !== 'leading') problem = await look();
+  }
+}
