@@ -93,7 +93,7 @@ async function follow(
   words: Readonly<Record<string, string>> = {},
   shell: (line: string) => Promise<EndedProgram> = shellOf(laptop),
 ): Promise<EndedProgram> {
-  const printed = /(?:: |\(")((?:herald|etcdctl|ss) .*?)(?:[.;] |"|$)/.exec(line)?.[1];
+  const printed = /(?:: |\(")((?:herald|etcdctl|env|ss) .*?)(?:[.;] |"|$)/.exec(line)?.[1];
   assert.ok(printed !== undefined, `no command in: ${line}`);
   const filled = printed.replaceAll(/\b[A-Z]{3,}\b/g, (word) => words[word] ?? assert.fail(word));
   return shell(filled);
@@ -211,9 +211,9 @@ test('a job that hangs: herald step-down, and then herald runs', async () => {
   const job = (...command: string[]) => run('report', '--schedule', '* * * * *', '--', ...command);
   await using _hanging = await start(one, 'report-1', 7405, job('sleep', '600'));
   await using _standby = await start(two, 'report-2', 7405, job('false'));
-  const trouble = /the job of report was due/;
-  await succeeds(follow(await untilShown(trouble)));
-  await untilGone(trouble);
+  // A job is overdue after five minutes.
+  const later = () => laptop.run(['herald', 'status'], { env: { FAKETIME: '+400' } });
+  await succeeds(follow(await untilShown(/the job of report was due .* still in progress/, later)));
   const { stdout } = await follow(await untilShown(/^Note: the last run of report failed/));
   assert.match(stdout, /report-2 .*exit code 1/);
 });

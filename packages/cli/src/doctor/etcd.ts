@@ -65,7 +65,7 @@ const judges: readonly EtcdCheck[] = [
       ? undefined
       : [
           `is not healthy: ${trouble}`,
-          'check that most of its members run and reach each other: etcdctl endpoint status --endpoints URLS',
+          'check that most of its members run and reach each other: env ETCDCTL_ENDPOINTS=URLS etcdctl endpoint status',
         ],
   ({ version }) => (version === undefined ? undefined : judgeVersion(version)),
   ({ alarms, quotaBytes, sizeBytes = 0 }) =>
