@@ -43,7 +43,7 @@ export interface Lifetime {
 export interface CertificateRequest extends Lifetime {
   /** URIs that identify the holder, such as `herald://demo/node/n1`. */
   readonly uris?: readonly string[];
-  /** Host names and IPv4 addresses, for callers that check the certificate against the address that they dialled. */
+  /** Host names and IP addresses, for callers that check the certificate against the address that they dialled. */
   readonly hosts?: readonly string[];
   /** Default: the first URI, or else the first host. */
   readonly commonName?: string;
@@ -150,7 +150,7 @@ export function isNamedAs(cert: X509Certificate, request: CertificateRequest): b
   const { uris = [], hosts = [] } = request;
   const names = [
     ...uris.map((uri) => `URI:${uri}`),
-    ...hosts.map((host) => `${isAddress(host) ? 'IP Address' : 'DNS'}:${host}`),
+    ...hosts.map((host) => `${isAddress(host) ? 'IP Address' : 'DNS'}:${asPrinted(host)}`),
   ];
   const isNamed = (cert.subjectAltName ?? '') === names.join(', ');
   return isNamed && cert.subject === `CN=${commonNameOf(request)}`;
@@ -182,5 +182,13 @@ function datesOf({ validFromMs, expiresAtMs }: Lifetime) {
 }
 
 function isAddress(host: string): boolean {
-  return /^[0-9.]+$/.test(host);
+  return /^[0-9.]+$/.test(host) || host.includes(':');
+}
+
+/** Node prints all eight groups of a certificate's IPv6 address, in capitals. */
+function asPrinted(host: string): string {
+  if (!host.includes(':')) return host;
+  const [head = [], tail = []] = host.split('::').map((half) => half.split(':').filter(Boolean));
+  const zeros = Array<string>(8 - head.length - tail.length).fill('0');
+  return [...head, ...zeros, ...tail].join(':').toUpperCase();
 }

@@ -88,6 +88,14 @@ describe('the keys of a cluster', () => {
     }
   });
 
+  it('name an IPv6 address of etcd, and keep its folder', async () => {
+    const etcd = ['fd00::a:1', '::1'];
+    await write(0, { etcd });
+    for (const host of etcd) assert.ok((await certificate(host, 'cert.pem')).checkIP(host));
+    assert.deepEqual(await write(0, { etcd: [] }), []);
+    assert.ok((await write(validForMs)).includes('::1/cert.pem'));
+  });
+
   it('give only electors access to etcd', async () => {
     await write();
     const etcd = await certificate('etcd-1', 'ca.pem');

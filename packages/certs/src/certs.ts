@@ -1,6 +1,7 @@
 /** `herald certs`: writes the certificates and keys of a cluster into a folder, and renews them. */
 import { join } from 'node:path';
-import { parseClusterName, parseNodeId } from '@herald/core';
+import { isIPv6 } from 'node:net';
+import { bareHost, parseClusterName, parseNodeId } from '@herald/core';
 import {
   defineCommand,
   defineOptions,
@@ -15,10 +16,13 @@ import type { HolderFolder } from './cluster-keys.ts';
 
 const dayMs = 24 * 3_600_000;
 
-/** Accepts only DNS names, because the host name also becomes the name of a folder. */
+/** Accepts only DNS names and IP addresses, because the host also becomes the name of a folder. */
 function parseHostName(given: string): string {
+  const bare = bareHost(given);
+  // One address has one folder, however it is written. A certificate cannot name a zone.
+  if (isIPv6(bare) && !bare.includes('%')) return bareHost(new URL(`http://[${bare}]`).hostname);
   if (/^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/.test(given)) return given;
-  throw new Error('must be a host name: letters, digits, hyphens and dots');
+  throw new Error('must be a host name (letters, digits, hyphens and dots) or an IP address');
 }
 
 const options = defineOptions({
@@ -39,7 +43,8 @@ const options = defineOptions({
     flag: '--etcd <host>',
     repeatable: true,
     schema: listOf(parsedBy(parseHostName)),
-    description: 'Member of etcd that gets a certificate, by its host name; default: none',
+    description:
+      'Member of etcd that gets a certificate, by its host name or IP address; default: none',
   },
   out: {
     flag: '--out <folder>',

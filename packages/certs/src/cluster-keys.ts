@@ -8,6 +8,7 @@
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { isIPv6 } from 'node:net';
 import { dirname, join } from 'node:path';
 import { parseNodeId } from '@herald/core';
 import type { ClusterName, NodeId } from '@herald/core';
@@ -379,7 +380,7 @@ function checkNames(names: readonly string[]): void {
 
 /** Excludes entries that Herald did not create, such as `lost+found`. */
 function isFolderName(name: string): boolean {
-  return /^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name);
+  return /^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || isIPv6(name);
 }
 
 /** The result is sorted, so that the order of the options does not change the files. */
