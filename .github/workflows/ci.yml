@@ -18,7 +18,7 @@ jobs:
       matrix:
         script: [run, release, other-etcd, mutations]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v7
         with:
@@ -26,11 +26,30 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
-      # As root, because the tests install etcd and other tools, and create network namespaces.
+          node-version: 24
+      # The Go of the machine may be too old to build etcd.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      # As root, because the tests install etcd and other tools, and create network namespaces. Ubuntu would keep the
+      # users of those tests from creating their own.
       - run: |
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
           sudo git config --system --add safe.directory '*'
-          sudo env "PATH=$PATH" .ci/${{ matrix.script }}
+          sudo --preserve-env=GITHUB_ACTIONS,CI,JAVA_HOME env "PATH=$PATH" .ci/${{ matrix.script }}
+
+  oldest-node:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: '20.19'
+      - run: npm test
 
   # A job of its own, because a new advisory fails it without any change here. Development dependencies count too,
   # because the page bundles some of them.
@@ -56,7 +75,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 24
       - run: npm start -- --once
       - run: npm test -- --ci run
         if: ${{ !cancelled() }}
