@@ -1,12 +1,13 @@
 /**
- * `npm run release`: writes all files of a release to `dist-packages/`: the packages, the image, their bills of
- * materials (CycloneDX), and the checksums. docs/RELEASING.md has the steps before and after.
+ * `npm run release`: writes all files of a release to `dist-packages/`: the packages, the archives, the image, their
+ * bills of materials (CycloneDX), and the checksums. docs/RELEASING.md has the steps before and after.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readFlags } from '@herald/testbed';
+import { ownNode, writeArchive } from './archive.mjs';
 
 const OUT = 'dist-packages';
 const { published, version } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -21,7 +22,13 @@ const run = (program, ...args) =>
 
 rmSync(OUT, { recursive: true, force: true });
 run(process.execPath, 'scripts/pack.mjs');
-for (const [folder, name] of Object.entries(published)) listParts(folder, name);
+for (const [folder, name] of Object.entries(published)) {
+  writeParts(`${name.replace('@', '').replace('/', '-')}-${version}`, partsOf(folder));
+}
+for (const arch of Object.keys(ownNode.integrity)) {
+  await writeArchive(arch, OUT);
+  writeParts(`herald-${version}-linux-${arch}`, withNode(partsOf('packages/cli'), arch));
+}
 if (values.image) saveImage();
 
 const files = readdirSync(OUT, { withFileTypes: true }).filter((each) => each.isFile());
@@ -34,15 +41,39 @@ const sums = files.map(({ name }) => {
 writeFileSync(join(OUT, 'SHA256SUMS'), sums.join(''));
 console.log(`${OUT}:\n${sums.join('')}`);
 
-/** Writes a package's bill of materials: its libraries, in the versions that it was tested with. */
-function listParts(folder, name) {
+/** A package's bill of materials: its libraries, in the versions that it was tested with. */
+function partsOf(folder) {
+  const name = published[folder];
   const format = ['--sbom-format=cyclonedx', '--omit=dev', '--package-lock-only'];
   const list = JSON.parse(run('npm', 'sbom', '--workspace', folder, ...format).toString());
   // npm names the component after the folder of this clone.
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
   Object.assign(list.metadata.component, { name, version, purl });
-  const file = `${name.replace('@', '').replace('/', '-')}-${version}.cdx.json`;
-  writeFileSync(join(OUT, file), `${JSON.stringify(list, null, 2)}\n`);
+  return list;
+}
+
+function withNode(list, arch) {
+  const ref = `node@${ownNode.version}`;
+  const hash = Buffer.from(ownNode.integrity[arch].replace('sha512-', ''), 'base64');
+  list.components.push({
+    'bom-ref': ref,
+    type: 'application',
+    name: 'node',
+    version: ownNode.version,
+    purl: `pkg:npm/node-linux-${arch}@${ownNode.version}`,
+    // Scanners know the advisories of Node by this name.
+    cpe: `cpe:2.3:a:nodejs:node.js:${ownNode.version}:*:*:*:*:*:*:*`,
+    hashes: [{ alg: 'SHA-512', content: hash.toString('hex') }],
+    licenses: [{ license: { id: 'MIT' } }],
+  });
+  list.dependencies
+    .find((each) => each.ref === list.metadata.component['bom-ref'])
+    .dependsOn.push(ref);
+  return list;
+}
+
+function writeParts(stem, list) {
+  writeFileSync(join(OUT, `${stem}.cdx.json`), `${JSON.stringify(list, null, 2)}\n`);
 }
 
 /** Saves the image as a file for `docker load`. NODE_IMAGE may name another base image. */

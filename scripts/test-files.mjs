@@ -13,6 +13,7 @@ const SLOW_TESTS = {
     '/deploy/systemd/',
     '/deploy/proxies/long-rows.',
     '/production/remedies.',
+    '/containers/archive.',
     '/compose-1.',
     '/compose-upgrade.',
     '/first-screen.',

@@ -40,6 +40,8 @@ electors:
   # env:
   # {name: HERALD_ADDRESS, value: 'own-address:8080'}.
   image: ''
+  # Replaces the entry point of that image. If you added Herald's archive to it, write [herald-init, herald].
+  command: []
   # An elector's record of etcd's history, a few hundred bytes. It survives a crash. With a size, such as 1Mi, it gets
   # its own volume and also survives the pod. Kubernetes accepts that only for a new StatefulSet, so delete the current
   # one with --cascade=orphan first.

@@ -30,6 +30,7 @@ const installations = {
     electors: {
       port: 8080,
       image: 'payments:1.0',
+      command: ['herald-init', 'herald'],
       run: ['payments', '--port', '8080'],
       state: { size: '1Mi', storageClass: 'fast' },
     },

@@ -1,9 +1,10 @@
 /** Tests `herald-init` as process 1. A PID namespace stands in for the container. */
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { childrenOf, needsLinux, runProgram, startProgram } from '@herald/testbed';
+import { childrenOf, needsLinux, runProgram, startProgram, temporaryFolder } from '@herald/testbed';
 
 const container = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '--mount-proc'];
 const initPath = fileURLToPath(new URL('../bin/herald-init', import.meta.url));
@@ -70,3 +71,19 @@ test('it forwards signals, and the command may survive one', { skip }, async () 
   assert.equal(await program.ended(), 3);
   assert.equal(program.stdout, 'ready\nhup\nterm');
 });
+
+test(
+  'it starts the command with an empty PATH, and with the env of uutils 0.8',
+  { skip },
+  async () => {
+    // That `env` ignores a lone -S.
+    await using folder = await temporaryFolder('herald-init');
+    const standIn = '#!/bin/sh\n[ "$1" = -S ] && shift\nexec /usr/bin/env "$@"\n';
+    await writeFile(join(folder.path, 'env'), standIn, { mode: 0o755 });
+    for (const path of ['', folder.path]) {
+      const words = [...container, 'env', `PATH=${path}`, 'a.b=c  d', initPath];
+      const { stderr, stdout } = await runProgram([...words, '/usr/bin/printenv', 'a.b']);
+      assert.deepEqual([stdout, stderr], ['c  d', '']);
+    }
+  },
+);

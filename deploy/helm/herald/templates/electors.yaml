@@ -113,6 +113,9 @@ spec:
         - name: elector
           image: {{ $values.image | default (include "herald.image" .) }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- with $values.command }}
+          command: {{- toYaml . | nindent 12 }}
+          {{- end }}
           {{- if $values.run }}
           args: {{- concat (list "run" "--") $values.run | toYaml | nindent 12 }}
           {{- else }}

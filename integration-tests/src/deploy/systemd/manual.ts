@@ -1,11 +1,12 @@
 /** Provides the systemd section of docs/DEPLOY.md, and the files that its commands name. */
 import assert from 'node:assert/strict';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { heraldVersion } from '@herald/program/embedding';
 import { heraldProgram } from '@herald/testbed';
 import { ownBuild } from '../earlier-build.ts';
 import { commitOf } from '../releases.ts';
-import { deployFolder, runTool } from '../tools.ts';
+import { runTool } from '../tools.ts';
 
 /** The last release whose page has one folder of keys for both roles. */
 export const earlierVersion = '0.2.0';
@@ -22,15 +23,24 @@ const git = (...words: string[]): Promise<string> =>
   runTool('git', ['-C', ownBuild.folder, ...words]);
 
 /** @param commit Default: the files of this clone. */
-export async function readSection(commit?: string): Promise<Section> {
-  const path = 'docs/DEPLOY.md';
+export function readSection(commit?: string): Promise<Section> {
+  return sectionOf('docs/DEPLOY.md', 'systemd', commit);
+}
+
+/** The commands of docs/INSTALL.md that install the archive in the operator's folder. */
+export async function readInstall(): Promise<string> {
+  const block = (await sectionOf('docs/INSTALL.md', 'The archive')).block('ln -s');
+  return `VERSION=${heraldVersion}\n${block.replaceAll('x64', process.arch)}`;
+}
+
+async function sectionOf(path: string, heading: string, commit?: string): Promise<Section> {
   const page = await (commit === undefined
     ? readFile(join(ownBuild.folder, path), 'utf8')
     : git('show', `${commit}:${path}`));
-  const text = page.split(/^## /m).find((section) => section.startsWith('systemd\n')) ?? '';
+  const text = page.split(/^## /m).find((section) => section.startsWith(`${heading}\n`)) ?? '';
   const find = (pattern: RegExp, words: string): string => {
     const found = text.match(pattern)?.find((code) => code.includes(words));
-    assert.ok(found, `${path} has no code with "${words}" in its section on systemd`);
+    assert.ok(found, `${path} has no code with "${words}" in its section "${heading}"`);
     return found;
   };
   return {
@@ -39,9 +49,11 @@ export async function readSection(commit?: string): Promise<Section> {
   };
 }
 
-/** Puts the package and `deploy/` into `home`, and those of the earlier commit into `home/earlier`. */
+/** Puts the archive into `home`, and a package with the `deploy/` of the earlier commit into `home/earlier`. */
 export async function writeOperatorFiles(home: string): Promise<void> {
-  await cp(join(deployFolder, 'systemd'), join(home, 'deploy/systemd'), { recursive: true });
+  const build = ['-C', ownBuild.folder, process.execPath, 'scripts/archive.mjs'];
+  const archive = (await runTool('env', build)).trim();
+  await cp(archive, join(home, basename(archive)));
   const earlier = join(home, 'earlier');
   await mkdir(earlier);
   await git('archive', `--output=${earlier}/units.tar`, earlierCommit, 'deploy/systemd');

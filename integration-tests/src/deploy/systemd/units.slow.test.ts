@@ -16,7 +16,7 @@ import { whyNoContainers } from './container.ts';
 import { callersUrl, startFleet } from './fleet.ts';
 import type { Host } from './fleet.ts';
 import { underLoad } from './load.ts';
-import { earlierCommit, earlierVersion, readSection } from './manual.ts';
+import { earlierCommit, earlierVersion, readInstall, readSection } from './manual.ts';
 
 const missing =
   (await whyNoContainers()) ??
@@ -91,6 +91,7 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
   await step('the port is open and a reload is safe as soon as the start returns', async () => {
     await Promise.all([
       ...[first, second].map(async (host) => {
+        await host.run(await readInstall());
         await host.run(page.block('useradd'));
         await host.run(host.adapt(page.block('elector.env')));
         await host.configure('elector');
@@ -122,7 +123,8 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
 
   await step('a machine of the earlier page keeps its keys and its override in an upgrade', () =>
     withoutFailure(`upgrade from the units of ${earlierVersion}`, async () => {
-      const upgrade = () => earlier.run(page.block('daemon-reload'));
+      const install = await readInstall();
+      const upgrade = () => earlier.run(`${install}\n${page.block('daemon-reload')}`);
       assert.deepEqual(await notesOf(earlier, upgrade), ['SIGTERM', 'finished']);
       assert.equal(await earlier.property('Type'), 'notify');
       await earlier.ready();
