@@ -168,6 +168,18 @@ describe('P14.7: a late renewal', () => {
     assert.deepEqual(timesBeside('elector-1', 40, 'repair'), [1_600, 2_100]);
   });
 
+  it('P3.5: is requested in time if its link has failed in the middle of the renewals', () => {
+    const bench = new PlaneBench();
+    const election = parseElectionName('other');
+    for (const renewal of [0, 1, 2]) {
+      const ofBoth = { version: version(1, renewal) };
+      bench.receive(link1, push(sealed({ ...ofBoth, election })), renewal * 1_000);
+      if (renewal < 2) bench.receive(link1, push(sealed(ofBoth)), renewal * 1_000);
+    }
+    assert.deepEqual(bench.plane.records.wake(3_000), []);
+    assert.deepEqual(bench.plane.records.wake(3_200), [payments]);
+  });
+
   it('is not requested early because the last renewal along the tree is older', () => {
     const bench = new PlaneBench();
     for (const [renewal, mode] of (['eager', 'eager', 'repair'] as const).entries())

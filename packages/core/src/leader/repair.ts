@@ -86,7 +86,7 @@ export class LeaderRepair {
       const { version } = held.sealed.record;
       const their = theirs.get(election);
       if (!isNewer(version, their)) {
-        if (held.sealed.record.kind === 'leader' && isOverdue(records.inTurn(held), nowMs))
+        if (held.sealed.record.kind === 'leader' && this.#isOverdue(held, nowMs))
           peer.awaited.add(election);
         continue;
       }
@@ -106,8 +106,7 @@ export class LeaderRepair {
       if (isNewer(version, peer.known.get(election))) peer.known.set(election, version);
       if (!isNewer(version, held.sealed.record.version)) continue;
       const isOnItsWay =
-        isNextRenewal(version, held.sealed.record.version) &&
-        !isOverdue(records.inTurn(held), nowMs);
+        isNextRenewal(version, held.sealed.record.version) && !this.#isOverdue(held, nowMs);
       if (!isOnItsWay) wanted.push(election);
     }
     for (let start = 0; start < wanted.length; start += limits.electionsPerFrameMax) {
@@ -124,6 +123,12 @@ export class LeaderRepair {
       if (this.#plane.held(election) === undefined) continue;
       this.#plane.push([peer], election, 'repair', nowMs);
     }
+  }
+
+  /** P14.7: not while the issuer is working through its renewals. */
+  #isOverdue(held: HeldRecord, nowMs: number): boolean {
+    const heardAtMs = this.#plane.records.renewalAhead(held)?.appliedAtMs ?? -Infinity;
+    return nowMs - heardAtMs >= 2 * treeGraceMs && isOverdue(held, nowMs);
   }
 }
 
