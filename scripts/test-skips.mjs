@@ -14,7 +14,7 @@ const ALLOWED = [
   // GitHub's machines have only a later Compose.
   { file: '/containers/', reason: 'Compose 1.29 is not installed', applies: isOnGitHub },
   // Ubuntu has no Traefik and only an old Caddy, and GitHub's machines have no micromamba to install them.
-  { file: '/deploy/proxies/', reason: 'traefik cannot be run', applies: isOnGitHub },
+  { file: '/deploy/proxies', reason: 'traefik cannot be run', applies: isOnGitHub },
   { file: '/deploy/proxies/', reason: 'caddy is too old', applies: isOnGitHub },
   { file: '/page.slow.test.', reason: 'traefik cannot be run', applies: isOnGitHub },
   // These need a spare cluster of three machines.

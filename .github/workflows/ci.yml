@@ -33,8 +33,9 @@ jobs:
           go-version: stable
           cache: false
       # As root, because the tests install etcd and other tools, and create network namespaces. Ubuntu would keep the
-      # users of those tests from creating their own.
+      # users of those tests from creating their own, and from entering the clone.
       - run: |
+          chmod o+x "$HOME"
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
           sudo git config --system --add safe.directory '*'
           sudo --preserve-env=GITHUB_ACTIONS,CI,JAVA_HOME env "PATH=$PATH" .ci/${{ matrix.script }}

@@ -31,14 +31,13 @@ export function judgeCorruption(corrupt: Corruption | undefined): [found: string
       `replace none before you have compared their data: ${guide}`,
     ];
   }
+  // etcd's periodic check compares each member only with its leader, which may be the damaged one.
+  const ifAlone = `if its hash differs from that of the majority: ${guide}`;
   const names = corrupt.names.join(', ');
   return corrupt.isOwn
-    ? [
-        'found its data corrupt (alarm CORRUPT)',
-        `replace this member, or restore a backup: ${guide}`,
-      ]
+    ? ['found its data corrupt (alarm CORRUPT)', `replace this member ${ifAlone}`]
     : [
         `serves nobody, because ${names} has the alarm CORRUPT`,
-        `keep this one, and replace ${names}: ${guide}`,
+        `keep this one, and replace ${names} ${ifAlone}`,
       ];
 }

@@ -32,7 +32,7 @@ export function verdictOn(state: ClusterState, nowMs = new Date().getTime()): Ve
 }
 
 /**
- * Whether a deployment may go on. A retired service or a leader that keeps crashing does not stop it, because waiting
+ * Whether a deployment may go on. The note on a retired service or on a flapping leader does not stop it, because waiting
  * would not help, and the deployment may be the cure.
  */
 export function isGateOpen({ problems, warnings }: Verdict): boolean {

@@ -61,6 +61,15 @@ for (const refusal of ['7 PERMISSION_DENIED: etcdserver: permission denied', end
   });
 }
 
+test("P10.10: a member's wrong certificate is not blamed on the new credentials", async () => {
+  const untrusted = `${ended}: unable to verify the first certificate`;
+  const { isRefusedAfter, state } = trialWith((_, endpoint) =>
+    endpoint.endsWith(':1') ? untrusted : undefined,
+  );
+  state.cert = 'new';
+  assert.equal(await isRefusedAfter(0), false);
+});
+
 test('P10.10: an outage is no refusal, and the trial is repeated after it', async () => {
   const { isRefusedAfter, state } = trialWith(() => ended);
   state.cert = 'new';

@@ -82,11 +82,12 @@ export class CredentialTrial {
   }
 
   /**
-   * A server that refuses a certificate may just end the connection, as a balancer without a member does. The former
-   * credentials tell the two apart, if the new ones fail both before and after them.
+   * A server that refuses a certificate may just end the connection, as a balancer without a member does, and a new CA fails
+   * like a member with a wrong certificate. The former credentials tell them apart, if the new ones fail both before and after them.
    */
   async #isRefusal(error: Error, endpoint: string, tried: EtcdCredentials): Promise<boolean> {
-    if (isElectorError(error, 'ETCD_REFUSED') || /certificate/i.test(error.message)) return true;
+    if (isElectorError(error, 'ETCD_REFUSED') || error.message.includes('our certificate'))
+      return true;
     if (!isElectorError(error, 'ETCD_UNREACHABLE')) return false;
     if (isDeepStrictEqual(tried.tls, this.#accepted.tls)) return false;
     const control = await this.#read(endpoint, { ...tried, tls: this.#accepted.tls });
