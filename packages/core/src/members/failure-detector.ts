@@ -22,6 +22,8 @@ import type { Link } from '../links/links.ts';
 import type { Overlay } from '../links/overlay.ts';
 import type { Rounds } from '../links/rounds.ts';
 import { jittered, pickSome } from '../random.ts';
+import { afterDial } from './after-dial.ts';
+import type { Evidence } from './after-dial.ts';
 import { DisputedMembers } from './disputed-members.ts';
 import type { Membership } from './membership.ts';
 import { PhiAccrual, beatLateMs } from './phi-accrual.ts';
@@ -182,15 +184,29 @@ export class FailureDetector {
     const isUnsure = outcome !== 'refused' && lateness.isBusy(nowMs);
     const answer = outcome === 'answered' ? 'reached' : isUnsure ? 'unsure' : 'unreached';
     const wasAsked = this.#answerAskers(nodeId, answer);
-    if (outcome === 'answered' || this.#isHeard(nodeId)) this.#reached(nodeId, nowMs);
-    else if (outcome === 'refused') this.#suspect(record, true, nowMs);
-    else if (membership.isFoundDead(nodeId)) this.#suspect(record, false, nowMs);
-    else if (wasAsked && !this.#isDisputed(nodeId)) return;
-    else if (isUnsure) this.#checkAt(nodeId, nowMs + jittered(2 * beatLateMs, 0.5, random));
-    else if (outcome === 'lost') this.#probeIndirectly(record, nowMs);
-    else if (this.#assumedAlive.has(nodeId)) return;
-    else if (outcome === 'ungreeted') this.#planRedial(nodeId, nowMs);
-    else this.#suspect(record, false, nowMs);
+    const step = afterDial({
+      outcome,
+      isUnsure,
+      isHeard: this.#isHeard(nodeId),
+      isFoundDead: membership.isFoundDead(nodeId),
+      isForOthers: wasAsked && !this.#isDisputed(nodeId),
+      isAssumedAlive: this.#assumedAlive.has(nodeId),
+    });
+    switch (step) {
+      case 'reached':
+        return this.#reached(nodeId, nowMs);
+      case 'refused':
+      case 'silent':
+        return this.#suspect(record, step, nowMs);
+      case 'check-again':
+        return this.#checkAt(nodeId, nowMs + jittered(2 * beatLateMs, 0.5, random));
+      case 'ask-others':
+        return this.#probeIndirectly(record, nowMs);
+      case 'redial':
+        return this.#planRedial(nodeId, nowMs);
+      case 'nothing':
+        return;
+    }
   }
 
   /**
@@ -314,7 +330,7 @@ export class FailureDetector {
     if (!isDue(watched.heardAtMs + tuning.silenceMs)) return;
     const record = members.get(link.peer.nodeId);
     overlay.close(link, 'silent for too long', nowMs);
-    if (record !== undefined) this.#suspect(record, false, nowMs);
+    if (record !== undefined) this.#suspect(record, 'silent', nowMs);
   }
 
   /** Phi must not keep a link open beyond `silenceMs`, which may be tuned to less than 8 s. */
@@ -391,19 +407,20 @@ export class FailureDetector {
     const record = this.#context.members.get(nodeId);
     this.#probes.delete(nodeId);
     if (record === undefined) return;
-    this.#suspect(record, false, nowMs);
+    this.#suspect(record, 'silent', nowMs);
     this.#watched.overlay.rotate(); // our neighbours may be cut off as we are
   }
 
   /** All waiting comes before this, because members of earlier releases consider a suspect dead after 1.2 s. */
-  #suspect(record: MemberRecord, isProof: boolean, nowMs: number): void {
+  #suspect(record: MemberRecord, evidence: Evidence, nowMs: number): void {
     const { membership, overlay } = this.#watched;
     const { nodeId } = record.state.contact;
     this.#endInquiry(nodeId);
     const link = this.#context.links.upTo(nodeId);
     if (link !== undefined) overlay.close(link, 'nobody reaches the other end', nowMs);
     this.#suspectedByUs.add(nodeId);
-    const isSure = isProof ? this.#disputed.has(nodeId) : this.#disputed.recordFailure(nodeId);
+    const isSure =
+      evidence === 'refused' ? this.#disputed.has(nodeId) : this.#disputed.recordFailure(nodeId);
     if (isSure) membership.foundDead(record, nowMs);
     membership.suspect(nodeId, nowMs);
   }

@@ -1,0 +1,36 @@
+/** Decides what the end of a dial means for the member that was dialled. Pure: `failure-detector.ts` carries it out. */
+import type { DialOutcome } from '../events.ts';
+
+/** A port that refuses proves that the process is gone. Silence has other causes too. */
+export type Evidence = 'refused' | 'silent';
+
+export interface DialFacts {
+  readonly outcome: Exclude<DialOutcome, 'accepted'>;
+  /** A link to the member is up, and not silent. */
+  readonly isHeard: boolean;
+  readonly isFoundDead: boolean;
+  /** Only a neighbour wanted the dial, and the member's records are not disputed. */
+  readonly isForOthers: boolean;
+  /** This member is too busy to take a time-out as evidence. */
+  readonly isUnsure: boolean;
+  /** Others have reached the member lately, or a new record in its name has arrived. */
+  readonly isAssumedAlive: boolean;
+}
+
+export type AfterDial = Evidence | 'reached' | 'nothing' | 'check-again' | 'ask-others' | 'redial';
+
+/** The first row that applies decides. */
+const rows: readonly (readonly [(facts: DialFacts) => boolean, AfterDial])[] = [
+  [({ isHeard, outcome }) => outcome === 'answered' || isHeard, 'reached'],
+  [({ outcome }) => outcome === 'refused', 'refused'],
+  [({ isFoundDead }) => isFoundDead, 'silent'],
+  [({ isForOthers }) => isForOthers, 'nothing'],
+  [({ isUnsure }) => isUnsure, 'check-again'],
+  [({ outcome }) => outcome === 'lost', 'ask-others'],
+  [({ isAssumedAlive }) => isAssumedAlive, 'nothing'],
+  [({ outcome }) => outcome === 'ungreeted', 'redial'],
+];
+
+export function afterDial(facts: DialFacts): AfterDial {
+  return rows.find(([applies]) => applies(facts))?.[1] ?? 'silent';
+}
