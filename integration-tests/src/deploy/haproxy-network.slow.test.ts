@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { after, afterEach, describe, test } from 'node:test';
+import { after, afterEach, beforeEach, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { eventually, ownNetwork, startEtcd, startHerald, startProgram } from '@herald/testbed';
@@ -160,8 +160,13 @@ describe('P12: HAProxy in TCP mode', () => {
 });
 
 describe('P12: HAProxy in HTTP mode', () => {
+  // A leader that an earlier test has killed keeps its lease, so each test has its own election.
+  let elections = 0;
+  beforeEach(() => void elections++);
+
   async function startCopy(on: Machine): Promise<Program> {
-    const program = startProgram([...copy, on.name, String(etcd.endpoints[0]), on.address], { on });
+    const words = [on.name, String(etcd.endpoints[0]), on.address, `orders-${elections}`];
+    const program = startProgram([...copy, ...words], { on });
     await program.logged('serving');
     return program;
   }
@@ -226,7 +231,6 @@ describe('P12: HAProxy in HTTP mode', () => {
     await successor.kill();
     leader.signal('SIGUSR2');
     assert.deepEqual(await Promise.all(calls), ['200 a', '200 a', '200 a', '200 a']);
-    await leader.stop(); // or the next leader would wait for its lease
   });
 
   test('streams leave a leader without a route, also with other names and a check port on each server', async (t) => {

@@ -2,8 +2,8 @@
  * One copy of an HTTP service that answers with its id and logs each call that it runs. A call to `/slow` lasts until SIGUSR2,
  * and `/stream` never ends.
  *
- *   http-copy ID             under `herald run`
- *   http-copy ID ETCD HOST   with an elector and a guard of its own
+ *   http-copy ID                      under `herald run`
+ *   http-copy ID ETCD HOST ELECTION   with an elector and a guard of its own
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -13,7 +13,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createElector, leaderGuard } from '@herald/elector';
 import { beginStream, checkPort, servicePort } from './haproxy.ts';
 
-const [id = '', etcd, host] = process.argv.slice(2);
+const [id = '', etcd, host, election = ''] = process.argv.slice(2);
 const workMs = 30;
 /** As the manual advises: calls that are still on their way get a refusal, not a reset. */
 const lingerMs = 1_000;
@@ -45,9 +45,9 @@ if (etcd === undefined) {
     etcd,
     listen: `${host}:7400`,
     ttlSeconds: 60,
-    elections: [{ name: 'payments', address: `${host}:${servicePort}` }],
+    elections: [{ name: election, address: `${host}:${servicePort}` }],
   });
-  const guard = leaderGuard(elector, 'payments');
+  const guard = leaderGuard(elector, election);
   const admit = guard.middleware({ status: 425 });
   server.on('request', (request, response) => {
     admit(request, response, () => void serve(request, response));
