@@ -30,9 +30,16 @@ export function copyDeclarations(entries, placeOf, isInstalled) {
       return importPath(placeOf(file), placeOf(target));
     });
     mkdirSync(dirname(placeOf(file)), { recursive: true });
-    writeFileSync(placeOf(file), text.replace(/^\/\/# sourceMappingURL=.*\n?/m, ''));
+    writeFileSync(placeOf(file), forEditors(text));
   }
   return { files, imported };
+}
+
+/** An editor shows nothing for `@internal`, but strikes a deprecated name through. Released names have to stay. */
+function forEditors(text) {
+  return text
+    .replace(/^\/\/# sourceMappingURL=.*\n?/m, '')
+    .replaceAll('@internal', '@deprecated Only for Herald itself.');
 }
 
 /** How one file imports the declarations in another. */

@@ -60,8 +60,8 @@ export interface Election {
    */
   watchLeader(options?: WatchLeaderOptions): AsyncIterableIterator<LeaderUpdate, undefined>;
   /**
-   * Passes the client a record that a service sent, e.g. with a NOT_LEADER refusal. If it is newer than the known one
-   * (P2), the client adopts it and all watches yield it. Records of other elections are ignored.
+   * Passes the client a record that a service sent, e.g. with a NOT_LEADER refusal. If it is newer than the known one,
+   * the client adopts it and all watches yield it. Records of other elections are ignored.
    */
   hear(heard: HeardRecord): void;
   /**

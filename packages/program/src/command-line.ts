@@ -20,6 +20,7 @@ export type CommandLine<Table extends OptionTable> =
       readonly options: ParsedOptions<Table>;
       readonly operands: readonly string[];
       readonly flags: ReadonlySet<string>;
+      readonly chosen: ReadonlySet<string>;
       /** Misspelt variables that were probably meant for this command. */
       readonly warnings: readonly string[];
     }
@@ -55,7 +56,12 @@ export function readCommandLine<const Table extends OptionTable>(
   if (problems.length === 0) problems.push(...(command.check?.(options) ?? []));
   if (problems.length > 0) return { kind: 'refused', problems };
   const warnings = misspeltVariables(table, env, programVariables);
-  return { kind: 'options', options, operands, flags: new Set(given.keys()), warnings };
+  const flags = new Set(given.keys());
+  const inVariables = Object.values(table).filter(
+    (option) => findSource(option, undefined, env)?.kind === 'variable',
+  );
+  const chosen = new Set([...flags, ...inVariables.map(flagName)]);
+  return { kind: 'options', options, operands, flags, chosen, warnings };
 }
 
 interface SplitArguments {

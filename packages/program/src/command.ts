@@ -131,6 +131,8 @@ export interface CommandContext<Table extends OptionTable> {
   readonly operands: readonly string[];
   /** The flags on the command line, such as `--etcd`. Other options come from variables or defaults. */
   readonly flags: ReadonlySet<string>;
+  /** The flags of all options that do not come from their defaults. */
+  readonly chosen: ReadonlySet<string>;
   /** Herald's version. */
   readonly version: string;
   /** Writes an answer to standard output. */

@@ -174,7 +174,7 @@ async function runCommand(
   command: Command,
   name: string,
   version: string,
-  { flags, options, operands, warnings }: ParsedCommandLine,
+  { chosen, flags, options, operands, warnings }: ParsedCommandLine,
   io: ProgramIo,
 ): Promise<number> {
   const { note, noteError = note, onSecondSignal = () => undefined } = io;
@@ -216,6 +216,7 @@ async function runCommand(
         options,
         operands,
         flags,
+        chosen,
         version,
         print,
         note,

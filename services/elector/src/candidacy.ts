@@ -187,8 +187,9 @@ export class Candidacy {
   }
 
   /**
-   * Whether this elector leads now. At any moment this is true for at most one elector of an
-   * election. The call only reads the clock. During a hand-over it turns false as soon as no new
+   * Whether this elector leads now. It is true for at most one elector of an election, unless clocks
+   * tick at different rates, a hypervisor pauses the machine, or etcd revokes a valid lease. The call
+   * only reads the clock. During a hand-over it turns false as soon as no new
    * work may begin. To write safely, also use the leadership's token.
    */
   isLeader(): boolean {

@@ -15,7 +15,7 @@ import type { MemberView } from './etcd-members.ts';
 import { downloadMetrics, readMetrics } from './etcd-metrics.ts';
 import type { EtcdMetrics } from './etcd-metrics.ts';
 import { isStatusForRootOnly, judgeVersion } from './etcd-versions.ts';
-import { finding, skipped } from './finding.ts';
+import { finding, note, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 
 export interface EtcdQuestions {
@@ -97,9 +97,9 @@ export function judgeEtcd(url: string, facts: EtcdFacts): Finding[] {
 function noteOnCompaction(url: string, revisions = 0): Finding[] {
   if (revisions < manyRevisions) return [];
   const text =
-    `note: it has never compacted its ${revisions} revisions. Unless it runs with ` +
+    `it has never compacted its ${revisions} revisions. Unless it runs with ` +
     '--auto-compaction-retention, it fills up, and then nobody leads';
-  return [finding('etcd', url, text)];
+  return [note('etcd', url, text)];
 }
 
 /** All members are asked at the same time. */

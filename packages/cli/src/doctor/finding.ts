@@ -26,6 +26,11 @@ export function finding(
   return { check, subject: visibleText(subject), state, found: visibleText(found), remedy };
 }
 
+/** Something that is worth knowing, although nothing is wrong. */
+export function note(check: Finding['check'], subject: string, text: string): Finding {
+  return finding(check, subject, `note: ${text}`);
+}
+
 /** The finding of a check that could not be run. */
 export function skipped(check: Finding['check'], found: string): Finding {
   return { check, subject: '-', state: 'skipped', found: visibleText(found), remedy: undefined };

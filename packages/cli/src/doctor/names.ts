@@ -6,7 +6,7 @@ import { warnOfLoopbackNames } from '@herald/program';
 import type { ListenAddress } from '@herald/program';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
 import { lookUpPatiently, slowLookUpAdvice, slowLookUpMs } from '@herald/wire/look-up-host';
-import { finding } from './finding.ts';
+import { finding, note } from './finding.ts';
 import type { Finding } from './finding.ts';
 
 /** The system waits 5 s for each name server that is down, which is more than the default `--timeout`. */
@@ -19,16 +19,19 @@ export async function checkNames(
   signal: AbortSignal,
 ): Promise<Finding[]> {
   using limit = timeLimit(timeoutsPerLookUp * timeoutMs, signal);
-  const expired = once(limit.signal, 'abort').then(() => 'has no answer after');
+  const expired = once(limit.signal, 'abort').then(() => false);
   const startedAtMs = monotonicNowMs();
   const check = async (host: string): Promise<Finding[]> => {
-    const ended = Promise.allSettled([lookUpPatiently(host)]).then(() => 'takes');
-    const outcome = await Promise.race([ended, expired]);
+    const ended = Promise.allSettled([lookUpPatiently(host)]).then(() => true);
+    const hasAnswered = await Promise.race([ended, expired]);
     const tookMs = monotonicNowMs() - startedAtMs;
     if (tookMs < slowLookUpMs) return [];
-    const found = `the name server is slow: a look-up ${outcome} ${(tookMs / 1_000).toFixed(1)} s`;
+    const took = `${(tookMs / 1_000).toFixed(1)} s`;
+    const found = hasAnswered
+      ? `the name server is slow: a look-up takes ${took}`
+      : `the name server is slow: a look-up has no answer after ${took}`;
     // Members work with a slow name server, so it is a problem only if it outlasts a check.
-    if (tookMs < timeoutMs) return [finding('name', host, `note: ${found}; ${slowLookUpAdvice}`)];
+    if (tookMs < timeoutMs) return [note('name', host, `${found}; ${slowLookUpAdvice}`)];
     return [finding('name', host, found, slowLookUpAdvice)];
   };
   const names = new Set(hosts.filter((host) => isIP(bareHost(host)) === 0));
@@ -43,7 +46,7 @@ export async function checkListenNames(
   const notes: Finding[] = [];
   const byHost = Object.fromEntries(addresses.map((address) => [address.host, address]));
   await warnOfLoopbackNames(byHost, network, (host, text) => {
-    notes.push(finding('name', host, `note: ${text}`));
+    notes.push(note('name', host, text));
   });
   return notes;
 }

@@ -119,7 +119,7 @@ export function ledTwice(state: ClusterState): readonly Problem[] {
  * Whether this elector is a standby, or leads and has one. Any other candidate in etcd counts, even
  * one that is not a Herald elector or that this command cannot reach.
  */
-function hasSuccessor({ candidates = 0, state }: ElectorCandidacy): boolean {
+function showsStandby({ candidates = 0, state }: ElectorCandidacy): boolean {
   return state === 'waiting' || (state === 'leading' && candidates > 1);
 }
 
@@ -127,7 +127,7 @@ export function withoutSuccessor(state: ClusterState): readonly Problem[] {
   const lonely = state.elections
     .filter(({ status }) => status === 'current')
     .map(({ election }) => election)
-    .filter((name) => standingsIn(state, name).every((each) => !hasSuccessor(each)));
+    .filter((name) => standingsIn(state, name).every((each) => !showsStandby(each)));
   const [first] = lonely;
   if (first === undefined) return [];
   const others = standingsIn(state).filter(

@@ -49,7 +49,7 @@ export async function atLeader<Result>(
     if (end.kind === 'done') return end.result;
     if (end.kind === 'waited') continue;
     const tried = known;
-    const isOvertaken = (): boolean => hasSuccessor(followed, call, tried);
+    const isOvertaken = (): boolean => knowsLaterChange(followed, call, tried);
     const next = policy.next(end, isOvertaken());
     if (next.kind === 'follow') {
       parts.counters.redirects++;
@@ -130,7 +130,11 @@ function resultOf(
  * Whether the newest record meets the call's requirement and is more than a renewal of `tried`. It
  * may name another leader, or the same leader after a further change.
  */
-function hasSuccessor({ belief, parts }: Followed, call: PendingCall, tried: KnownRecord): boolean {
+function knowsLaterChange(
+  { belief, parts }: Followed,
+  call: PendingCall,
+  tried: KnownRecord,
+): boolean {
   const { known } = belief;
   if (known === undefined || shortfall(known, call.requirement, parts.clock.nowMs()) !== undefined)
     return false;

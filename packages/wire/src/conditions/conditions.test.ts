@@ -79,7 +79,7 @@ test('a thousand elections with one condition are one item, one warning and one 
   assert.deepEqual([lines.length, warnings], [1, ['history: no']]);
 });
 
-test('a line that its finder writes is due in each election, and at a limited rate in each', (t) => {
+test('a line that the caller of set writes is due in each election, and at a limited rate in each', (t) => {
   const { conditions } = setUp(t);
   const elections = Array.from({ length: 1_000 }, (_, index) => parseElectionName(`e${index}`));
   const countDue = (): number =>

@@ -74,7 +74,7 @@ export class Conditions implements Disposable {
   /**
    * Begins a condition, or updates it. One that comes and goes is logged at a limited rate.
    *
-   * @returns whether its line in the log is due, for a finder that writes the line itself
+   * @returns whether its line in the log is due, for a caller that writes the line itself
    */
   set(code: ConditionCode, finding: Finding): boolean {
     const { activity = code, election } = finding;
@@ -174,7 +174,7 @@ export class Conditions implements Disposable {
     const { code, activity = code, election, fields, topic = code } = entry;
     const topics = logged.get(election);
     const message = messageOf(entry);
-    // The list writes one line for all elections. A finder's line is about its own service or job.
+    // The list writes one line for all elections. A caller's own line is about its own service or job.
     const isCovered = message !== undefined && logged.size > 0;
     if (topics?.has(topic) ?? isCovered) return false;
     const throttle = this.#throttles.get(election) ?? new LogThrottle(this.#options.nowMs);
@@ -206,7 +206,7 @@ function kindOf(code: ConditionCode): ConditionKind {
   return conditionKinds[code];
 }
 
-/** Undefined if the finder writes the log. */
+/** Undefined if the caller of `set` writes the log. */
 function messageOf({ code, text }: Entry): string | undefined {
   const { begins, ends } = kindOf(code);
   return begins ?? (ends === undefined ? undefined : text);

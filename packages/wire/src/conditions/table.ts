@@ -19,7 +19,7 @@ export interface ConditionKind {
   readonly remedy: string;
   /** The anchor of its section in docs/TROUBLE.md. */
   readonly section: string;
-  /** The message of the log when it begins. Default: its text if there is `ends`. Without both, its finder logs it. */
+  /** The message of the log when it begins. Default: its text if there is `ends`. Without both, the caller of `set` logs it. */
   readonly begins?: string;
   /** The message of the log when it ends. */
   readonly ends?: string;

@@ -10,7 +10,7 @@ import {
   hasSuccessor,
   isUrgent,
   planVouch,
-  renewalOf,
+  nextRenewal,
   silentInMs,
   versionOf,
   vouchedForMs,
@@ -413,7 +413,7 @@ test('P2: observers that read one history in any order never disagree, go back o
           assert.ok(each.do === 'vouch' || each.do === 'publish', `${each.do} is none of these`);
           const version =
             each.do === 'vouch'
-              ? renewalOf(versionOf(viewOf(moment), each.leader), gossip)
+              ? nextRenewal(versionOf(viewOf(moment), each.leader), gossip)
               : each.record.version;
           const last = gossip?.sealed.record.version;
           assert.ok(last === undefined || compareVersions(version, last) > 0, 'it is news');

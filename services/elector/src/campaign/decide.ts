@@ -153,7 +153,7 @@ function signAgain({ self, gossip }: Situation): Step | undefined {
   const record = gossip?.sealed.record;
   if (record?.kind !== 'vacancy' || record.issuer !== self.id) return undefined;
   if (gossip?.sealed.keyId === self.signingKeyId) return undefined;
-  return { do: 'publish', record: { ...record, version: renewalOf(record.version, gossip) } };
+  return { do: 'publish', record: { ...record, version: nextRenewal(record.version, gossip) } };
 }
 
 /**
@@ -271,7 +271,7 @@ export function hasSuccessor(
  * Returns the version with its next renewal number: 0 if the member does not hold this change yet, or
  * else the held renewal number plus one.
  */
-export function renewalOf(version: Version, gossip: HeldRecord | undefined): Version {
+export function nextRenewal(version: Version, gossip: HeldRecord | undefined): Version {
   const known = gossip?.sealed.record.version;
   const renewal = known !== undefined && isSameChange(known, version) ? known.renewal + 1 : 0;
   return { ...version, renewal };

@@ -9,7 +9,7 @@ import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import type { LineageTracker } from '../lineage/index.ts';
 import type { Gossip } from '../gossip.ts';
-import { renewalOf } from './decide.ts';
+import { nextRenewal } from './decide.ts';
 import type { ThisElector } from './decide.ts';
 
 export interface PublisherOptions {
@@ -37,7 +37,7 @@ export class Publisher {
    */
   renew(version: Version, leader: Leader, validityMs: number): void {
     const [election, issuer] = [this.#election, this.#issuer.id];
-    const next = renewalOf(version, this.#options.gossip.held(election));
+    const next = nextRenewal(version, this.#options.gossip.held(election));
     this.publish({ kind: 'leader', election, version: next, leader, validityMs, issuer });
   }
 
@@ -47,7 +47,7 @@ export class Publisher {
     const record = held?.sealed.record;
     if (record?.kind !== 'leader' || !isSameChange(record.version, version)) return;
     if (record.validityMs === 0) return;
-    const retraction = { ...record, version: renewalOf(version, held), issuer: this.#issuer.id };
+    const retraction = { ...record, version: nextRenewal(version, held), issuer: this.#issuer.id };
     this.publish({ ...retraction, validityMs: 0, ...(hasFailedCheck && { hasFailedCheck }) });
   }
 

@@ -53,7 +53,7 @@ export const electorCommand = defineCommand({
   run: async (context) => {
     const { check, checkCommand, elections, lastWill, stopDelayMs } = context.options;
     // A command replaces the default, because its service need not listen on a TCP port.
-    const isGiven = context.flags.has('--check') || Boolean(process.env['HERALD_CHECK']?.trim());
+    const isGiven = context.chosen.has('--check');
     const isReplaced = checkCommand !== undefined && check === 'tcp' && !isGiven;
     const checker = openChecker(context, isReplaced ? 'off' : check, elections);
     const checksPortOnly = check === 'tcp' && checkCommand === undefined;
@@ -67,7 +67,7 @@ export const electorCommand = defineCommand({
     });
     if (stopDelayMs > 0)
       for (const each of elector.elections) void delayHandOvers(each, stopDelayMs);
-    // Close the elector even on a second signal. It has no last will, so no other process would
+    // Close the elector even on a second signal. Without --last-will, no other process would
     // revoke its lease.
     context.onSecondSignal(() => {
       elector.hurry();
