@@ -136,14 +136,14 @@ describe('P14.7: a late renewal', () => {
   const timesBeside = (
     issuer: string,
     count: number,
-    mode: PushMode = 'eager',
+    arrival: { mode?: PushMode; ageMs?: number } = {},
   ): readonly (number | undefined)[] => {
     const bench = new PlaneBench();
     const { plane, tree } = bench;
     const renew = (n: number, nowMs: number): void => {
       const election = parseElectionName(`other-${n % count}`);
       const record = sealed({ version: version(1, nowMs), election, issuer });
-      bench.receive(link1, push(record, { mode }), nowMs);
+      bench.receive(link1, push(record, nowMs === 0 ? {} : arrival), nowMs);
     };
     for (let n = 0; n < count; n++) renew(n, 0);
     tree.publish(sealed({ version: version(1) }), 0, 0);
@@ -165,7 +165,7 @@ describe('P14.7: a late renewal', () => {
   });
 
   it('is requested if the older records arrive only as repairs', () => {
-    assert.deepEqual(timesBeside('elector-1', 40, 'repair'), [1_600, 2_100]);
+    assert.deepEqual(timesBeside('elector-1', 40, { mode: 'repair' }), [1_600, 2_100]);
   });
 
   it('P3.5: is requested in time if its link has failed in the middle of the renewals', () => {
@@ -189,6 +189,10 @@ describe('P14.7: a late renewal', () => {
         renewal * 1_000,
       );
     assert.deepEqual(bench.plane.records.wake(3_500), []);
+  });
+
+  it('P3.5: is requested if the older records trickle in through a slow relay', () => {
+    assert.deepEqual(timesBeside('elector-1', 40, { ageMs: 300 }), [1_600, 2_100]);
   });
 
   it('is requested if only the records of another issuer arrive', () => {
