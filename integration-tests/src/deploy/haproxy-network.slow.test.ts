@@ -162,7 +162,9 @@ describe('P12: HAProxy in TCP mode', () => {
 describe('P12: HAProxy in HTTP mode', () => {
   // A leader that an earlier test has killed keeps its lease, so each test has its own election.
   let elections = 0;
-  beforeEach(() => void elections++);
+  beforeEach(() => {
+    elections++;
+  });
 
   async function startCopy(on: Machine): Promise<Program> {
     const words = [on.name, String(etcd.endpoints[0]), on.address, `orders-${elections}`];

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
-import { after, before, test } from 'node:test';
+import { after, afterEach, before, test } from 'node:test';
 import { eventually, heraldProgram, ownNetwork } from '@herald/testbed';
 import type { EndedProgram, Program } from '@herald/testbed';
 import type { Host } from '@herald/testbed/hosts';
@@ -25,20 +25,26 @@ const keys = keysOf('elector');
 const env = { HERALD_ETCD: etcdEndpoints.join(), HERALD_PREFIX: prefix, HERALD_KEYS: keys };
 const patience = { timeoutMs: 240_000, pollMs: 1_000 };
 const base: Program[] = [];
+/** These leave the cluster when their row has ended. */
+const ofRow: Program[] = [];
 
-/** Starts `herald elector` or `herald run`. It leaves the cluster when it is disposed of. */
+/** Starts `herald elector` or `herald run`. */
 async function start(host: Host, id: string, port: number, [command = '', ...words]: string[]) {
   const own = ['--id', id, '--listen', `0.0.0.0:${port}`, '--join', 'web:7410'];
   const address = words.includes('--advertise') ? [] : ['--advertise', `${host.name}:${port}`];
   const common = [...own, ...address, '--ttl', '10s', '--log-level', 'info'];
   const program = host.start(['herald', command, ...common, ...words], { env });
   await program.logged('elector ready');
-  const leave = async (): Promise<void> => {
+  ofRow.push(program);
+  return program;
+}
+
+afterEach(async () => {
+  for (const program of ofRow.splice(0).reverse()) {
     if (program.isRunning) program.signal('SIGTERM');
     await program.ended();
-  };
-  return { program, [Symbol.asyncDispose]: leave };
-}
+  }
+});
 
 const elector = (election: string): string[] => [
   'elector',
@@ -73,14 +79,14 @@ async function until<Found>(
     async () => probe((last = await ask())) ?? false,
     patience,
   );
-  return (await found.catch((cause: unknown) => {
+  return await found.catch((cause: unknown) => {
     throw new Error(`${last?.stdout}\n${last?.stderr}`, { cause });
-  })) as Found;
+  });
 }
 
 const untilShown = (trouble: RegExp, ask = status) => until(ask, (each) => lineOf(each, trouble));
 const untilGone = (trouble: RegExp) =>
-  until(status, (each) => /members: /.test(each.stdout) && lineOf(each, trouble) === undefined);
+  until(status, (each) => each.stdout.includes('members: ') && lineOf(each, trouble) === undefined);
 const untilGate = (exit: 0 | 5) =>
   until(
     () => herald('status', '--gate', '--lost-for', '1s'),
@@ -109,8 +115,8 @@ before(async () => {
   const node = ['node', '--keys', keysOf('node'), '--id', 'web', '--advertise', 'web'];
   base.push(web.start(['herald', ...node]));
   await base[0]!.logged('node ready');
-  for (const host of [one, two])
-    base.push((await start(host, host.name, 7400, elector('payments'))).program);
+  for (const host of [one, two]) await start(host, host.name, 7400, elector('payments'));
+  base.push(...ofRow.splice(0));
   await succeeds(
     herald('use', '--join', seedList('web:7410').join(), '--keys', keysOf('operator')),
   );
@@ -127,8 +133,8 @@ test('a standby without its command shuts the gate until the command is installe
   const install = (host: Host) =>
     writeFile(script(host), '#!/bin/sh\nexec sleep 600\n', { mode: 0o755 });
   await install(one);
-  await using _leader = await start(one, 'mail-1', 7401, run('mail', '--', script(one)));
-  await using _standby = await start(two, 'mail-2', 7401, run('mail', '--', script(two)));
+  await start(one, 'mail-1', 7401, run('mail', '--', script(one)));
+  await start(two, 'mail-2', 7401, run('mail', '--', script(two)));
   await untilShown(/^Note: mail-2 in mail: it cannot start its command: .*worker does not exist/);
   await untilGate(5);
   await install(two);
@@ -160,8 +166,8 @@ test('a certificate that etcd refuses shuts the gate, while its elector goes on'
 });
 
 test("a standby that would publish the leader's service is reported", async () => {
-  await using _leader = await start(one, 'shop-1', 7402, elector('shop=app-1:8080'));
-  await using _standby = await start(two, 'shop-2', 7402, elector('shop=app-1:8080'));
+  await start(one, 'shop-1', 7402, elector('shop=app-1:8080'));
+  await start(two, 'shop-2', 7402, elector('shop=app-1:8080'));
   await untilShown(
     /^Note: shop-2 in shop: it would publish app-1:8080, which is on the host of shop-1/,
   );
@@ -172,10 +178,10 @@ test('a program that keeps crashing: herald history names the cause, and the gat
   await writeFile(release, '');
   const script = ['sh', '-c', '[ -e "$0" ] && exit 3; exec sleep 600', release];
   for (let crash = 1; crash <= 3; crash++)
-    await (await start(one, 'billing-1', 7403, run('billing', '--', ...script))).program.ended();
+    await (await start(one, 'billing-1', 7403, run('billing', '--', ...script))).ended();
   await rm(release);
-  await using _leader = await start(one, 'billing-1', 7403, run('billing', '--', ...script));
-  await using _standby = await start(two, 'billing-2', 7403, run('billing', '--', 'sleep', '600'));
+  await start(one, 'billing-1', 7403, run('billing', '--', ...script));
+  await start(two, 'billing-2', 7403, run('billing', '--', 'sleep', '600'));
   const line = await untilShown(/^Note: .* changed unplanned .*last cause: program exited with 3/);
   assert.equal((await succeeds(follow(line))).match(/program exited with 3/g)?.length, 3);
   await untilGate(0);
@@ -200,7 +206,7 @@ test('a program that has left its loop: herald step-down', async () => {
   await using program = one.start([process.execPath, '--input-type=module', '-e', script]);
   const trouble = /idle-1 leads idle, but may do no work/;
   const line = await untilShown(trouble);
-  await using _standby = await start(two, 'idle-2', 7404, elector('idle'));
+  await start(two, 'idle-2', 7404, elector('idle'));
   await succeeds(follow(line));
   await untilGone(trouble);
   program.signal('SIGTERM');
@@ -209,8 +215,8 @@ test('a program that has left its loop: herald step-down', async () => {
 
 test('a job that hangs: herald step-down, and then herald runs', async () => {
   const job = (...command: string[]) => run('report', '--schedule', '* * * * *', '--', ...command);
-  await using _hanging = await start(one, 'report-1', 7405, job('sleep', '600'));
-  await using _standby = await start(two, 'report-2', 7405, job('false'));
+  await start(one, 'report-1', 7405, job('sleep', '600'));
+  await start(two, 'report-2', 7405, job('false'));
   // A job is overdue after five minutes.
   const later = () => laptop.run(['herald', 'status'], { env: { FAKETIME: '+400' } });
   await succeeds(follow(await untilShown(/the job of report was due .* still in progress/, later)));
@@ -223,7 +229,7 @@ test('a run that is dated in the future: herald runs --forget', async () => {
   const record = await etcd.ctl('get', '--print-value-only', key);
   await etcd.ctl('put', key, record.trim().replaceAll(/"\d{4}(?=-\d\d-\d\dT)/g, '"2099'));
   const job = run('report', '--schedule', '* * * * *', '--', 'true');
-  await using _leader = await start(one, 'report-1', 7405, job);
+  await start(one, 'report-1', 7405, job);
   const trouble = /report-1 runs no job in report/;
   const line = await untilShown(trouble);
   const listed = await follow(line.slice(line.indexOf(' -> ')));
@@ -233,11 +239,7 @@ test('a run that is dated in the future: herald runs --forget', async () => {
 });
 
 test('a wrong --advertise: herald doctor names that flag', async () => {
-  await using _lost = await start(two, 'typo', 7406, [
-    ...elector('payments'),
-    '--advertise',
-    'web:7406',
-  ]);
+  await start(two, 'typo', 7406, [...elector('payments'), '--advertise', 'web:7406']);
   const line = await untilShown(/typo at web:7406 .* -> .*--advertise/);
   assert.match(lineOf(await follow(line), /^WRONG +member web:7406/) ?? '', /--advertise/);
 });
@@ -255,7 +257,7 @@ test('an elector that cannot reach etcd: herald doctor names the firewall, and n
 
 test('a port that is taken: ss names the program', async () => {
   const listen = "require('net').createServer().listen(7499)";
-  await using _holder = one.start([process.execPath, '-e', listen]);
+  ofRow.push(one.start([process.execPath, '-e', listen]));
   const doctor = () => one.run(['herald', 'doctor', '--keys', keys, '--listen', '0.0.0.0:7499']);
   const line = await untilShown(/^WRONG +port /, doctor);
   assert.match(await succeeds(follow(line, {}, shellOf(one))), /"node/);
@@ -271,7 +273,7 @@ test('a user that has lost its role: etcdctl user grant-role', async () => {
 
 test('an etcd that is full: compact, defrag and disarm', async () => {
   await etcd.shell('while head -c 1000000 /dev/zero | tr "\\0" x | etcdctl put filler; do :; done');
-  await using _late = await start(two, 'late', 7407, elector('payments'));
+  await start(two, 'late', 7407, elector('payments'));
   const line = await untilShown(/space exceeded/);
   const fields = await etcd.ctl('endpoint', 'status', '--write-out', 'fields');
   const REVISION = /"Revision" : (\d+)/.exec(fields)?.[1] ?? '';
@@ -301,9 +303,9 @@ test('a restored etcd: herald lineage raise', async () => {
 });
 
 test('a machine that was replaced at its address: herald status --lost-for', async () => {
-  await (await start(two, 'dead', 7408, elector('payments'))).program.kill();
+  await (await start(two, 'dead', 7408, elector('payments'))).kill();
   await untilShown(/dead at .* gone for good/);
-  await using _next = await start(two, 'next', 7408, elector('payments'));
+  await start(two, 'next', 7408, elector('payments'));
   const line = await untilShown(
     /dead at .* next answers at that address -> if next has replaced it/,
   );

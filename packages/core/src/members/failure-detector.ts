@@ -194,18 +194,23 @@ export class FailureDetector {
     });
     switch (step) {
       case 'reached':
-        return this.#reached(nodeId, nowMs);
+        this.#reached(nodeId, nowMs);
+        break;
       case 'refused':
       case 'silent':
-        return this.#suspect(record, step, nowMs);
+        this.#suspect(record, step, nowMs);
+        break;
       case 'check-again':
-        return this.#checkAt(nodeId, nowMs + jittered(2 * beatLateMs, 0.5, random));
+        this.#checkAt(nodeId, nowMs + jittered(2 * beatLateMs, 0.5, random));
+        break;
       case 'ask-others':
-        return this.#probeIndirectly(record, nowMs);
+        this.#probeIndirectly(record, nowMs);
+        break;
       case 'redial':
-        return this.#planRedial(nodeId, nowMs);
+        this.#planRedial(nodeId, nowMs);
+        break;
       case 'nothing':
-        return;
+        break;
     }
   }
 

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
 import { Conditions, groupConditions } from '@herald/wire';
 import type { Cause } from '../term/cause.ts';
-import type { Clock } from '../time/clock.ts';
 import type { Entry } from './entries.ts';
 import { Flapping, unplannedChanges } from './flapping.ts';
 
@@ -25,7 +24,7 @@ function electorAt(minute: number) {
   const time = { ms: minute * minuteMs };
   const nowMs = (): number => time.ms;
   const conditions = new Conditions({ nowMs });
-  const flapping = new Flapping(conditions, { nowMs, dayMs: nowMs } as Clock);
+  const flapping = new Flapping(conditions, { nowMs, dayMs: nowMs });
   const read = (entries: readonly Entry[], awaited: readonly Entry[] = []): void =>
     flapping.judge(billing, unplannedChanges(entries, awaited));
   return { conditions, read, time };

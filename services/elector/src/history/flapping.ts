@@ -35,11 +35,11 @@ export function unplannedChanges(entries: readonly Entry[], awaited: readonly En
 
 export class Flapping {
   readonly #conditions: Conditions;
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'dayMs' | 'nowMs'>;
   /** The time of the last change that each reported election has had. */
   readonly #reported = new Map<ElectionName, number>();
 
-  constructor(conditions: Conditions, clock: Clock) {
+  constructor(conditions: Conditions, clock: Pick<Clock, 'dayMs' | 'nowMs'>) {
     this.#conditions = conditions;
     this.#clock = clock;
   }
