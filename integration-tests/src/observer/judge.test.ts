@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { findWrongVerdicts, vacancies } from './judge.ts';
+import { findsNothingElse, findWrongVerdicts, vacancies } from './judge.ts';
 import type { Answer, Truth } from './judge.ts';
 
 const [well, noted] = [
@@ -56,4 +56,15 @@ describe('the judge of herald status', () => {
     assert.deepEqual(spansOf([60, 70], [20, 50], [30, 40]), ['10-20', '50-60', '70-Infinity']);
     assert.deepEqual(spansOf([0, 5], [8, Infinity]), []);
   });
+});
+
+it('only the notes on flapping pass for "All is well.", and only after three unplanned changes', () => {
+  const flapping = 'Note: a in b: the leader has changed unplanned at least three times\n';
+  const passes = (notes: string, changes: number): boolean => {
+    const stdout = `${notes}\nNo problem was found, but 2 notes need attention.\n`;
+    return findsNothingElse({ askedMs: 0, answeredMs: 0, exit: 0, stderr: '', stdout }, changes);
+  };
+  assert.equal(passes(flapping + flapping, 3), true);
+  assert.equal(passes(flapping + flapping, 2), false);
+  assert.equal(passes(`${flapping}Note: the last run of c failed\n`, 3), false);
 });

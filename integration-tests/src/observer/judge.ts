@@ -44,11 +44,11 @@ export function saysWell({ stdout }: Answer): boolean {
   return stdout.trimEnd().split('\n').at(-1) === 'All is well.';
 }
 
-/** Whether it says that all is well, or would but for the note that three unplanned changes deserve. */
+/** Whether it says that all is well, or would but for the notes that three unplanned changes deserve. */
 export function findsNothingElse(answer: Answer, unplannedChanges = 0): boolean {
-  const flapping =
-    /^Note: .* has changed unplanned .*\n\nNo problem was found, but 1 note needs attention\.$/m;
-  return saysWell(answer) || (unplannedChanges >= 3 && flapping.test(answer.stdout));
+  const [, notes] = /^No problem was found, but (\d+) note/m.exec(answer.stdout) ?? [];
+  const flapping = answer.stdout.match(/^Note: .* has changed unplanned /gm)?.length ?? 0;
+  return saysWell(answer) || (unplannedChanges >= 3 && Number(notes) === flapping);
 }
 
 export function findWrongVerdicts(answers: readonly Answer[], truth: Truth): WrongVerdict[] {
