@@ -42,12 +42,20 @@ describe('the archive', { skip: !hasDocker && 'NOT RUN, since no Docker engine a
     const network = containers.length === 0 ? 'none' : `container:${containers[0]}`;
     containers.push(named(name));
     const common = ['--detach', '--name', named(name), '--network', network];
-    await docker('run', ...common, '--volume', `${folder.path}:/work`, ...flags, image, ...command);
+    await docker(
+      'run',
+      ...common,
+      '--volume',
+      `${folder.path}:/operator`,
+      ...flags,
+      image,
+      ...command,
+    );
   };
   const asRoot = (script) =>
-    docker('exec', '--workdir=/work', named('machine'), 'sh', '-ec', script);
+    docker('exec', '--workdir=/operator', named('machine'), 'sh', '-ec', script);
   const asUser = (script) =>
-    docker('exec', '--workdir=/work', '--user=1000', named('machine'), 'sh', '-ec', script);
+    docker('exec', '--workdir=/operator', '--user=1000', named('machine'), 'sh', '-ec', script);
   const until = (script, pattern) => {
     let last = '';
     const probe = async () => pattern.test((last = await asUser(script).catch(String)));
@@ -73,7 +81,7 @@ describe('the archive', { skip: !hasDocker && 'NOT RUN, since no Docker engine a
     await start('machine', ['--init'], named('base'), 'sleep', 'infinity');
     await asRoot(`VERSION=${version}\n${blockOf('INSTALL', 'ln -sf')}`);
     await asUser('herald certs --cluster prod --etcd 127.0.0.21');
-    const [url, keys] = ['https://127.0.0.21:2379', '/work/keys/127.0.0.21'];
+    const [url, keys] = ['https://127.0.0.21:2379', '/operator/keys/127.0.0.21'];
     await start(
       ...['etcd', ['--user=0'], ETCD_IMAGE, 'etcd', '--client-cert-auth'],
       ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
@@ -86,7 +94,7 @@ describe('the archive', { skip: !hasDocker && 'NOT RUN, since no Docker engine a
   });
 
   after(async () => {
-    if (containers.length > 0) await asRoot('rm -rf /work/*');
+    if (containers.length > 0) await asRoot('rm -rf /operator/*');
     await runProgram(['docker', 'rm', '--force', '--volumes', ...containers.toReversed()]);
     await runProgram(['docker', 'rmi', named('own'), named('base')]);
     await folder?.[Symbol.asyncDispose]();
@@ -144,7 +152,7 @@ describe('the archive', { skip: !hasDocker && 'NOT RUN, since no Docker engine a
       await start(
         ...[
           host,
-          ['--user=1000', '--read-only', '--cap-drop=ALL', '--workdir=/work'],
+          ['--user=1000', '--read-only', '--cap-drop=ALL', '--workdir=/operator'],
           named('own'),
         ],
         ...['herald-init', 'herald', 'run', '--election=own', `--id=own-${host}`, '--ttl=10m'],
