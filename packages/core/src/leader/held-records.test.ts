@@ -180,6 +180,21 @@ describe('P14.7: a late renewal', () => {
     assert.deepEqual(bench.plane.records.wake(3_200), [payments]);
   });
 
+  it('is promised to a peer that asks only once its issuer has paused', () => {
+    const bench = new PlaneBench();
+    const election = parseElectionName('other');
+    bench.receive(link1, push(sealed({ version: version(1), election })), 0);
+    bench.receive(link1, push(sealed({ version: version(1) })), 0);
+    bench.receive(link1, push(sealed({ version: version(1, 1), election })), 1_500);
+    const entries = [{ election: payments, version: version(1) }];
+    const isPromisedAt = (nowMs: number): boolean | undefined => {
+      const digest = { kind: 'digest', after: election, upTo: undefined, entries } as const;
+      bench.repair.receiveDigest(link1, digest, nowMs);
+      return bench.plane.peers.get(link1)?.awaited.has(payments);
+    };
+    assert.deepEqual([1_600, 2_000].map(isPromisedAt), [false, true]);
+  });
+
   it('is not requested early because the last renewal along the tree is older', () => {
     const bench = new PlaneBench();
     for (const [renewal, mode] of (['eager', 'eager', 'repair'] as const).entries())
