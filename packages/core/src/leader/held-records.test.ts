@@ -13,7 +13,6 @@ import {
   sent,
   version,
 } from '../test-support/fixtures.ts';
-import type { PushMode } from '../frames.ts';
 import { parseElectionName } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { defaultTuning } from '../tuning.ts';
@@ -126,91 +125,4 @@ it('P3.5: the renewal of a record that seemed old on arrival is requested before
   const bench = new PlaneBench();
   bench.receive(link1, push(sealed({ version: version(1) }), { ageMs: 1_900 }), 0);
   assert.deepEqual(bench.plane.records.wake(1_000), [payments]);
-});
-
-describe('P14.7: a late renewal', () => {
-  /**
-   * When the record of `payments` first counts as overdue, and as missed, while a record of one of
-   * `count` other elections arrives every 100 ms.
-   */
-  const timesBeside = (
-    issuer: string,
-    count: number,
-    arrival: { mode?: PushMode; ageMs?: number } = {},
-  ): readonly (number | undefined)[] => {
-    const bench = new PlaneBench();
-    const { plane, tree } = bench;
-    const renew = (n: number, nowMs: number): void => {
-      const election = parseElectionName(`other-${n % count}`);
-      const record = sealed({ version: version(1, nowMs), election, issuer });
-      bench.receive(link1, push(record, nowMs === 0 ? {} : arrival), nowMs);
-    };
-    for (let n = 0; n < count; n++) renew(n, 0);
-    tree.publish(sealed({ version: version(1) }), 0, 0);
-    let [overdueMs, missedMs]: (number | undefined)[] = [];
-    for (let nowMs = 100; nowMs < 3_000; nowMs += 100) {
-      renew(nowMs / 100, nowMs);
-      if (plane.records.isOverdue(() => true, nowMs)) overdueMs ??= nowMs;
-      if (plane.records.wake(nowMs).includes(payments)) missedMs ??= nowMs;
-    }
-    return [overdueMs, missedMs];
-  };
-
-  it('is not requested while its slow issuer is renewing older records', () => {
-    assert.deepEqual(timesBeside('elector-1', 40), [undefined, undefined]);
-  });
-
-  it('is requested if its issuer has passed it by', () => {
-    assert.deepEqual(timesBeside('elector-1', 2), [1_600, 2_100]);
-  });
-
-  it('is requested if the older records arrive only as repairs', () => {
-    assert.deepEqual(timesBeside('elector-1', 40, { mode: 'repair' }), [1_600, 2_100]);
-  });
-
-  it('P3.5: is requested in time if its link has failed in the middle of the renewals', () => {
-    const bench = new PlaneBench();
-    const election = parseElectionName('other');
-    for (const renewal of [0, 1, 2]) {
-      const ofBoth = { version: version(1, renewal) };
-      bench.receive(link1, push(sealed({ ...ofBoth, election })), renewal * 1_000);
-      if (renewal < 2) bench.receive(link1, push(sealed(ofBoth)), renewal * 1_000);
-    }
-    assert.deepEqual(bench.plane.records.wake(3_000), []);
-    assert.deepEqual(bench.plane.records.wake(3_200), [payments]);
-  });
-
-  it('is promised to a peer that asks only once its issuer has paused', () => {
-    const bench = new PlaneBench();
-    const election = parseElectionName('other');
-    bench.receive(link1, push(sealed({ version: version(1), election })), 0);
-    bench.receive(link1, push(sealed({ version: version(1) })), 0);
-    bench.receive(link1, push(sealed({ version: version(1, 1), election })), 1_500);
-    const entries = [{ election: payments, version: version(1) }];
-    const isPromisedAt = (nowMs: number): boolean | undefined => {
-      const digest = { kind: 'digest', after: election, upTo: undefined, entries } as const;
-      bench.repair.receiveDigest(link1, digest, nowMs);
-      return bench.plane.peers.get(link1)?.awaited.has(payments);
-    };
-    assert.deepEqual([1_600, 2_000].map(isPromisedAt), [false, true]);
-  });
-
-  it('is not requested early because the last renewal along the tree is older', () => {
-    const bench = new PlaneBench();
-    for (const [renewal, mode] of (['eager', 'eager', 'repair'] as const).entries())
-      bench.receive(
-        link1,
-        push(sealed({ version: version(1, renewal) }), { mode }),
-        renewal * 1_000,
-      );
-    assert.deepEqual(bench.plane.records.wake(3_500), []);
-  });
-
-  it('P3.5: is requested if the older records trickle in through a slow relay', () => {
-    assert.deepEqual(timesBeside('elector-1', 40, { ageMs: 300 }), [1_600, 2_100]);
-  });
-
-  it('is requested if only the records of another issuer arrive', () => {
-    assert.deepEqual(timesBeside('elector-2', 40), [1_600, 2_100]);
-  });
 });

@@ -80,13 +80,12 @@ export class LeaderRepair {
     const peer = this.#plane.peers.get(link);
     if (peer === undefined) return;
     const theirs = new Map(frame.entries.map((entry) => [entry.election, entry.version]));
-    const { records } = this.#plane;
-    for (const [election, { held }] of records.entries()) {
+    for (const [election, { held }] of this.#plane.records.entries()) {
       if (!isInPage(election, frame)) continue;
       const { version } = held.sealed.record;
       const their = theirs.get(election);
       if (!isNewer(version, their)) {
-        if (held.sealed.record.kind === 'leader' && this.#isOverdue(held, nowMs))
+        if (held.sealed.record.kind === 'leader' && isOverdue(held, nowMs))
           peer.awaited.add(election);
         continue;
       }
@@ -100,13 +99,13 @@ export class LeaderRepair {
     for (const [election, version] of theirs) {
       const held = this.#plane.held(election);
       if (held === undefined) {
-        if (!records.isFull) wanted.push(election); // there would be no room for it
+        if (!this.#plane.records.isFull) wanted.push(election); // there would be no room for it
         continue;
       }
       if (isNewer(version, peer.known.get(election))) peer.known.set(election, version);
       if (!isNewer(version, held.sealed.record.version)) continue;
       const isOnItsWay =
-        isNextRenewal(version, held.sealed.record.version) && !this.#isOverdue(held, nowMs);
+        isNextRenewal(version, held.sealed.record.version) && !isOverdue(held, nowMs);
       if (!isOnItsWay) wanted.push(election);
     }
     for (let start = 0; start < wanted.length; start += limits.electionsPerFrameMax) {
@@ -123,12 +122,6 @@ export class LeaderRepair {
       if (this.#plane.held(election) === undefined) continue;
       this.#plane.push([peer], election, 'repair', nowMs);
     }
-  }
-
-  /** P14.7: not while the issuer is working through its renewals. */
-  #isOverdue(held: HeldRecord, nowMs: number): boolean {
-    const heardAtMs = this.#plane.records.renewalAhead(held)?.appliedAtMs ?? -Infinity;
-    return nowMs - heardAtMs >= 2 * treeGraceMs && isOverdue(held, nowMs);
   }
 }
 

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import type { SealedRecord } from '@herald/core';
+import { BatchTimer } from './batch-timer.ts';
+
+/** The sizes of the batches, if ten records are issued at this pace and none fills its batch. */
+async function batchesAt(stepMs: number): Promise<number[]> {
+  const open = new Set<SealedRecord>();
+  const sizes: number[] = [];
+  const timer = new BatchTimer(
+    {
+      issued: (sealed) => open.add(sealed),
+      isOpen: (sealed) => open.has(sealed),
+      close: () => {
+        sizes.push(open.size);
+        open.clear();
+      },
+    },
+    () => undefined,
+  );
+  for (let n = 0; n < 10; n++) timer.issued({} as SealedRecord, n * stepMs);
+  while (open.size > 0) await new Promise(setImmediate);
+  return sizes;
+}
+
+it('records share a batch, unless a slow elector would keep it open for long', async () => {
+  assert.deepEqual(await batchesAt(1), [10]);
+  assert.deepEqual(await batchesAt(100), [4, 4, 2]);
+});
