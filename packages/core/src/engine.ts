@@ -85,7 +85,7 @@ export class Engine {
     this.#context = context;
     this.#leaders = new LeaderPlane(context);
     this.#tree = new BroadcastTree(context, this.#leaders);
-    this.#repair = new LeaderRepair(outbox, this.#leaders);
+    this.#repair = new LeaderRepair(context, this.#leaders);
     this.#membership = new Membership(context, this.#leaders);
     this.#overlay = new Overlay(context, nowMs);
     this.#handshake = new Handshake(context, cluster, this.#overlay, this.#leaders);
@@ -254,7 +254,7 @@ export class Engine {
     const missed = this.#leaders.records.wake(nowMs);
     this.#tree.wake(nowMs);
     if (this.#context.own.status === 'left') return;
-    this.#repair.askAll(missed, this.#context.lateness.ms(nowMs));
+    this.#repair.askAll(missed, this.#context.lateness.ms(nowMs), nowMs);
     this.#overlay.wake(nowMs);
     this.#detector.wake(nowMs);
     this.#passOnEvents(nowMs); // a suspicion goes out at once
@@ -268,6 +268,7 @@ export class Engine {
     if (this.#context.own.status === 'left') return leadersMs;
     return Math.min(
       leadersMs,
+      this.#repair.nextWakeMs,
       this.#overlay.nextWakeMs,
       this.#rounds.nextWakeMs,
       this.#membership.nextWakeMs,
@@ -296,6 +297,7 @@ export class Engine {
     const { id } = link;
     switch (frame.kind) {
       case 'push':
+        this.#repair.pushArrived(id, frame);
         this.#tree.receivePush(id, frame, nowMs);
         this.#rounds.pushArrived(link, nowMs);
         return;

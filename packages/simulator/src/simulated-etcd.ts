@@ -93,10 +93,10 @@ export class SimulatedEtcd {
   }
 
   /** From now on this elector leads the election of another service, and renews it whenever it reaches etcd. */
-  runService(election: ElectionName, elector: number): void {
+  runService(election: ElectionName, elector: number, pace = { everyMs: renewEveryMs }): void {
     const issuer = `elector-${elector}`;
     const renew = (renewal: number): void => {
-      this.#simulation.later(renewEveryMs, () => renew(renewal + 1));
+      this.#simulation.later(pace.everyMs, () => renew(renewal + 1));
       if (!this.#seesEtcd(elector)) return;
       const sealed = simulatedRecord(1, { election, issuer, renewal });
       this.#sealed.set(keyOf(sealed.record), sealed);

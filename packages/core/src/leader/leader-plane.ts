@@ -73,9 +73,9 @@ export class LeaderPlane {
     return this.records.get(election)?.trace;
   }
 
-  /** Whether a leader's renewals seem not to reach this member. */
-  isOverdue(nowMs: number): boolean {
-    return this.records.isOverdue((link) => this.peers.has(link), nowMs);
+  /** The elections whose renewals seem not to reach this member. */
+  overdue(nowMs: number): readonly ElectionName[] {
+    return this.records.overdue((link) => this.peers.has(link), nowMs);
   }
 
   isEager(link: LinkId): boolean {

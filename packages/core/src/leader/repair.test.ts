@@ -175,11 +175,11 @@ describe('repair by digests', () => {
 
   it('is requested while renewals are overdue, until one arrives or the leader is presumed gone', () => {
     const bench = benchWith([[payments, version(1)]]); // valid for 3000 ms
-    assert.ok(!bench.plane.isOverdue(1500));
-    assert.ok(bench.plane.isOverdue(1501));
+    assert.deepEqual(bench.plane.overdue(1500), []);
+    assert.deepEqual(bench.plane.overdue(1501), [payments]);
     bench.receive(link1, push(sealed({ version: version(1, 1) }), { mode: 'repair' }), 1501);
-    assert.ok(!bench.plane.isOverdue(1600));
-    assert.ok(bench.plane.isOverdue(30_000));
-    assert.ok(!bench.plane.isOverdue(60_000));
+    assert.deepEqual(bench.plane.overdue(1600), []);
+    assert.deepEqual(bench.plane.overdue(30_000), [payments]);
+    assert.deepEqual(bench.plane.overdue(60_000), []);
   });
 });

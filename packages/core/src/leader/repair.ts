@@ -6,13 +6,15 @@
  * Rule P3.5: A member's record does not expire if, throughout the last lease, the member had a path to the living
  * leader that lost no message and ran through no member that was paused or far behind. A repair only fetches a renewal
  * sooner, and never extends the time for which a record is valid. So in an overload, if over 60 % of a renewal's
- * validity seems to have passed when it arrives, it can expire before the next one comes.
+ * validity seems to have passed when it arrives, it can expire before the next one comes. An elector with
+ * many elections costs each repair one more round trip, and a quarter of a second for each hop that waits for one (P14.7).
  *
  * Rule P14.5: Late renewals do not multiply the traffic. A member that is itself far behind asks only one link per
  * round for them, and a digest never makes a peer repeat a renewal.
  */
+import type { MemberContext } from '../context.ts';
 import type { Outbox } from '../outbox.ts';
-import type { DigestEntry, DigestFrame, WantFrame } from '../frames.ts';
+import type { DigestEntry, DigestFrame, PushFrame, WantFrame } from '../frames.ts';
 import type { ElectionName, LinkId } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { isNewer, isSameChange } from '../version.ts';
@@ -20,15 +22,26 @@ import type { Version } from '../version.ts';
 import type { LeaderPlane } from './leader-plane.ts';
 import { ageMs } from './record.ts';
 import type { HeldRecord } from './record.ts';
+import { Samples } from './samples.ts';
 import { treeGraceMs } from './tree.ts';
+
+/** A slow successor of many elections can pause for this long between its records. */
+const settledAfterMs = 1_500;
 
 export class LeaderRepair {
   readonly #outbox: Outbox;
   readonly #plane: LeaderPlane;
+  readonly #samples: Samples;
 
-  constructor(outbox: Outbox, plane: LeaderPlane) {
-    this.#outbox = outbox;
+  constructor(context: Pick<MemberContext, 'outbox' | 'random'>, plane: LeaderPlane) {
+    this.#outbox = context.outbox;
     this.#plane = plane;
+    this.#samples = new Samples(plane.records, context.random);
+  }
+
+  /** When `askAll` has to be called, even if no further record misses a renewal. */
+  get nextWakeMs(): number {
+    return this.#samples.nextWakeMs;
   }
 
   /**
@@ -39,20 +52,51 @@ export class LeaderRepair {
    * P14.5: a member that is far behind with its own inputs does not ask. Its renewals are probably
    * waiting in its sockets, and every link would add another copy. Its rounds still repair a loss.
    */
-  askAll(missed: readonly ElectionName[], ownLatenessMs: number): void {
-    if (missed.length === 0 || ownLatenessMs > treeGraceMs) return;
-    const names = this.#plane.records.elections().sort();
-    const isMissed = new Set(missed);
-    const first = names.findIndex((name) => isMissed.has(name));
-    const last = names.findLastIndex((name) => isMissed.has(name));
-    for (const link of this.#plane.peers.keys()) {
-      this.#sendPages(link, names.slice(first, last + 1), names[first - 1], names[last]);
-    }
+  askAll(missed: readonly ElectionName[], ownLatenessMs: number, nowMs: number): void {
+    const samples = this.#samples.due(missed, nowMs);
+    if (missed.length + samples.length === 0 || ownLatenessMs > treeGraceMs) return;
+    const links = [...this.#plane.peers.keys()];
+    this.#sendRange(
+      links,
+      missed.filter((each) => !this.#samples.covers(each)),
+    );
+    for (const sample of samples) this.#sendRange(links, [sample]);
+  }
+
+  /** Asks one link for renewals that are overdue. */
+  ask(link: LinkId, overdue: readonly ElectionName[]): void {
+    if (overdue.some((each) => !this.#samples.covers(each))) this.sendDigest(link);
+    else for (const sample of this.#samples.pick(overdue)) this.#sendRange([link], [sample]);
+  }
+
+  /** Call this before the push is applied. A peer that has the sample probably has the others, too. */
+  pushArrived(link: LinkId, frame: PushFrame): void {
+    if (this.#samples.isAnsweredBy(frame)) this.sendDigest(link);
+  }
+
+  /**
+   * The peer's hash of changes differs. P14.7: while the changes of many elections keep arriving, hashes differ anyway.
+   * If one was lost, the record that it replaces is soon overdue.
+   */
+  hashDiffers(link: LinkId, nowMs: number): void {
+    if (nowMs - this.#plane.records.manyChangedAtMs >= settledAfterMs) this.sendDigest(link);
   }
 
   /** Sends the versions of all held records to the peer. */
   sendDigest(link: LinkId): void {
     this.#sendPages(link, this.#plane.records.elections().sort(), undefined, undefined);
+  }
+
+  /** Sends the versions of these elections, and of all that sort between them. */
+  #sendRange(links: readonly LinkId[], elections: readonly ElectionName[]): void {
+    if (elections.length === 0) return;
+    const names = this.#plane.records.elections().sort();
+    const wanted = new Set(elections);
+    const first = names.findIndex((name) => wanted.has(name));
+    const last = names.findLastIndex((name) => wanted.has(name));
+    for (const link of links) {
+      this.#sendPages(link, names.slice(first, last + 1), names[first - 1], names[last]);
+    }
   }
 
   /** @param names The held elections after `from` and up to `end`, sorted. */
@@ -85,11 +129,13 @@ export class LeaderRepair {
       const { version } = held.sealed.record;
       const their = theirs.get(election);
       if (!isNewer(version, their)) {
-        if (held.sealed.record.kind === 'leader' && isOverdue(held, nowMs))
+        if (held.sealed.record.kind === 'leader' && this.#isOverdue(held, nowMs))
           peer.awaited.add(election);
         continue;
       }
-      if (isNextRenewal(version, their) && ageMs(held, nowMs) < treeGraceMs) continue;
+      // Many renewals wait for their batch, and take longer at each hop.
+      const graceMs = (this.#plane.records.isOneOfMany(held) ? 2 : 1) * treeGraceMs;
+      if (isNextRenewal(version, their) && ageMs(held, nowMs) < graceMs) continue;
       // P14.5: a change is sent again, in case our earlier push was lost. A renewal is not, because
       // the digest has more likely crossed that push, and the next renewal makes up for a loss.
       if (their === undefined || !isSameChange(version, their)) peer.known.delete(election);
@@ -105,7 +151,7 @@ export class LeaderRepair {
       if (isNewer(version, peer.known.get(election))) peer.known.set(election, version);
       if (!isNewer(version, held.sealed.record.version)) continue;
       const isOnItsWay =
-        isNextRenewal(version, held.sealed.record.version) && !isOverdue(held, nowMs);
+        isNextRenewal(version, held.sealed.record.version) && !this.#isOverdue(held, nowMs);
       if (!isOnItsWay) wanted.push(election);
     }
     for (let start = 0; start < wanted.length; start += limits.electionsPerFrameMax) {
@@ -122,6 +168,11 @@ export class LeaderRepair {
       if (this.#plane.held(election) === undefined) continue;
       this.#plane.push([peer], election, 'repair', nowMs);
     }
+  }
+
+  /** P14.7: where samples are taken, only they show that the tree has failed. */
+  #isOverdue(held: HeldRecord, nowMs: number): boolean {
+    return isOverdue(held, nowMs) && !this.#plane.records.isOneOfMany(held);
   }
 }
 

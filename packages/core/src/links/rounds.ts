@@ -81,8 +81,13 @@ export class Rounds {
     const { lateness, links, members, tuning } = this.#context;
     const periodMs = this.#periodMs;
     this.#nextRoundMs += periodMs * (1 + Math.floor((nowMs - this.#nextRoundMs) / periodMs));
-    const isOverdue = this.#compared.leaders.isOverdue(nowMs);
-    if (isOverdue) this.#askForRenewals(1, nowMs);
+    const overdue = this.#compared.leaders.overdue(nowMs);
+    const isOverdue = overdue.length > 0;
+    // The hashes do not cover renewals.
+    for (const link of isOverdue ? this.#longestAgo(1) : []) {
+      this.begin(link, nowMs);
+      this.#compared.repair.ask(link.id, overdue);
+    }
     if (!lateness.isBusy(nowMs)) this.#compared.tree.seekShortcut(members.live);
     const isDue = ({ measureAtMs, sentAtMs }: Link): boolean =>
       sentAtMs + tuning.beatMs < this.#nextRoundMs || measureAtMs <= nowMs;
@@ -96,7 +101,10 @@ export class Rounds {
   pull(nowMs: number): void {
     if (nowMs < this.#nextPullMs) return;
     this.#nextPullMs = nowMs + pullEveryMs;
-    this.#askForRenewals(linksOfPull, nowMs);
+    for (const link of this.#longestAgo(linksOfPull)) {
+      this.begin(link, nowMs);
+      this.#compared.repair.sendDigest(link.id);
+    }
   }
 
   /** Continues a comparison on this link, because the differences did not fit into one page. */
@@ -151,7 +159,7 @@ export class Rounds {
       const sentAtMs = timestamp(nowMs);
       this.#context.outbox.send(link.id, { kind: 'round-reply', sentAtMs, nonce });
     }
-    if (frame.changes !== leaders.records.hash) repair.sendDigest(link.id);
+    if (frame.changes !== leaders.records.hash) repair.hashDiffers(link.id, nowMs);
     membership.receiveHash(link.id, frame.members, nowMs);
   }
 
@@ -173,14 +181,6 @@ export class Rounds {
     this.#nonce = (this.#nonce % 0xffff_ffff) + 1;
     link.asked = { nonce: this.#nonce, atMs: nowMs, isAnswered: false };
     return this.#nonce;
-  }
-
-  /** The hashes do not cover renewals, so this also sends a digest, which lists our versions. */
-  #askForRenewals(linkCount: number, nowMs: number): void {
-    for (const link of this.#longestAgo(linkCount)) {
-      this.begin(link, nowMs);
-      this.#compared.repair.sendDigest(link.id);
-    }
   }
 
   /** The links whose last round is longest ago. */

@@ -25,7 +25,7 @@ export class PlaneBench {
     const context = { outbox: this.#outbox, random: seededRandom(1), tuning: defaultTuning };
     this.plane = new LeaderPlane(context);
     this.tree = new BroadcastTree(context, this.plane);
-    this.repair = new LeaderRepair(this.#outbox, this.plane);
+    this.repair = new LeaderRepair(context, this.plane);
     for (const link of links) this.linkUp(link);
   }
 
@@ -37,6 +37,7 @@ export class PlaneBench {
 
   /** Delivers a push with no delay. */
   receive(link: LinkId, frame: PushFrame, nowMs: number): void {
+    this.repair.pushArrived(link, frame);
     this.tree.receivePush(link, { ...frame, sentAtMs: timestamp(nowMs) }, nowMs);
   }
 
