@@ -18,7 +18,7 @@ import type { Edit, Name, Proxy } from './configurations.ts';
 import { etcd, ipv6Of, network, nodeMachine } from './site.ts';
 import type { Stage, StageOptions } from './stage.ts';
 
-/** The row fails for these proxies, and a table of docs/FOLLOW.md says so. */
+/** The row fails for these proxies, and a table of the manual says so. */
 export interface Limit {
   readonly of: readonly Name[];
   /** The words of that table. */

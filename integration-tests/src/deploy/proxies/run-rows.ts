@@ -13,8 +13,10 @@ import type { Limit, Row } from './contract.ts';
 import { etcd } from './site.ts';
 import { Stage } from './stage.ts';
 
-const page = await readFile(join(deployFolder, '../docs/FOLLOW.md'), 'utf8');
-const tables = page.match(/^\|.*/gm)?.join('\n') ?? '';
+const read = (page: string): Promise<string> =>
+  readFile(join(deployFolder, '../docs', page), 'utf8');
+const limits = /^## Limits of proxies\n[^]*?^## /m.exec(await read('REFERENCE.md'))?.[0] ?? '';
+const tables = `${await read('FOLLOW.md')}${limits}`.match(/^\|.*/gm)?.join('\n') ?? '';
 
 export async function testRows(rows: readonly Row[]): Promise<void> {
   const skips = await Promise.all(names.map(whyNotRun));
@@ -61,7 +63,7 @@ async function check(
     if (limit === undefined && hasFailed) found.push(String(stage.failures.get(proxy)));
     if (limit !== undefined && !hasFailed && limit.isRace !== true) found.push('its limit is gone');
     if (limit !== undefined && !tables.includes(limit.named))
-      found.push(`FOLLOW.md lacks ${limit.named}`);
+      found.push(`the manual lacks ${limit.named}`);
     return found.map(
       (text) => `${proxy.name}${proxy.isLifted ? ', with the setting' : ''}: ${text}`,
     );
