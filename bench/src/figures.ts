@@ -1,6 +1,7 @@
 /** Formats figures as tables, with the date and the machine of the measurement. */
 import { availableParallelism, release, type } from 'node:os';
-import { formatMs, quantile } from '@herald/lab';
+import { quantile } from '@herald/core';
+import { formatMs } from '@herald/lab';
 
 /** Rows of texts; the first is the head. */
 export type Table = readonly (readonly string[])[];

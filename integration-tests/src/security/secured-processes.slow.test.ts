@@ -10,12 +10,12 @@ import { createClient, createTrustSet } from '@herald/client';
 import type { Client, LeaderResult } from '@herald/client';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
+import { Liar } from '@herald/member/test-support/liar';
 import { eventually, patienceMs, runHerald } from '@herald/testbed';
 import { createRecordSigner, decodeRecord, encodeRecord, generateKeyPair } from '@herald/wire';
 import type { TrustSet } from '@herald/wire';
 import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
 import { etcdUser } from '../test-support/guarded-etcd.ts';
-import { Liar } from '../test-support/liar.ts';
 import { httpOf, SecuredCluster } from '../test-support/secured-cluster.ts';
 
 const { election } = SecuredCluster;
@@ -129,13 +129,11 @@ describe('P7, P10: real processes with certificates and keys', () => {
     it(`P7: a record with the highest epoch (${reason}) is ignored and counted, and ends its link`, async () => {
       const before = await leader();
       for (const [index, kind] of (['elector', 'node'] as const).entries()) {
-        using liar = await Liar.at(
-          cluster.addressOf(kind),
-          'liar',
-          await cluster.keeper('elector'),
-        );
+        using liar = new Liar(cluster.addressOf(kind), 'liar', await cluster.keeper('elector'));
+        await liar.welcomed();
         liar.push(forged);
-        assert.match(await liar.ended(), new RegExp(`record refused: ${reason}$`));
+        const ended = await eventually('the end of its link', () => liar.ended);
+        assert.match(ended, new RegExp(`record refused: ${reason}$`));
         const series = new RegExp(`^herald_records_refused_total{reason="${reason}"}`);
         const program = cluster.programs[index] ?? assert.fail(kind);
         await eventually('the refusal', async () => (await cluster.metric(program, series)) > 0, {
@@ -204,7 +202,8 @@ describe('P7, P10: real processes with certificates and keys', () => {
 
   it('P2, P7: a record signed with a stolen key is accepted but makes no elector lead, and rotation and one command undo it', async () => {
     const stolen = encodeRecord(claim, signerOf(own));
-    using thief = await Liar.at(cluster.addressOf('node'), 'thief', await cluster.keeper('node'));
+    using thief = new Liar(cluster.addressOf('node'), 'thief', await cluster.keeper('node'));
+    await thief.welcomed();
     thief.push(stolen);
     assert.equal((await leader({ minEpoch: epochMax })).leaderId, 'thief');
     // The elector sees an epoch that etcd has never issued, and stops leading.

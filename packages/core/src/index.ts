@@ -100,6 +100,7 @@ export type { BackoffRange } from './backoff.ts';
 export { Slots } from './slots.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { Rate } from './token-bucket.ts';
+export { quantile } from './quantile.ts';
 export { jittered, pickOne, pickSome, pickSomeInPlace, seededRandom } from './random.ts';
 export type { Random } from './random.ts';
 export type { LinkView } from './engine.ts';

@@ -11,6 +11,6 @@ export { devCommand } from './dev/dev.ts';
 export { LabPage } from './dev/page.ts';
 export { Leaderships } from './leaderships.ts';
 export type { ObservedLeadership } from './leaderships.ts';
-export { quantile, spreadOf } from './statistics.ts';
+export { spreadOf } from './statistics.ts';
 export type { Spread } from './statistics.ts';
 export { formatMs, Terminal } from './terminal.ts';

@@ -1,11 +1,5 @@
-/** Summarises measured times. Quantiles are by nearest rank, so every number shown is one that was measured. */
-
-/** The smallest of `samples` that at least `share` of them do not exceed; undefined when empty. */
-export function quantile(samples: readonly number[], share: number): number | undefined {
-  const sorted = [...samples].sort((a, b) => a - b);
-  const rank = Math.ceil(share * sorted.length);
-  return sorted[Math.min(Math.max(rank, 1), sorted.length) - 1];
-}
+/** Summarises measured times. */
+import { quantile } from '@herald/core';
 
 export interface Spread {
   readonly p50Ms: number;

@@ -2,33 +2,19 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { credentials } from '@grpc/grpc-js';
-import {
-  parseAddress,
-  parseClusterName,
-  parseElectionName,
-  parseNodeId,
-  protocolVersions,
-} from '@herald/core';
-import type { LeaderRecord, PushFrame, SealedRecord } from '@herald/core';
+import { parseClusterName, parseElectionName } from '@herald/core';
+import type { LeaderRecord, SealedRecord } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import {
-  GossipClient,
-  channelOptions,
   createRecordSigner,
   createTrustSet,
   decodeRecord,
   encodeRecord,
   generateKeyPair,
 } from '@herald/wire';
-import type {
-  ReceivedMessage,
-  RecordObjection,
-  RecordSigner,
-  SentMessage,
-  TrustSet,
-} from '@herald/wire';
+import type { RecordObjection, RecordSigner, TrustSet } from '@herald/wire';
 import type { Member } from './member.ts';
+import { Liar, pushOf } from './test-support/liar.ts';
 import { leaderRecord, startMember, testCluster, testElection } from './test-support/members.ts';
 
 const [oldKey, newKey, strange] = [generateKeyPair(), generateKeyPair(), generateKeyPair()];
@@ -46,55 +32,8 @@ function epochOf(member: Member): bigint | undefined {
   return member.leader(testElection)?.sealed.record.version.epoch;
 }
 
-function pushOf(sealed: SealedRecord): PushFrame {
-  return { kind: 'push', mode: 'eager', sealed, ageMs: 0, hops: 0, sentAtMs: 0 };
-}
-
 function shard(index: number, epoch = 5): LeaderRecord {
   return { ...leaderRecord(epoch), election: parseElectionName(`shard-${index}`) };
-}
-
-/** A peer that greets like a member, and then pushes whatever the test gives it. */
-class Liar implements Disposable {
-  readonly frames: ReceivedMessage[] = [];
-  /** The reason for which the stream ended. */
-  ended: string | undefined;
-  readonly #client: GossipClient;
-  readonly #stream;
-
-  constructor(address: string, name = 'liar') {
-    this.#client = new GossipClient(address, credentials.createInsecure(), channelOptions.link);
-    this.#stream = this.#client.link();
-    this.#stream.on('data', (frame: ReceivedMessage) => this.frames.push(frame));
-    this.#stream.on('error', (error: Error) => (this.ended = error.message));
-    const self = { nodeId: parseNodeId(name), generation: 1, address: parseAddress('[::1]:9') };
-    this.say({
-      kind: 'hello',
-      cluster: testCluster,
-      member: { ...self, role: 'elector' },
-      protocolMin: 1,
-      protocolMax: protocolVersions.max,
-      probe: false,
-      sentAtMs: 0,
-    });
-  }
-
-  get isWelcome(): boolean {
-    return this.frames.some(({ kind }) => kind === 'welcome');
-  }
-
-  say(frame: SentMessage): void {
-    this.#stream.write(frame);
-  }
-
-  push(sealed: SealedRecord): void {
-    this.say(pushOf(sealed));
-  }
-
-  [Symbol.dispose](): void {
-    this.#stream.cancel();
-    this.#client.close();
-  }
 }
 
 const signed = encodeRecord(leaderRecord(99), signerOf(oldKey));
@@ -134,7 +73,7 @@ describe('P7: records on links', () => {
     const held = member.leader(testElection);
     const check = t.mock.method(trust, 'objectionTo');
     using liar = new Liar(member.address);
-    await eventually('welcome', () => liar.isWelcome);
+    await liar.welcomed();
     liar.push(encodeRecord(leaderRecord(5, { renewal: 1 })));
     liar.push(encodeRecord(leaderRecord(5, { renewal: 3 })));
     await eventually('the end of the link', () => liar.ended);
@@ -164,7 +103,7 @@ describe('P7: records on links', () => {
       a.publish(leaderRecord(5));
       await eventually('the true record', () => epochOf(b) === 5n);
       using liar = new Liar(b.address);
-      await eventually('welcome', () => liar.isWelcome);
+      await liar.welcomed();
       liar.push(forged);
       await eventually('the end of its link', () => liar.ended !== undefined);
       assert.match(liar.ended ?? '', new RegExp(`ABORTED: record refused: ${objection}$`));
@@ -182,7 +121,7 @@ describe('P7: records on links', () => {
     const trust = trusting(oldKey);
     await using b = await startMember('b', { trust });
     using liar = new Liar(b.address);
-    await eventually('welcome', () => liar.isWelcome);
+    await liar.welcomed();
     liar.push(encodeRecord(leaderRecord(7), signerOf(newKey)));
     await eventually('the refusal', () => b.stats().recordsRefused['unknown-key'] === 1);
     assert.equal(epochOf(b), undefined);
@@ -225,7 +164,7 @@ describe('P7: records on links', () => {
       assert.deepEqual(recordsRefused, { unsigned: 0, 'unknown-key': 0, 'bad-signature': 0 });
     }
     using late = new Liar(b.address);
-    await eventually('welcome', () => late.isWelcome);
+    await late.welcomed();
     late.push(encodeRecord(leaderRecord(99), signerOf(oldKey)));
     await eventually('the refusal', () => b.stats().recordsRefused['unknown-key'] === 1);
     await spread();
@@ -247,7 +186,7 @@ describe('P7: records on links', () => {
       }
     })();
     using thief = new Liar(b.address);
-    await eventually('welcome', () => thief.isWelcome);
+    await thief.welcomed();
     thief.push(encodeRecord(leaderRecord(2 ** 50), signerOf(strange)));
     await eventually('the stolen key is believed', () => epochOf(a) === 2n ** 50n);
     assert.equal(a.publish(leaderRecord(6)), false, 'nothing true is newer');
@@ -274,7 +213,7 @@ describe('P7: records on links', () => {
     const logger = { debug: none, info: none, error: none, warn };
     await using b = await startMember('b', { trust: trusting(oldKey), logger });
     using liar = new Liar(b.address);
-    await eventually('welcome', () => liar.isWelcome);
+    await liar.welcomed();
     for (let epoch = 1; epoch <= 20; epoch++) {
       liar.push(encodeRecord(leaderRecord(epoch), signerOf(strange)));
     }
@@ -296,7 +235,7 @@ describe('P7.8: batches on links', () => {
   it('collect the records that an elector issues in consecutive turns, and a single record is sent alone', async () => {
     await using a = await startMember('a', { trust: trusting(oldKey), signer: signerOf(oldKey) });
     using peer = new Liar(a.address);
-    await eventually('welcome', () => peer.isWelcome);
+    await peer.welcomed();
     for (let index = 0; index < 30; index++) {
       if (index % 10 === 0) await nextTurn();
       a.publish(shard(index));
@@ -310,7 +249,7 @@ describe('P7.8: batches on links', () => {
   it('are not lost when their elector stops at once', async () => {
     await using a = await startMember('a', { trust: trusting(oldKey), signer: signerOf(oldKey) });
     using peer = new Liar(a.address);
-    await eventually('welcome', () => peer.isWelcome);
+    await peer.welcomed();
     for (const index of [1, 2, 3]) a.publish(shard(index));
     await a.close();
     await eventually('the batch', () => messagesAt(peer).length > 0);
@@ -321,7 +260,7 @@ describe('P7.8: batches on links', () => {
     await using b = await startMember('b', { trust: trusting(oldKey) });
     using elector = new Liar(b.address);
     using next = new Liar(b.address, 'next');
-    await eventually('welcome', () => elector.isWelcome && next.isWelcome);
+    await Promise.all([elector.welcomed(), next.welcomed()]);
     const records = [1, 2, 3].map((index) => encodeRecord(shard(index), signerOf(oldKey)));
     const signature = signerOf(oldKey).signBatch(records);
     elector.say({ kind: 'pushes', pushes: records.map(pushOf), signature });
@@ -334,7 +273,7 @@ describe('P7.8: batches on links', () => {
   it('that are forged end their link, and none of their records is applied', async () => {
     await using b = await startMember('b', { trust: trusting(oldKey) });
     using liar = new Liar(b.address);
-    await eventually('welcome', () => liar.isWelcome);
+    await liar.welcomed();
     const records = [1, 2, 3].map((index) => encodeRecord(shard(index), signerOf(oldKey)));
     const signature = signerOf(strange).signBatch(records);
     liar.say({ kind: 'pushes', pushes: records.map(pushOf), signature });
@@ -348,7 +287,7 @@ describe('P7: a copy of a record that is held', () => {
   it('is refused if it names another key', async () => {
     await using b = await startMember('b', { trust: trusting(oldKey) });
     using liar = new Liar(b.address);
-    await eventually('welcome', () => liar.isWelcome);
+    await liar.welcomed();
     liar.push(signed);
     liar.push({ ...signed, keyId: strange.keyId });
     liar.push(encodeRecord(leaderRecord(100), signerOf(oldKey)));
@@ -366,7 +305,7 @@ describe('P7: a copy of a record that is held', () => {
       const checks = t.mock.method(trust, 'objectionTo');
       await using b = await startMember('b', { trust });
       using liar = new Liar(b.address);
-      await eventually('welcome', () => liar.isWelcome);
+      await liar.welcomed();
       liar.push(signed);
       liar.push(signed);
       liar.push(lie);

@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { seededRandom } from '@herald/core';
+import { quantile, seededRandom } from '@herald/core';
 
 import { lan, uniformLatency, wan } from './latency.ts';
 import type { Latency } from './latency.ts';
-import { quantile } from './measures/spread.ts';
 
 function streams(latency: Latency): number[] {
   const random = seededRandom(1);
@@ -30,12 +29,12 @@ describe('latency', () => {
 
   it('in a wide area has a heavy tail, over streams and over frames', () => {
     const drawn = streams(wan);
-    assert.ok(Math.abs(quantile(drawn, 0.5) - 20) < 1, 'its median');
-    assert.ok(quantile(drawn, 0.95) > 60, 'its tail');
+    assert.ok(Math.abs((quantile(drawn, 0.5) ?? NaN) - 20) < 1, 'its median');
+    assert.ok((quantile(drawn, 0.95) ?? NaN) > 60, 'its tail');
     assert.ok((drawn[0] ?? 0) >= 1 && (drawn.at(-1) ?? 301) <= 300, 'its ends');
     const taken = frames(wan, 20);
     assert.ok((taken[0] ?? 0) >= 20);
-    assert.ok(quantile(taken, 0.5) < 22, 'most frames queue for a millisecond or so');
+    assert.ok((quantile(taken, 0.5) ?? NaN) < 22, 'most frames queue for a millisecond or so');
     const resent = taken.filter((ms) => ms >= 220).length;
     assert.ok(resent > 10 && resent < 40, `${resent} of 20 000 were sent again`);
   });

@@ -6,10 +6,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { defaultTuning } from '@herald/core';
+import { defaultTuning, quantile } from '@herald/core';
 
 import { uniformLatency } from './latency.ts';
-import { quantile } from './measures/spread.ts';
 import { electors, withinOneRoundMs } from './stage.ts';
 import { TestStage } from './test-support/test-stage.ts';
 
@@ -33,7 +32,7 @@ describe('the tree', () => {
       const spread = stage.elect(publishers);
       assert.equal(spread.afterMs.size, all, about);
       assert.ok(spread.pushes <= 1.1, `${about}: ${spread.pushes} pushes`);
-      assert.ok(quantile(spread.hops, 0.99) <= 12, `${about}: ${spread.hops.at(-1)} hops`);
+      assert.ok((quantile(spread.hops, 0.99) ?? NaN) <= 12, `${about}: ${spread.hops.at(-1)} hops`);
       const slowestMs = Math.max(...spread.afterMs.values());
       const { lazyDelayMs } = defaultTuning;
       assert.ok(slowestMs < lazyDelayMs, `${about}: the tree alone reaches all, ${slowestMs} ms`);

@@ -10,6 +10,7 @@ import {
   parseElectionName,
   pickSome,
   seededRandom,
+  quantile,
 } from '@herald/core';
 import type { Census, ElectionName, Random } from '@herald/core';
 import { Agreement } from './checks/agreement.ts';
@@ -19,7 +20,7 @@ import type { PromiseCode } from './checks/broken-promise.ts';
 import { HeldRecordsCheck } from './checks/held-records-check.ts';
 import { MemberStatesCheck } from './checks/member-states-check.ts';
 import { RenewalsCheck } from './checks/renewals-check.ts';
-import { SpreadMeter, quantile } from './measures/spread.ts';
+import { SpreadMeter } from './measures/spread.ts';
 import { WireMeter } from './measures/wire-meter.ts';
 import { simulatedElection } from './records.ts';
 import { SimulatedEtcd } from './simulated-etcd.ts';
@@ -318,7 +319,7 @@ export class Stage {
     const times = living.map((member) => afterMs.get(member) ?? Infinity);
     const missing = times.filter((ms) => ms === Infinity).length;
     const slowestMs = Math.max(0, ...times);
-    const hopsP99 = quantile(hops, 0.99);
+    const hopsP99 = quantile(hops, 0.99) ?? 0;
     const hopsMax = hops.at(-1) ?? 0;
     this.#recordMax('hopsP99', hopsP99);
     this.#recordMax('hopsMax', hopsMax);

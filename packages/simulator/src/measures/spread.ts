@@ -62,10 +62,3 @@ export class SpreadMeter implements SimulationObserver {
     this.#hops = [];
   }
 }
-
-/**
- * The quantile of a sorted list. For a share of 0.99, 99 % of the values do not exceed the result.
- */
-export function quantile(sorted: readonly number[], share: number): number {
-  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? NaN;
-}
