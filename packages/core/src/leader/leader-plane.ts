@@ -47,6 +47,8 @@ export interface LeaderPeer {
   readonly known: Map<ElectionName, Version>;
   /** Elections for which the peer requested an overdue renewal that we did not have yet. */
   readonly awaited: Set<ElectionName>;
+  /** Since when its hash of changes has differed without a comparison. A new link may have missed anything. */
+  differsSinceMs: number | undefined;
 }
 
 export class LeaderPlane {
@@ -98,6 +100,7 @@ export class LeaderPlane {
       told: undefined,
       known: new Map(),
       awaited: new Set(),
+      differsSinceMs: -Infinity,
     });
   }
 

@@ -25,8 +25,8 @@ import type { HeldRecord } from './record.ts';
 import { Samples } from './samples.ts';
 import { treeGraceMs } from './tree.ts';
 
-/** A slow successor of many elections can pause for this long between its records. */
-const settledAfterMs = 1_500;
+/** How long a slow successor of many elections can pause between two records, and take for all. */
+const changes = { pauseMs: 1_500, takeMs: 5_000 } as const;
 
 export class LeaderRepair {
   readonly #outbox: Outbox;
@@ -75,11 +75,20 @@ export class LeaderRepair {
   }
 
   /**
-   * The peer's hash of changes differs. P14.7: while the changes of many elections keep arriving, hashes differ anyway.
-   * If one was lost, the record that it replaces is soon overdue.
+   * Sends a digest if the peer's hash of changes differs. P14.7: while the changes of many elections keep arriving,
+   * hashes differ anyway, so that waits for a while.
    */
-  hashDiffers(link: LinkId, nowMs: number): void {
-    if (nowMs - this.#plane.records.manyChangedAtMs >= settledAfterMs) this.sendDigest(link);
+  receiveHash(link: LinkId, hash: number, nowMs: number): void {
+    const { peers, records } = this.#plane;
+    const peer = peers.get(link);
+    if (peer === undefined) return;
+    if (hash !== records.hash) {
+      peer.differsSinceMs ??= nowMs;
+      const isChanging = nowMs - records.manyChangedAtMs < changes.pauseMs;
+      if (isChanging && nowMs - peer.differsSinceMs < changes.takeMs) return;
+      this.sendDigest(link);
+    }
+    peer.differsSinceMs = undefined;
   }
 
   /** Sends the versions of all held records to the peer. */

@@ -12,10 +12,19 @@ const many = fewRecordsMax + 1;
 const nameOf = (n: number): ElectionName => parseElectionName(`shard-${1_000 + n}`);
 
 /** Holds this many records, which all arrived at 0. */
-function benchWith(count: number, issuerOf = (_n: number) => 'elector-1'): PlaneBench {
+function benchWith(
+  count: number,
+  issuerOf = (_n: number) => 'elector-1',
+  validityMs = 3_000,
+): PlaneBench {
   const bench = new PlaneBench([link1, link2]);
   for (let n = 0; n < count; n++) {
-    const record = sealed({ election: nameOf(n), version: version(1), issuer: issuerOf(n) });
+    const record = sealed({
+      election: nameOf(n),
+      version: version(1),
+      issuer: issuerOf(n),
+      validityMs,
+    });
     bench.receive(link1, push(record), 0);
   }
   bench.take();
@@ -39,6 +48,10 @@ describe('P14.7: late renewals', () => {
   it('are all requested if they come from many electors', () => {
     const bench = benchWith(many, (n) => `elector-${n % 2}`);
     assert.equal(askedAt(bench, 2_100).length, many);
+  });
+
+  it('are all requested if their lease is short', () => {
+    assert.equal(askedAt(benchWith(many, undefined, 2_000), 1_400).length, many);
   });
 
   it('are sampled for each elector, in a round too', () => {
@@ -78,15 +91,30 @@ describe('P14.7: late renewals', () => {
   });
 });
 
-it('P14.7: hashes are not followed up while many elections change, but afterwards', () => {
-  const comparedAfterChange = (count: number, delayMs: number): number => {
-    const bench = benchWith(count);
-    const record = sealed({ election: nameOf(0), version: version(2), issuer: 'elector-2' });
-    bench.receive(link1, push(record), 5_000);
-    bench.repair.hashDiffers(link2, 5_000 + delayMs);
-    return listed(bench).length;
+describe('P14.7: a different hash', () => {
+  /** At which of these times it gets a digest, if one of the elections changes at each of `changesMs`. */
+  const comparedAt = (bench: PlaneBench, timesMs: number[], changesMs = timesMs): number[] =>
+    timesMs.filter((nowMs) => {
+      const record = sealed({ election: nameOf(0), version: version(nowMs) });
+      if (changesMs.includes(nowMs)) bench.receive(link1, push(record), nowMs);
+      bench.repair.receiveHash(link2, 7, nowMs);
+      return listed(bench).length > 0;
+    });
+  const agreed = (bench: PlaneBench): PlaneBench => {
+    bench.repair.receiveHash(link2, bench.plane.records.hash, 0);
+    return bench;
   };
-  assert.equal(comparedAfterChange(many, 1_000), 0);
-  assert.equal(comparedAfterChange(many, 1_500), many);
-  assert.equal(comparedAfterChange(fewRecordsMax, 0), fewRecordsMax);
+
+  it('is followed up at once if there are few elections, or the link is new', () => {
+    assert.deepEqual(comparedAt(agreed(benchWith(fewRecordsMax)), [2_000]), [2_000]);
+    assert.deepEqual(comparedAt(benchWith(many), [2_000]), [2_000]);
+  });
+
+  it('is followed up once many elections have stopped changing', () => {
+    assert.deepEqual(comparedAt(agreed(benchWith(many)), [2_000, 3_000, 3_500], [2_000]), [3_500]);
+  });
+
+  it('is followed up after a while if they never stop', () => {
+    assert.deepEqual(comparedAt(agreed(benchWith(many)), [2_000, 6_000, 7_000, 8_000]), [7_000]);
+  });
 });

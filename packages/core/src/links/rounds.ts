@@ -152,14 +152,14 @@ export class Rounds {
   }
 
   receiveRound(link: Link, frame: RoundFrame, nowMs: number): void {
-    const { leaders, membership, repair } = this.#compared;
+    const { membership, repair } = this.#compared;
     const { nonce } = frame;
     link.clock.delayMs(frame.sentAtMs, nowMs);
     if (nonce !== 0) {
       const sentAtMs = timestamp(nowMs);
       this.#context.outbox.send(link.id, { kind: 'round-reply', sentAtMs, nonce });
     }
-    if (frame.changes !== leaders.records.hash) repair.hashDiffers(link.id, nowMs);
+    repair.receiveHash(link.id, frame.changes, nowMs);
     membership.receiveHash(link.id, frame.members, nowMs);
   }
 
