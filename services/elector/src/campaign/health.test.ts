@@ -34,9 +34,33 @@ async function checkUntilThreeResults(intervalMs: number, servesAtMs: number, st
 
 test('a service that starts is checked each second until it passes, however long the interval is', async () => {
   assert.deepEqual(await checkUntilThreeResults(30_000, 2_500), {
-    asked: [0, 1, 2, 3, 33],
-    results: ['failed 0', 'passed 3', 'passed 33'],
+    asked: [0, 1, 2, 3, 30],
+    results: ['failed 0', 'passed 3', 'passed 30'],
   });
+});
+
+test('a temporary server that an extra check has met does not end the start', async () => {
+  const clock = new JumpingClock();
+  const isUp = (ms: number): boolean => (ms > 1_500 && ms < 4_000) || ms > 16_000;
+  const ask = () => Promise.resolve(isUp(clock.nowMs()) ? undefined : failedCheck('failure', 'no'));
+  const [events, ending] = [[] as string[], new AbortController()];
+  const note = (what: string) => events.push(`${what} ${clock.nowMs() / 1_000}`);
+  const onStarted = (): void => {
+    note('started');
+    ending.abort();
+  };
+  const context = { clock, isStarting: () => true, onStarted };
+  const collect = async (): Promise<void> => {
+    for await (const problem of healthOf(
+      { intervalMs: 10_000, ask },
+      service,
+      context,
+      ending.signal,
+    ))
+      if (!ending.signal.aborted) note(problem === undefined ? 'passed' : 'failed');
+  };
+  await clock.runUntil(collect());
+  assert.deepEqual(events, ['failed 0', 'passed 2', 'failed 10', 'passed 17', 'started 20']);
 });
 
 test('the failures of extra checks count for nothing', async () => {

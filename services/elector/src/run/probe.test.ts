@@ -180,6 +180,15 @@ test('a thousand elections share each probe, even if they ask at different times
   }
 });
 
+test("a regular check does not get the old result of another election's extra check", async (t) => {
+  const { ask, ending, probe, variables } = await setUp(t, 'exit ${CODE:-0}');
+  await ask('a');
+  assert.equal(await probe.ask({ election: 'b', address: 'a:1' }, ending.signal, true), undefined);
+  await probe.ask({ election: 'b', address: 'a:1' }, ending.signal, true);
+  variables['CODE'] = '1';
+  assert.equal((await ask('a'))?.kind, 'failure');
+});
+
 for (const [codes, count] of [
   [[1, 127, 127, 126], 1],
   [[126], 1],

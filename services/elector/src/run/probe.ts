@@ -38,12 +38,18 @@ export interface ProbeOptions extends CheckPace {
 
 type Exit = [code: number | null, signal: NodeJS.Signals | null];
 
+interface Shared {
+  readonly finding: Promise<FailedCheck | undefined>;
+  readonly takenBy: Set<string>;
+}
+
 export class Probe implements Checker, Disposable {
   readonly intervalMs: number;
   readonly #options: ProbeOptions;
   readonly #turns = new Turns();
   readonly #sweeper = new ProbeSweeper();
-  #latest: { finding: Promise<FailedCheck | undefined>; takenBy: Set<string> } | undefined;
+  /** Extra checks share their own probes, or a regular check could get an old one of theirs. */
+  readonly #latest: { regular?: Shared; extra?: Shared } = {};
   /** The last probe that had to be killed, until its processes are gone. */
   #killed: ProcessSession | undefined;
   #mayBeMistyped = true;
@@ -54,13 +60,19 @@ export class Probe implements Checker, Disposable {
   }
 
   /** Each probe answers each election once. The first election that asks again starts the next one. */
-  ask(service: CheckedService, signal: AbortSignal): Promise<FailedCheck | undefined> {
-    if (this.#latest === undefined || this.#latest.takenBy.has(service.election)) {
-      const finding = this.#turns.take(() => this.#run(service, signal));
-      this.#latest = { finding, takenBy: new Set() };
+  ask(
+    service: CheckedService,
+    signal: AbortSignal,
+    isExtra = false,
+  ): Promise<FailedCheck | undefined> {
+    const kind = isExtra ? 'extra' : 'regular';
+    let latest = this.#latest[kind];
+    if (latest === undefined || latest.takenBy.has(service.election)) {
+      latest = { finding: this.#turns.take(() => this.#run(service, signal)), takenBy: new Set() };
+      this.#latest[kind] = latest;
     }
-    this.#latest.takenBy.add(service.election);
-    return this.#latest.finding;
+    latest.takenBy.add(service.election);
+    return latest.finding;
   }
 
   [Symbol.dispose](): void {
