@@ -80,7 +80,7 @@ function launcher() {
 # Starts Herald with its own Node, which stays off the PATH, so that your programs find theirs.
 
 ${start}
-_folder=$(PATH=$_tools readlink -f -- "$0") || exit 1
+_folder=$(PATH=$_herald_tools readlink -f -- "$0") || exit 1
 _folder=\${_folder%/bin/*}
 start "$_folder/node/bin/node" "$_folder/app/bin/herald.js" "$@"
 `;

@@ -51,6 +51,8 @@ const replacing =
   (text) =>
     text.replaceAll(from, to);
 
+const longReadTimeout = replacing('# proxy_read_timeout 1m', 'proxy_read_timeout 1h');
+
 const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 const bodies = [{}, { body: { bytes: 1_000 } }, { body: { bytes: 1_000, isChunked: true } }];
 const shapes = ['length', 'chunks', 'slow-length', 'slow-chunks'] as const;
@@ -327,7 +329,7 @@ const streamRows: readonly Row[] = [
         named: '`timeout server`',
         lift: replacing(/(timeout (server|client)) 1m/g, '$1 1h'),
       },
-      { of: ['nginx'], named: '`proxy_read_timeout`', lift: replacing('timeout 1m', 'timeout 1h') },
+      { of: ['nginx'], named: '`proxy_read_timeout`', lift: longReadTimeout },
     ],
     run: async (stage) => {
       const streams = await holdStreams(stage, overAMinuteMs);
@@ -394,7 +396,7 @@ const directCalls: readonly Row[] = [
         named: '`response_header_timeout`',
         lift: replacing('timeout 1m', 'timeout 1h'),
       },
-      { of: ['nginx'], named: '`proxy_read_timeout`', lift: replacing('timeout 1m', 'timeout 1h') },
+      { of: ['nginx'], named: '`proxy_read_timeout`', lift: longReadTimeout },
     ],
     run: (stage) =>
       stage.each((proxy) => stage.succeed(proxy, { takesMs: overAMinuteMs, ...overAMinute })),

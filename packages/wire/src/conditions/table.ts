@@ -134,7 +134,7 @@ export const conditionKinds = {
     severity: 'warning',
     meaning: "the address of the service is on another elector's host",
     remedy:
-      'give it the address of its own replica, in --election or --address (elections in the library)',
+      'give it the address of its own replica, in --election or --address (elections in the library). If they share it on purpose, publish it under another host name',
     section: 'a-standby-could-not-take-over',
     shutsGate: true,
   },
