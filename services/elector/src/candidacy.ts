@@ -427,7 +427,9 @@ export class Candidacy {
     const { closing } = this.#campaign;
     const trouble = this.#healthTrouble;
     const startedByMs = clock.nowMs() + pace.health.startMs;
-    const context = { clock, conditions, trouble, isStarting: () => clock.nowMs() < startedByMs };
+    const isStarting = (): boolean => clock.nowMs() < startedByMs;
+    const onEarlyPass = (): void => this.#campaign.setHealth(undefined);
+    const context = { clock, conditions, trouble, isStarting, onEarlyPass };
     for await (const problem of healthOf(health, service, context, closing)) {
       this.#campaign.setHealth(problem);
     }

@@ -8,25 +8,32 @@ import { failedCheck, healthOf, sharingExtraChecks } from './health.ts';
 const service = () => ({ election: parseElectionName('a'), address: 'a:1' });
 
 /** The seconds at which the first three results come, and those of all checks until then. */
-async function checkUntilThreeResults(intervalMs: number, servesAtMs: number, startMs = Infinity) {
+async function checkUntilThreeResults(
+  intervalMs: number,
+  serves: number | ((atMs: number) => boolean),
+  { startMs = Infinity, takesMs = 0 } = {},
+) {
   const clock = new JumpingClock();
   const [asked, results] = [[] as number[], [] as string[]];
-  const ask = () => {
-    asked.push(clock.nowMs() / 1_000);
-    return Promise.resolve(clock.nowMs() < servesAtMs ? failedCheck('failure', 'no') : undefined);
+  const ask = async () => {
+    const atMs = clock.nowMs();
+    asked.push(atMs / 1_000);
+    if (takesMs > 0) await clock.sleep(takesMs);
+    const isUp = typeof serves === 'number' ? atMs >= serves : serves(atMs);
+    return isUp ? undefined : failedCheck('timeout', 'no');
   };
   const ending = new AbortController();
+  const note = (what: string): void => {
+    if (results.push(`${what} ${clock.nowMs() / 1_000}`) === 3) ending.abort();
+  };
   const checks = healthOf(
     { intervalMs, ask },
     service,
-    { clock, isStarting: () => clock.nowMs() < startMs },
+    { clock, isStarting: () => clock.nowMs() < startMs, onEarlyPass: () => note('passed early') },
     ending.signal,
   );
   const collect = async (): Promise<void> => {
-    for await (const problem of checks) {
-      results.push(`${problem === undefined ? 'passed' : 'failed'} ${clock.nowMs() / 1_000}`);
-      if (results.length === 3) ending.abort();
-    }
+    for await (const problem of checks) note(problem === undefined ? 'passed' : 'failed');
   };
   await clock.runUntil(collect());
   return { asked, results };
@@ -35,32 +42,21 @@ async function checkUntilThreeResults(intervalMs: number, servesAtMs: number, st
 test('a service that starts is checked each second until it passes, however long the interval is', async () => {
   assert.deepEqual(await checkUntilThreeResults(30_000, 2_500), {
     asked: [0, 1, 2, 3, 30],
-    results: ['failed 0', 'passed 3', 'passed 30'],
+    results: ['failed 0', 'passed early 3', 'passed 30'],
   });
 });
 
-test('a temporary server that an extra check has met does not end the start', async () => {
-  const clock = new JumpingClock();
-  const isUp = (ms: number): boolean => (ms > 1_500 && ms < 4_000) || ms > 16_000;
-  const ask = () => Promise.resolve(isUp(clock.nowMs()) ? undefined : failedCheck('failure', 'no'));
-  const [events, ending] = [[] as string[], new AbortController()];
-  const note = (what: string) => events.push(`${what} ${clock.nowMs() / 1_000}`);
-  const onStarted = (): void => {
-    note('started');
-    ending.abort();
-  };
-  const context = { clock, isStarting: () => true, onStarted };
-  const collect = async (): Promise<void> => {
-    for await (const problem of healthOf(
-      { intervalMs: 10_000, ask },
-      service,
-      context,
-      ending.signal,
-    ))
-      if (!ending.signal.aborted) note(problem === undefined ? 'passed' : 'failed');
-  };
-  await clock.runUntil(collect());
-  assert.deepEqual(events, ['failed 0', 'passed 2', 'failed 10', 'passed 17', 'started 20']);
+test('the pass of an extra check lasts only until the next regular one', async () => {
+  const { results } = await checkUntilThreeResults(10_000, (atMs) => atMs === 2_000);
+  assert.deepEqual(results, ['failed 0', 'passed early 2', 'failed 10']);
+});
+
+test('a slow extra check delays only one regular check', async () => {
+  const { asked } = await checkUntilThreeResults(10_000, Infinity, {
+    startMs: 10_000,
+    takesMs: 3_000,
+  });
+  assert.deepEqual(asked, [0, 4, 8, 11, 20]);
 });
 
 test('the failures of extra checks count for nothing', async () => {
@@ -75,7 +71,10 @@ test('an interval of a second has no extra checks', async () => {
 });
 
 test('the extra checks end with the time for a start', async () => {
-  assert.deepEqual((await checkUntilThreeResults(30_000, 90_000, 2_500)).asked, [0, 1, 2, 30, 60]);
+  assert.deepEqual(
+    (await checkUntilThreeResults(30_000, 90_000, { startMs: 2_500 })).asked,
+    [0, 1, 2, 30, 60],
+  );
 });
 
 /** Each letter is a check: passed, failed or late. The result has an x wherever the service is unhealthy. */

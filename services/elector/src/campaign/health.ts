@@ -103,13 +103,13 @@ interface HealthContext {
   readonly clock: Clock;
   readonly trouble?: Trouble;
   readonly conditions?: Conditions;
-  /**
-   * While this holds, extra checks fill a long interval until the service is healthy. Only a pass of theirs counts, and
-   * the regular checks keep their times.
-   */
+  /** While this holds, and until the first pass, extra checks fill a long interval. */
   readonly isStarting?: () => boolean;
-  /** Called when a regular check passes. An extra one may have met a temporary server, as in a database's first start. */
-  readonly onStarted?: () => void;
+  /**
+   * Called when an extra check passes. That holds only until the next regular check, whose time and result it does not
+   * change: it may have met a temporary server, as in a database's first start.
+   */
+  readonly onEarlyPass?: () => void;
 }
 
 /**
@@ -120,7 +120,7 @@ interface HealthContext {
 export async function* healthOf(
   check: Checker | HealthCheck | undefined,
   service: () => CheckedService & { readonly election: ElectionName },
-  { clock, conditions, trouble, isStarting = () => false, onStarted }: HealthContext,
+  { clock, conditions, trouble, isStarting = () => false, onEarlyPass }: HealthContext,
   signal: AbortSignal,
 ): AsyncGenerator<ElectorError | undefined, void, undefined> {
   if (check === undefined) return;
@@ -138,21 +138,21 @@ export async function* healthOf(
   let [next, nextAtMs] = [Promise.resolve(), -Infinity];
   const askExtra = () => checker.ask(service(), signal, true);
   while (!signal.aborted) {
-    const mayPassEarly = !hasPassed && !isFit;
-    if (mayPassEarly && (await passesBefore(nextAtMs, askExtra, { clock, isStarting }, signal))) {
-      [isFit, hasAnswered, failures, timeouts] = [true, true, 0, 0];
+    const hasTimeLeft = !hasPassed && clock.nowMs() < nextAtMs;
+    if (hasTimeLeft && (await passesBefore(nextAtMs, askExtra, { clock, isStarting }, signal))) {
+      hasAnswered = true;
       conditions?.clear('CHECK_NOT_STARTED', election);
       trouble?.clear();
-      yield undefined;
+      if (!isAborted(signal)) onEarlyPass?.();
     }
     await next;
     if (isAborted(signal)) break;
-    nextAtMs = clock.nowMs() + checker.intervalMs;
-    next = clock.sleep(checker.intervalMs, signal);
+    // A slow extra check delays one regular check, and not all that follow.
+    nextAtMs = (hasTimeLeft ? nextAtMs : clock.nowMs()) + checker.intervalMs;
+    next = clock.sleep(nextAtMs - clock.nowMs(), signal);
     const found = await checker.ask(service(), signal);
     if (isAborted(signal)) break;
     hasPassed ||= found === undefined;
-    if (found === undefined) onStarted?.();
     if (found?.kind === 'not-started') {
       conditions?.set('CHECK_NOT_STARTED', { election, text: `the health check ${found.what}` });
       continue;

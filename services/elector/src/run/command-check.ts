@@ -97,7 +97,7 @@ export class CommandCheck {
     const over = AbortSignal.any([exited, term.open.signal]);
     const sinceMs = processClock.nowMs();
     const startedByMs = sinceMs + this.#startTimeoutMs;
-    let [isServing, hasStarted] = [false, false];
+    let [hasPassedEarly, hasStarted] = [false, false];
     // A check that cannot be started ends no leadership, so it must not keep callers away for ever.
     const isUncheckable = (): boolean =>
       processClock.nowMs() >= startedByMs &&
@@ -105,7 +105,7 @@ export class CommandCheck {
     let isAwaited = false;
     const isReady = (): boolean => {
       isAwaited = true;
-      return isServing || hasStarted || isUncheckable();
+      return hasPassedEarly || hasStarted || isUncheckable();
     };
     this.#checked = { leadership: term.open, isReady };
     let warnAtMs = sinceMs + slowStartMs;
@@ -113,21 +113,23 @@ export class CommandCheck {
     // A command that is late is killed only at the next regular check. Until then, callers that a
     // proxy holds must not wait for longer than the command needs.
     const isStarting = (): boolean => isAwaited || processClock.nowMs() < startedByMs;
-    const onStarted = (): void => {
-      hasStarted = true;
-      this.#failureCount = 0;
+    const onEarlyPass = (): void => {
+      hasPassedEarly = true;
+      term.idleBecause = undefined;
     };
     const context = {
       clock: processClock,
       conditions: candidacy.conditions,
       isStarting,
-      onStarted,
+      onEarlyPass,
     };
     for await (const problem of healthOf(this.#check, service, context, over)) {
-      isServing = problem === undefined;
-      term.idleBecause = isServing || hasStarted ? undefined : notStarted;
-      if (problem === undefined) continue;
-      if (!term.isHandingOver && (hasStarted || processClock.nowMs() >= startedByMs)) {
+      hasPassedEarly = false;
+      hasStarted ||= problem === undefined;
+      term.idleBecause = hasStarted ? undefined : notStarted;
+      if (problem === undefined) {
+        this.#failureCount = 0;
+      } else if (!term.isHandingOver && (hasStarted || processClock.nowMs() >= startedByMs)) {
         const when = hasStarted
           ? 'its command was killed'
           : `its command was killed, because it did not serve within ${this.#startTimeoutMs / 1_000} s (--start-timeout)`;
