@@ -51,12 +51,12 @@ test('the pass of an extra check lasts only until the next regular one', async (
   assert.deepEqual(results, ['failed 0', 'passed early 2', 'failed 10']);
 });
 
-test('a slow extra check delays only one regular check', async () => {
+test('a slow extra check delays no regular one', async () => {
   const { asked } = await checkUntilThreeResults(10_000, Infinity, {
     startMs: 10_000,
     takesMs: 3_000,
   });
-  assert.deepEqual(asked, [0, 4, 8, 11, 20]);
+  assert.deepEqual(asked, [0, 4, 10, 20]);
 });
 
 test('the failures of extra checks count for nothing', async () => {

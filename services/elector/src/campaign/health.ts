@@ -135,11 +135,13 @@ export async function* healthOf(
   // answer too, because a database may refuse for long, unless it shows a mistake in the check.
   let hasAnswered = false;
   let hasPassed = false;
-  let [next, nextAtMs] = [Promise.resolve(), -Infinity];
+  let [next, extrasUntilMs] = [Promise.resolve(), -Infinity];
   const askExtra = () => checker.ask(service(), signal, true);
   while (!signal.aborted) {
-    const hasTimeLeft = !hasPassed && clock.nowMs() < nextAtMs;
-    if (hasTimeLeft && (await passesBefore(nextAtMs, askExtra, { clock, isStarting }, signal))) {
+    if (
+      !hasPassed &&
+      (await passesBefore(extrasUntilMs, askExtra, { clock, isStarting }, signal))
+    ) {
       hasAnswered = true;
       conditions?.clear('CHECK_NOT_STARTED', election);
       trouble?.clear();
@@ -147,10 +149,11 @@ export async function* healthOf(
     }
     await next;
     if (isAborted(signal)) break;
-    // A slow extra check delays one regular check, and not all that follow.
-    nextAtMs = (hasTimeLeft ? nextAtMs : clock.nowMs()) + checker.intervalMs;
-    next = clock.sleep(nextAtMs - clock.nowMs(), signal);
+    const askedAtMs = clock.nowMs();
+    next = clock.sleep(checker.intervalMs, signal);
     const found = await checker.ask(service(), signal);
+    // An extra check that takes as long as this one must not delay the next regular one.
+    extrasUntilMs = askedAtMs + checker.intervalMs - (clock.nowMs() - askedAtMs);
     if (isAborted(signal)) break;
     hasPassed ||= found === undefined;
     if (found?.kind === 'not-started') {
