@@ -40,8 +40,10 @@ test(`"herald once" leads before and after electors of ${commit}, and disturbs n
     assert.deepEqual([await process.ended(), process.stderr], [0, '']);
   };
 
+  // Half a year ago, so that the second job has a later due time on any day.
+  const month = ((new Date().getUTCMonth() + 6) % 12) + 1;
   // There is no other candidate, so its key names an address where nobody listens.
-  await using first = once('first', '0 0 1 1 *');
+  await using first = once('first', `0 0 1 ${month} *`);
   await runs(first);
   await using a = elector('a');
   await using b = elector('b');
