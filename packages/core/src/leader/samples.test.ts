@@ -50,6 +50,31 @@ describe('P14.7: late renewals', () => {
     assert.equal(askedAt(bench, 2_100).length, many);
   });
 
+  it('are all requested from an elector with few, however often it has renewed them', () => {
+    const bench = benchWith(fewRecordsMax);
+    bench.receive(link1, push(sealed({ election: nameOf(0), version: version(1, 1) })), 0);
+    assert.equal(askedAt(bench, 2_100).length, fewRecordsMax);
+  });
+
+  it('get twice the time to arrive along the tree if they are many', () => {
+    const repairsAt = (count: number, nowMs: number): number => {
+      const bench = benchWith(count);
+      const election = nameOf(0);
+      bench.tree.receivePrune(link2);
+      bench.receive(link1, push(sealed({ election, version: version(1, 1) })), 1_000);
+      const entries = [{ election, version: version(1) }];
+      const digest: DigestFrame = { kind: 'digest', after: undefined, upTo: election, entries };
+      bench.repair.receiveDigest(link2, digest, nowMs);
+      return sent(bench.take(), 'push', link2).length;
+    };
+    const repairs = [
+      repairsAt(fewRecordsMax, 1_300),
+      repairsAt(many, 1_300),
+      repairsAt(many, 1_500),
+    ];
+    assert.deepEqual(repairs, [1, 0, 1]);
+  });
+
   it('are all requested if their lease is short', () => {
     assert.equal(askedAt(benchWith(many, undefined, 2_000), 1_400).length, many);
   });
