@@ -28,7 +28,7 @@ const SLOW_TESTS = {
 };
 
 /** These take minutes. They start first, so that none is left to run alone at the end. */
-const LONGEST = ['/manual/published.', '/fault-matrix.', '/faults/status/'];
+const LONGEST = ['/manual/published.', '/deploy/upgrade.', '/faults/status/'];
 
 export const ciScripts = ['run', ...Object.keys(SLOW_TESTS)];
 
