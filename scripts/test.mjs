@@ -54,10 +54,11 @@ const GROUPS = [
 ];
 
 /**
- * Ends a process that hangs. A slow file installs and compiles, which a busy machine stretches. A group has up to a
- * hundred fast files, each with a limit of its own (`test-group.mjs`), so this is only for one that blocks its thread.
+ * Ends a process that hangs. The longest slow file needs a slow core for a quarter of an hour, and four files share two
+ * cores. A group has up to a hundred fast files, each with a limit of its own (`test-group.mjs`), so this is only for one
+ * that blocks its thread.
  */
-const TIMEOUT_MS = { fast: 45 * 60_000, slow: 30 * 60_000 };
+const TIMEOUT_MS = 45 * 60_000;
 
 const options = {
   all: { type: 'boolean' },
@@ -168,9 +169,8 @@ async function* results() {
   for (const { entries, concurrency } of rounds) {
     if (entries.length === 0) continue;
     const { signal } = interruption;
-    const timeout = isFast ? TIMEOUT_MS.fast : TIMEOUT_MS.slow;
     const repeated = Array.from({ length: repeat }, () => entries).flat();
-    yield* summary.record(run({ files: repeated, concurrency, timeout, signal }));
+    yield* summary.record(run({ files: repeated, concurrency, timeout: TIMEOUT_MS, signal }));
   }
   for (const file of hasEngine ? [] : inContainers) {
     summary.skip({ file, name: file, reason: 'NOT RUN, since no Docker engine answers' });
