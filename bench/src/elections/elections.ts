@@ -5,13 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
-import {
-  eventually,
-  startEtcd,
-  startProgram,
-  temporaryFolder,
-  TestbedError,
-} from '@herald/testbed';
+import { eventually, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
@@ -32,10 +26,11 @@ interface Contender {
 }
 
 type Plan = BenchContext<{ readonly elections: number }>;
+/** Undefined if a leader changed before the kill, because then neither rest nor takeover was measured. */
 type Measured = Awaited<ReturnType<typeof measure>>;
 type Runs = readonly Measured[];
 type Sides = Readonly<Record<'direct' | 'keys' | 'limited' | 'plain', Measured[]>>;
-type Figure = (run: Measured, index: number) => number | undefined;
+type Figure = (run: NonNullable<Measured>, index: number) => number | undefined;
 
 export const elections = defineBenchmark({
   name: 'elections',
@@ -57,7 +52,10 @@ export const elections = defineBenchmark({
     const { keys, limited, plain, direct } = sides;
     const note = (name: string, side: Measured[], measured: Measured): void => {
       side.push(measured);
-      bench.log(`run ${side.length}, ${name}: taken over after ${formatMs(measured.takeoverMs)}`);
+      const outcome = measured
+        ? `taken over after ${formatMs(measured.takeoverMs)}`
+        : 'a leader changed before the kill';
+      bench.log(`run ${side.length}, ${name}: ${outcome}`);
     };
     const cores = bench.options.millicores / 1_000;
     for (let run = 0; run < bench.options.runs; run++) {
@@ -108,14 +106,16 @@ function report({ keys, limited, plain, direct }: Sides, millicores: number): Ta
       'the same, times `concurrency`': row(ratio, (value) => value.toFixed(2)),
       'all nodes know it': row(({ knownMs }) => knownMs, formatMs),
       'records vouched for, in all runs': (side) =>
-        side === direct ? unknown : grouped(sum(side.map(({ vouched }) => vouched))),
+        side === direct ? unknown : grouped(sum(side.map((run) => run?.vouched ?? 0))),
+      'runs with an earlier change': (side) =>
+        `${side.filter((run) => run === undefined).length} of ${side.length}`,
     },
   );
 }
 
 /** The median of the runs; undefined if none has that figure. */
 function middle(runs: Runs, figure: Figure): number | undefined {
-  const values = runs.flatMap((run, index) => figure(run, index) ?? []);
+  const values = runs.flatMap((run, index) => (run && figure(run, index)) ?? []);
   return values.length === 0 ? undefined : median(values);
 }
 
@@ -196,9 +196,8 @@ async function measure(
   const [leader, standby, node, etcd] = await costsAtRest(groups, signal);
   const restSeconds = (monotonicNowMs() - restSinceMs) / 1_000;
   const requests = ((await requestsOf(server)) - requestsBefore) / restSeconds;
-  if ((await first?.leading()) !== wanted || fleet?.haveNodesHeardOf(wanted + 1) === true) {
-    throw new TestbedError('failed', 'leaders changed at rest');
-  }
+  if ((await first?.leading()) !== wanted || fleet?.haveNodesHeardOf(wanted + 1) === true)
+    return undefined;
 
   const countVouched = async (): Promise<number> =>
     sum(await Promise.all(others.map(async ({ vouched }) => (await vouched?.()) ?? 0)));
