@@ -268,8 +268,8 @@ export const lists = [
       [
         'P1.11',
         'a candidate begins to lead although its successor is known',
-        'if (!this.#isSucceeded()) this',
-        'this',
+        ' && !this.#isSucceeded();',
+        ';',
       ],
     ],
   },
