@@ -54,8 +54,8 @@ export async function generate(metrics) {
   const parts = Object.entries(sections).map(([title, text]) =>
     [`## ${title}`, ...(notes[title] ?? []), text].join('\n\n'),
   );
-  const text = `${written}${marker}\n${parts.join('\n\n')}\n`;
-  return format(text, { parser: 'markdown', printWidth: 100 });
+  const generated = await format(parts.join('\n\n'), { parser: 'markdown', printWidth: 100 });
+  return `${written}${marker}\n${generated}`;
 }
 
 function table(header, rows) {
