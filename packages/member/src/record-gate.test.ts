@@ -295,9 +295,12 @@ describe('P7: a copy of a record that is held', () => {
     assert.equal(b.stats().recordsRefused['unknown-key'], 1);
   });
 
+  const withItsSignature = (record: LeaderRecord): SealedRecord =>
+    decodeRecord(encodeRecord(record).bytes, signed.keyId, signed.signature);
   const lies = {
     signature: decodeRecord(signed.bytes, signed.keyId, Buffer.from(signed.signature).reverse()),
-    content: decodeRecord(encodeRecord(leaderRecord(100)).bytes, signed.keyId, signed.signature),
+    version: withItsSignature(leaderRecord(100)),
+    content: withItsSignature(leaderRecord(99, { metadata: { forged: 'yes' } })),
   };
   for (const [part, lie] of Object.entries(lies)) {
     it(`is not checked again, unless its ${part} differs`, async (t) => {
