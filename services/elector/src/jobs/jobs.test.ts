@@ -127,15 +127,20 @@ describe('a job', { concurrency: 4 }, () => {
 
   test('many jobs that are due at once all run, and their calls take turns', async () => {
     const names = Array.from({ length: 3 * jobCallsMax }, (_, n) => `job-${n}`);
-    const calls = { active: 0, most: 0 };
+    const calls = { active: [] as string[], most: 0 };
     const openChannel: OpenChannel = (...args) => {
       const channel = openGrpcChannel(...args);
       return {
         watch: channel.watch.bind(channel),
         close: channel.close.bind(channel),
         call: (...call) => {
-          calls.most = Math.max(calls.most, ++calls.active);
-          return channel.call(...call).finally(() => calls.active--);
+          // A slow call is hedged, and its copies count as one.
+          const asked = JSON.stringify(call.slice(0, 2));
+          calls.active.push(asked);
+          calls.most = Math.max(calls.most, new Set(calls.active).size);
+          return channel.call(...call).finally(() => {
+            calls.active.splice(calls.active.indexOf(asked), 1);
+          });
         },
       };
     };
