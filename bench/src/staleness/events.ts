@@ -27,13 +27,13 @@ export interface StalenessEvent {
 /** The time that an answer may spend in transit. */
 const promptMs = 100;
 const leaseMs = labDefaults.ttlSeconds * 1_000;
-/** The time that a client needs to notice that its node is silent and to ask another one. */
-const anotherNodeMs = leaseMs / 3 + 500;
+/** P4.4: the time that a client needs to notice that its node is silent and to ask another one. */
+const steppedDownMs = leaseMs / 3 + 500;
 
 export const events = {
   stepDown: {
     title: 'the leader steps down',
-    limitMs: promptMs,
+    limitMs: steppedDownMs,
     act: ({ lab }) => lab.stepDown(),
   },
   leaderKilled: {
@@ -52,7 +52,7 @@ export const events = {
   },
   watchedServerStopped: {
     title: 'the leader steps down while the watched server stands still for 10 s',
-    limitMs: anotherNodeMs,
+    limitMs: steppedDownMs,
     act: async ({ lab, watched }) => {
       for (const { process } of watched) process.pause();
       await Promise.all([lab.stepDown(), delay(10_000)]);
@@ -61,7 +61,7 @@ export const events = {
   },
   watchedServerVanished: {
     title: 'the leader steps down after the watched server has vanished',
-    limitMs: anotherNodeMs,
+    limitMs: steppedDownMs,
     act: async ({ lab, watched, silence }) => {
       silence(watched.map(({ address }) => address));
       for (const { process } of watched) process.pause();

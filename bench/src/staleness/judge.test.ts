@@ -25,7 +25,7 @@ test('a leader may be named as soon as etcd shows it, a moment before its electo
 
 test("only Herald's figures count as a breach when they exceed their limit", () => {
   const slow = (event: StalenessEvent, way: Way) => {
-    return { event, way, wrongMs: 200, unknownMs: 0 };
+    return { event, way, wrongMs: 2_000, unknownMs: 0 };
   };
   const breach = slow(stepDown, 'herald-node');
   const verdicts = [slow(stepDown, 'plain-watch'), breach, slow(leaderKilled, 'herald-node')];

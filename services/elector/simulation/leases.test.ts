@@ -281,6 +281,12 @@ describe('a record', () => {
     });
   });
 
+  test('P4: the news of a step-down waits for no timer', async () => {
+    const { world, a, b } = await threeInLine({ ttlSeconds: 60 });
+    a.call(() => candidacyOf(a).stepDown());
+    await world.until('b is named', () => newsAt(b) === 'b current', 100);
+  });
+
   test('P4.3: a leader that steps down while its etcd hangs is no longer named, long before its lease ends', async () => {
     const { world, a, b } = await threeInLine({ ttlSeconds: 60 });
     const mend = a.network.disturb(() => lost);
