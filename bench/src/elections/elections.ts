@@ -55,7 +55,10 @@ export const elections = defineBenchmark({
       const outcome = measured
         ? `taken over after ${formatMs(measured.takeoverMs)}`
         : 'a leader changed before the kill';
-      bench.log(`run ${side.length}, ${name}: ${outcome}`);
+      const run = `run ${side.length}, ${name}`;
+      bench.log(`${run}: ${outcome}`);
+      // Only a quota can starve a healthy leader.
+      if (!measured && side !== limited) bench.noteBroken([outcome], run);
     };
     const cores = bench.options.millicores / 1_000;
     for (let run = 0; run < bench.options.runs; run++) {
