@@ -22,6 +22,9 @@ export function testGroup(files) {
       setTimeout(() => {
         const open = [...new Set(process.getActiveResourcesInfo())].join(', ');
         console.error(`the tests of ${folders.join(', ')} have ended, but left open: ${open}`);
+        // That list also has idle pipes, and lacks handles that are not Node's own.
+        const { libuv } = process.report.getReport();
+        console.error(libuv.filter((handle) => handle.is_active && handle.is_referenced));
         process.exit(1);
       }, EXIT_MS).unref();
     });
