@@ -94,7 +94,7 @@ backend {{ $backend }}
   tcp-check expect ! rstring L6RSP|TOUT|No.route|unreachable
   tcp-check expect error-status L7OKC string ,UP,
   timeout check 2s
-  default-server check inter {{ $intervalMs }}ms fastinter 100ms fall 25 rise 1 tcp-ut 10s on-marked-down shutdown-sessions
+  default-server check inter {{ $intervalMs }}ms fastinter 100ms fall 10 rise 1 tcp-ut 10s on-marked-down shutdown-sessions
   {{- else }}
   option httpchk GET {{ $path }}
   http-check send hdr herald-if-ready true
