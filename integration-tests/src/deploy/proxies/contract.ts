@@ -143,6 +143,15 @@ async function flow(
   await eventually(`${count} messages`, probe, { ...(timeoutMs && { timeoutMs }) });
 }
 
+/** Adds a line to HAProxy's frontend. The streams must flow for longer than HAProxy tries to bind, which is 2 s. */
+async function flowThroughReload(stage: Stage, line: string): Promise<void> {
+  const streams = await holdStreams(stage);
+  await stage.each(async (proxy) => {
+    await proxy.reload(replacing('bind :8080', `$&\n  ${line}`));
+    await flow(streams.get(proxy), 50);
+  });
+}
+
 const untilEnded = (streams: readonly Stream[] = [], timeoutMs: number): Promise<unknown> =>
   eventually('the streams to end', () => streams.every(({ isOpen }) => !isOpen), { timeoutMs });
 
@@ -302,6 +311,17 @@ const streamRows: readonly Row[] = [
       stage.leader.service.resume();
       await stage.each((proxy) => flow(streams.get(proxy), 20));
     },
+  },
+  {
+    title: 'streams outlast a reload with a syntax error',
+    proxies: ['haproxy-http'],
+    run: (stage) => flowThroughReload(stage, 'bind'),
+  },
+  {
+    title: 'streams outlast a reload that cannot bind an address',
+    proxies: ['haproxy-http'],
+    limits: [{ of: ['haproxy-http'], named: '`fall 25`', lift: replacing('fall 10', 'fall 25') }],
+    run: (stage) => flowThroughReload(stage, 'bind 192.0.2.1:8090'),
   },
   {
     title: "operators' scripts find the leader under the names of Compose's backends",
