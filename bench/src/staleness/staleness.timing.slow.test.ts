@@ -13,7 +13,7 @@ const runsMax = 3;
 test('P4: Herald never names a former leader for longer than its limit', async ({ signal }) => {
   const bench = new BenchContext('staleness', {}, signal);
   const { etcdDown, leaderKilled, stepDown, watchedServerStopped } = events;
-  // One event for each limit. The others would double the duration.
+  // The other events share their limits with these, and would double the duration.
   let played: StalenessEvent[] = [stepDown, leaderKilled, watchedServerStopped, etcdDown];
   let breaches: readonly StalenessVerdict[] = [];
   for (let run = 1; run <= runsMax && played.length > 0; run++) {
