@@ -49,6 +49,13 @@ async function sectionOf(path: string, heading: string, commit?: string): Promis
   };
 }
 
+/** Puts the archive's Node into npm's cache, because the test's own network reaches no registry. */
+export async function cacheNodeOfArchive(): Promise<void> {
+  const pins = await readFile(join(ownBuild.folder, 'scripts/archive-node.json'), 'utf8');
+  const name = `node-linux-${process.arch}@${(JSON.parse(pins) as { version: string }).version}`;
+  await runTool('npm', ['cache', 'add', name, '--prefer-offline']);
+}
+
 /** Puts the archive into `home`, and a package with the `deploy/` of the earlier commit into `home/earlier`. */
 export async function writeOperatorFiles(home: string): Promise<void> {
   const build = ['-C', ownBuild.folder, process.execPath, 'scripts/archive.mjs'];

@@ -16,7 +16,13 @@ import { whyNoContainers } from './container.ts';
 import { callersUrl, startFleet } from './fleet.ts';
 import type { Host } from './fleet.ts';
 import { underLoad } from './load.ts';
-import { earlierCommit, earlierVersion, readInstall, readSection } from './manual.ts';
+import {
+  cacheNodeOfArchive,
+  earlierCommit,
+  earlierVersion,
+  readInstall,
+  readSection,
+} from './manual.ts';
 
 const missing =
   (await whyNoContainers()) ??
@@ -26,6 +32,7 @@ const missing =
   ((await hasCommit(earlierCommit))
     ? undefined
     : `NOT RUN, since the clone lacks ${earlierCommit}`);
+if (missing === undefined) await cacheNodeOfArchive();
 const network = missing === undefined ? ownNetwork() : undefined;
 
 test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, async (t) => {
