@@ -9,8 +9,6 @@ import { duration } from '../wording.ts';
 /** After a partition, all members must agree on the members and the leader within this time. */
 const healedWithinMs = 10_000;
 
-const partitionMs = 20 * 60_000;
-
 /** The side of a partition that is cut off from etcd and from most electors. */
 export const away: Side = 1;
 
@@ -24,23 +22,26 @@ export function sendAway(stage: Stage, shareAway: number): number[] {
 
 export const partition: Scenario = {
   summary: 'a third of the nodes is cut off for twenty minutes',
-  play: (stage) => {
-    const { simulation } = stage;
-    const gone = sendAway(stage, 1 / 3);
-    simulation.network.cut(home, away);
-    simulation.network.cut(away, home);
-    stage.log(`the network splits: ${counted(gone.length, 'node')} are cut off from the electors`);
-    stage.wait(30_000);
-    stage.change({ except: new Set(gone) });
-    changeBothSides(stage, new Set(gone));
-    stage.wait(partitionMs / 2);
-    stage.change({ except: new Set(gone) });
-    stage.wait(partitionMs / 2 - 30_000);
-    simulation.heal();
-    stage.log(`the network heals, ${duration(partitionMs)} after it split`);
-    stage.recover(healedWithinMs);
-  },
+  play: (stage) => playPartition(stage, 20 * 60_000),
 };
+
+/** @param partitionMs At least a minute. */
+export function playPartition(stage: Stage, partitionMs: number): void {
+  const { simulation } = stage;
+  const gone = sendAway(stage, 1 / 3);
+  simulation.network.cut(home, away);
+  simulation.network.cut(away, home);
+  stage.log(`the network splits: ${counted(gone.length, 'node')} are cut off from the electors`);
+  stage.wait(30_000);
+  stage.change({ except: new Set(gone) });
+  changeBothSides(stage, new Set(gone));
+  stage.wait(partitionMs / 2);
+  stage.change({ except: new Set(gone) });
+  stage.wait(partitionMs / 2 - 30_000);
+  simulation.heal();
+  stage.log(`the network heals, ${duration(partitionMs)} after it split`);
+  stage.recover(healedWithinMs);
+}
 
 /**
  * Makes changes on each side of a partition that the other side cannot see. On each side one member
