@@ -21,7 +21,7 @@ const ALLOWED = [
   { file: '/kubernetes/', reason: 'HERALD_TEST_KUBECONFIG names no Kubernetes cluster' },
   // Under cgroup v2, even root cannot limit a child of a cgroup that has processes.
   {
-    file: '/cpu-limit.test.',
+    file: '/cpu-limit.slow.test.',
     reason: 'may not create a cgroup with a CPU quota',
     applies: !existsSync('/sys/fs/cgroup/cpu'),
   },

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ElectionName } from '@herald/core';
 import { simulatedLeaseMs } from '../records.ts';
-import { play } from '../run.ts';
 import { Stage } from '../stage.ts';
 
 function formed(): Stage {
@@ -45,11 +44,6 @@ test('the check excuses a record that arrived late only until a lease after an o
   }
   stage.wait(overloadEndsMs + simulatedLeaseMs - 200 - stage.nowMs);
   assert.throws(() => stage.wait(1000), { code: 'P3', message: /holds an expired record/ });
-});
-
-test("the check excuses a link's first record after an overload", () => {
-  // In this run, a link that was measured during the overload is idle for nine more seconds.
-  assert.ifError(play({ scenario: 'overload', nodes: 16, seed: 90 }).broken);
 });
 
 test('members behind a partition do not excuse those that have a path', () => {

@@ -17,3 +17,8 @@ test('P14: so does a fleet in which many electors renew records at once', () => 
 test('P14: the scenario notices members that give up on a slow neighbour too soon', () => {
   assert.match(verdictOf(play(run, { tuning: { silenceMs: 5000 } })), /^broken .* P14: /);
 });
+
+test("the check of renewals excuses a link's first record after an overload", () => {
+  // In this run, a link that was measured during the overload is idle for nine more seconds.
+  assert.ifError(play({ ...run, seed: 90 }).broken);
+});
