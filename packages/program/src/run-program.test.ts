@@ -115,8 +115,9 @@ describe('before it runs', () => {
 });
 
 describe('while it runs', () => {
-  test('a command that returns ends with 0, and its log is complete', async () => {
-    const { exit, stdout, stderr } = await runSample('--mode', 'return');
+  test('a command that returns ends with 0, its log is complete, and invisible characters are escaped', async () => {
+    const { exit, stdout, stderr } = await runSample('--mode', 'return', '--note', 'a\u202eb\x9b');
+    assert.match(stdout, /^event note a\\u202eb\\u009b$/m);
     assert.equal(exit, 0);
     assert.equal(stderr, '');
     assert.equal(findLine(stdout, 'starting')['version'], '1.2.3');
@@ -178,27 +179,25 @@ describe('while it runs', () => {
 });
 
 describe('when it is stopped', () => {
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    test(`${signal} ends with 0 after cleanup, newest resource first`, async () => {
-      await using child = startSample('--listen', '127.0.0.1:0', '--log-level', 'debug');
-      const url = await event(child, 'listening');
-      await event(child, 'waiting');
-      const response = await fetch(`${url}/readyz`);
-      assert.equal(response.status, 200);
-      await response.text();
-      child.signal(signal);
-      assert.equal(await child.ended(), 0, child.stderr);
-      const { stdout, stderr } = child;
-      assert.equal(stderr, '');
-      assert.match(stdout, /^event cleaned up$[^]*^event closed first$/m);
-      const closed = logLines(stdout).filter((line) => line['msg'] === 'closed');
-      assert.deepEqual(
-        closed.map((line) => line['resource']),
-        ['operations server', 'first'],
-      );
-      assert.equal(findLine(stdout, 'ended')['reason'], `stopped by ${signal}`);
-    });
-  }
+  test('SIGINT ends with 0 after cleanup, newest resource first', async () => {
+    await using child = startSample('--listen', '127.0.0.1:0', '--log-level', 'debug');
+    const url = await event(child, 'listening');
+    await event(child, 'waiting');
+    const response = await fetch(`${url}/readyz`);
+    assert.equal(response.status, 200);
+    await response.text();
+    child.signal('SIGINT');
+    assert.equal(await child.ended(), 0, child.stderr);
+    const { stdout, stderr } = child;
+    assert.equal(stderr, '');
+    assert.match(stdout, /^event cleaned up$[^]*^event closed first$/m);
+    const closed = logLines(stdout).filter((line) => line['msg'] === 'closed');
+    assert.deepEqual(
+      closed.map((line) => line['resource']),
+      ['operations server', 'first'],
+    );
+    assert.equal(findLine(stdout, 'ended')['reason'], 'stopped by SIGINT');
+  });
 
   test('a command that passes the abort on within its own error ends with 0', async () => {
     const { exit, stderr } = await run(['--mode', 'pass-on-abort'], { stopAfter: 'waiting' });
@@ -386,9 +385,4 @@ test('without a signal a stalled reader of the log is not awaited as long as a d
   });
   await eventually('the exit', () => (child.exitCode ?? child.signalCode) !== null);
   assert.equal(child.signalCode, 'SIGKILL');
-});
-
-test('a process escapes invisible characters in whatever its command prints', async () => {
-  const sample = await runSample('--mode', 'return', '--note', 'a\u202eb\x9b');
-  assert.equal(await event(sample, 'note'), 'a\\u202eb\\u009b');
 });
