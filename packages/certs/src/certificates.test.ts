@@ -31,9 +31,10 @@ describe('the keys of a cluster', () => {
     return folders.flatMap(({ written }) => written);
   };
   let original: string;
+  let originalPaths: readonly string[];
   beforeAll(async () => {
     original = (await temporaryFolder('herald-keys')).path;
-    await write(0, { folder: original });
+    originalPaths = await write(0, { folder: original });
   });
   /** As a first `write()`, without the cost of new keys. */
   const copyWritten = () => cp(original, folder, { recursive: true });
@@ -59,8 +60,10 @@ describe('the keys of a cluster', () => {
   });
 
   it('are valid at once on a machine whose clock is behind, also after the CA was renewed', async () => {
+    await copyWritten();
     for (const afterMs of [0, 9 * validForMs + dayMs]) {
-      const written = (await write(afterMs)).filter((path) => /(ca|cert|etcd)\.pem$/.test(path));
+      const paths = afterMs === 0 ? originalPaths : await write(afterMs);
+      const written = paths.filter((path) => /(ca|cert|etcd)\.pem$/.test(path));
       assert.ok(written.includes('etcd-1/ca.pem') && written.includes('node/cert.pem'));
       for (const path of written) {
         const { validFrom } = await certificate(path);
@@ -70,18 +73,18 @@ describe('the keys of a cluster', () => {
   });
 
   it('have a shared folder if no elector is named, which stays when electors are named later', async () => {
-    await write(0, { electors: [] });
+    await write(0, { electors: [], etcd: [] });
     const signingKey = await read('elector', 'signing.key');
-    await write();
+    await write(0, { etcd: [] });
     assert.deepEqual((await keeper('elector')).identity, { cluster, role: 'elector' });
     assert.equal(await read('elector', 'signing.key'), signingKey);
     assert.equal(parseTrustedKeys(await read('client', 'trusted-keys.pem')).length, 3);
-    assert.deepEqual(await write(0, { electors: [] }), []);
+    assert.deepEqual(await write(0, { electors: [], etcd: [] }), []);
   });
 
   it('keep the name of an elector that is called "elector"', async () => {
-    await write(0, { electors: [parseNodeId('elector')] });
-    await write();
+    await write(0, { electors: [parseNodeId('elector')], etcd: [] });
+    await write(0, { etcd: [] });
     assert.equal((await keeper('elector')).identity.name, 'elector');
   });
 
@@ -97,6 +100,7 @@ describe('the keys of a cluster', () => {
 
   it('name an IPv6 address of etcd, and keep its folder', async () => {
     const etcd = ['fd00::a:1', '::1'];
+    await copyWritten();
     await write(0, { etcd });
     for (const host of etcd) assert.ok((await certificate(host, 'cert.pem')).checkIP(host));
     assert.deepEqual(await write(0, { etcd: [] }), []);
@@ -118,9 +122,9 @@ describe('the keys of a cluster', () => {
   });
 
   it('are readable only by their owner if they are private', async () => {
-    for (const path of await write()) {
-      const isSecret = (await read(path)).includes('PRIVATE KEY');
-      const mode = (await stat(join(folder, path))).mode & 0o777;
+    for (const path of originalPaths) {
+      const isSecret = (await readFile(join(original, path), 'utf8')).includes('PRIVATE KEY');
+      const mode = (await stat(join(original, path))).mode & 0o777;
       assert.equal(mode, isSecret ? 0o600 : 0o644, path);
     }
   });
@@ -208,8 +212,11 @@ describe('the keys of a cluster', () => {
     const message = /^--elector: that makes 65 electors, and members trust the keys of 64 at most/;
     await assert.rejects(write(0, { electors: many }), { code: 'BAD_CONFIGURATION', message });
     assert.deepEqual(await readdir(folder), []);
-    await write(0, { electors: many.slice(1), etcd: [] });
-    assert.equal(parseTrustedKeys(await read('node', 'trusted-keys.pem')).length, trustedKeysMax);
+    // One fewer gets as far as the next check, which saves issuing their certificates.
+    await mkdir(join(folder, 'e1'));
+    await writeFile(join(folder, 'e1', 'cert.key'), 'foreign');
+    await assert.rejects(write(0, { electors: many }), { message });
+    await assert.rejects(write(0, { electors: many.slice(1) }), /would be overwritten/);
   });
 
   it('can be written into existing empty folders, such as new volumes', async () => {

@@ -334,10 +334,11 @@ test("wrong options are ignored, or rejected with one of Herald's errors", async
   for (const [call, ...names] of calls) {
     const inside = names.flatMap((name) => junk.map((value: unknown) => ({ [name]: value })));
     for (const given of [...junk, ...inside]) {
-      await using kit = createTestElector({ elections });
-      await kit.grant();
+      const takesKit = call.length > 1;
+      await using kit = takesKit ? createTestElector({ elections }) : undefined;
+      await kit?.grant();
       try {
-        await call(wrong(given), kit);
+        await call(wrong(given), kit!);
       } catch (error) {
         const isOurs = /^(Elector|HeraldClient|InvalidValue|Wire)Error$/.test(
           (error as Error).name,

@@ -4,12 +4,22 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createClient } from '@herald/client';
-import { runHerald, temporaryFolder } from '@herald/testbed';
+import { runHere } from '@herald/program/test-support';
+import { temporaryFolder } from '@herald/testbed';
 import { createElector } from './index.ts';
+import { createProgram } from './program.ts';
 
 test('a wrong folder of keys is named for what it is', async () => {
   await using folder = await temporaryFolder('herald-keys');
-  await runHerald(['certs', '--out', folder.path, '--cluster', 'prod', '--etcd', 'etcd-1']);
+  await runHere(createProgram(), [
+    'certs',
+    '--out',
+    folder.path,
+    '--cluster',
+    'prod',
+    '--etcd',
+    'etcd-1',
+  ]);
   const refusedWith = (text: string) => ({
     code: 'INVALID_ARGUMENT',
     message: new RegExp(`${text}$`),
@@ -34,7 +44,7 @@ test('a wrong folder of keys is named for what it is', async () => {
     );
   }
 
-  const { exit, stderr } = await runHerald([
+  const { exit, stderr } = await runHere(createProgram(), [
     'elector',
     '--election',
     'a',

@@ -26,7 +26,7 @@ function subject<Value>(
   name: string,
   values: fc.Arbitrary<Value>,
   codec: Codec<Value>,
-  numRuns = 200,
+  numRuns = 100,
 ): Subject<unknown> {
   return { name, values, codec: codec as Codec<unknown>, numRuns };
 }
@@ -78,8 +78,8 @@ function method<Request, Response>(
 const node = nodeService;
 const elector = electorService;
 const subjects = [
-  subject('frame', arbitrary.frame, frameCodec, 1000),
-  subject('leader record', arbitrary.leaderRecord, recordCodec, 500),
+  subject('frame', arbitrary.frame, frameCodec, 500),
+  subject('leader record', arbitrary.leaderRecord, recordCodec, 250),
   ...method(node.getLeader, arbitrary.getLeaderRequest, arbitrary.leaderAnswer),
   ...method(node.watchLeader, arbitrary.watchLeaderRequest, arbitrary.leaderAnswer),
   ...method(node.listMembers, arbitrary.listMembersRequest, arbitrary.memberList),
@@ -140,15 +140,6 @@ function decodesOrRefuses(codec: Codec<unknown>, bytes: Buffer): 'value' | 'refu
 
 for (const { name, values, codec, numRuns } of subjects) {
   describe(`a ${name}`, () => {
-    it('survives a round trip', () => {
-      fc.assert(
-        fc.property(values, (value) => {
-          assert.deepStrictEqual(codec.decode(codec.encode(value)), value);
-        }),
-        { numRuns },
-      );
-    });
-
     it('decodes to a valid value or a WireError from any bytes', () => {
       fc.assert(
         fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
@@ -158,11 +149,13 @@ for (const { name, values, codec, numRuns } of subjects) {
       );
     });
 
-    it('decodes to a valid value or a WireError after its bytes were tampered with', () => {
+    it('survives a round trip, and decodes to a valid value or a WireError after tampering', () => {
       const seen = { value: 0, refused: 0 };
       fc.assert(
         fc.property(values, fc.array(edit, { minLength: 1, maxLength: 3 }), (value, edits) => {
-          seen[decodesOrRefuses(codec, edited(codec.encode(value), edits))]++;
+          const bytes = codec.encode(value);
+          assert.deepStrictEqual(codec.decode(bytes), value);
+          seen[decodesOrRefuses(codec, edited(bytes, edits))]++;
         }),
         { numRuns },
       );

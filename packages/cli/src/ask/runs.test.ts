@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { ProgramHere, runHere } from '@herald/program/test-support';
-import { runHerald, startEtcd } from '@herald/testbed';
+import { startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
 
@@ -48,7 +48,7 @@ describe('herald runs', () => {
     runHere(createProgram(), ['runs', ...words], { HERALD_INSECURE: 'true' });
 
   test('shows the same runs through an elector as directly from etcd', async () => {
-    const fromEtcd = await runHerald(['runs', 'nightly', '--etcd', etcd.endpoint]);
+    const fromEtcd = await ask('nightly', '--etcd', etcd.endpoint);
     assert.equal(fromEtcd.exit, 0, fromEtcd.stderr);
     assert.deepEqual(
       fromEtcd.stdout.split('\n').map((line) =>

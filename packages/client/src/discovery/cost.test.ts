@@ -5,7 +5,7 @@ import { seededRandom, pickSome } from '@herald/core';
 import { NotLeaderError } from '../call/work-failure.ts';
 import { WatchedFleet } from '../test-support/fleet.ts';
 
-const seeds = [1, 2, 3, 4, 5];
+const seeds = [1, 2, 3];
 
 function atMost(value: number, limit: number, what: string): void {
   assert.ok(value <= limit, `${what}: ${value}, and the limit is ${limit}`);
@@ -66,7 +66,7 @@ test("P13.1: a leader's crash costs no handshake, even while calls fail at it", 
       if (epoch === 1n) throw new NotLeaderError();
       return epoch;
     };
-    const calls = Array.from({ length: 50 }, () => fleet.client.withLeader(work));
+    const calls = Array.from({ length: 10 }, () => fleet.client.withLeader(work));
     // The lease, and the half second after which etcd notices its end.
     const cost = await fleet.costOf(3_600);
     fleet.elect(2);

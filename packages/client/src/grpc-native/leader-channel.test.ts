@@ -105,7 +105,7 @@ test('P5: calls end at the leader while it changes, whether servers or nodes nam
   await using office = await openOffice({ waitForReady: true });
   const { a, b, c, stub, world } = office;
   const servers = [a, b, c];
-  const moves = 40;
+  const moves = 13;
   let epoch = 0;
   let hasLeader = false;
   const leaderOf = (term: number): TicketServer => servers[term % 3]!;

@@ -83,9 +83,13 @@ const bodies: Record<string, (text: string) => NonNullable<RequestInit['body']>>
   'another object': (text) => [text] as never,
 };
 
+/** One body for each way in which a long one is held or read. */
+const alsoLong = ['a Buffer', 'a Blob', 'FormData', 'a web stream', 'a stream of Node'];
+
 for (const [name, bodyOf] of Object.entries(bodies)) {
   test(`a body is sent as the standard sends it: ${name}`, async () => {
-    for (const size of [0, 5, clientLimits.fetchBodyBytesMax + 1]) {
+    const long = alsoLong.includes(name) ? [clientLimits.fetchBodyBytesMax + 1] : [];
+    for (const size of [0, 5, ...long]) {
       const init = () =>
         ({ method: 'POST', body: bodyOf('x'.repeat(size)), duplex: 'half' }) as const;
       await compare(`${size} bytes`, () => [at('/'), init()]);
@@ -126,6 +130,8 @@ test('redirects are followed as the standard follows them', async () => {
     for (const to of ['/ä?b#c', `http://${other.address}/`]) {
       const url = at(`/${status}?to=${encodeURIComponent(to)}`);
       for (const redirect of ['follow', 'manual', 'error'] as const) {
+        // The target matters only if it is followed.
+        if (redirect !== 'follow' && to.startsWith('http:')) continue;
         const name = `${status} to ${to}, ${redirect}`;
         const init = { headers, redirect, body: 'order', duplex: 'half' } as const;
         await compare(`GET, ${name}`, () => [url, { headers, redirect }]);

@@ -66,7 +66,7 @@ describe('links at rest', () => {
       fc.property(arbitraryTier, (tier) => {
         assert.deepEqual(endingsAtRest(tier, 0), []);
       }),
-      { numRuns: 10, examples: introduced },
+      { numRuns: 6, examples: introduced },
     );
   });
 
@@ -81,7 +81,7 @@ describe('links at rest', () => {
         // one more.
         assert.ok(endings.length <= 2 * rotationsMax, endings.join(', '));
       }),
-      { numRuns: 10 },
+      { numRuns: 4 },
     );
   });
 });

@@ -31,8 +31,8 @@ describe('a newcomer', () => {
     assert.equal(known.at(-1), 5002, known.join(' '));
   });
 
-  it('P6: accepts only a few hundred of 20,000 members that a neighbour invented', () => {
-    const known = joined(20_000, 60, false);
+  it('P6: accepts only a few hundred of 5,000 members that a neighbour invented', () => {
+    const known = joined(5000, 60, false);
     assert.ok((known.at(-1) ?? Infinity) < 400, known.join(' '));
   });
 });

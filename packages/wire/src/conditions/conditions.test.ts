@@ -20,9 +20,10 @@ function setUp(t: TestContext) {
     logger: { info: log('info'), warn: log('warn') },
     warn: (field, text) => warnings.push(`${field}: ${text}`),
   });
-  const pass = (ms: number): void => {
+  /** @param timersMs The part of that time in which timers fire. */
+  const pass = (ms: number, timersMs = ms): void => {
     nowMs += ms;
-    t.mock.timers.tick(ms);
+    t.mock.timers.tick(timersMs);
   };
   return { conditions, lines, pass, warnings };
 }
@@ -71,7 +72,7 @@ test('a thousand elections with one condition are one item, one warning and one 
     for (const election of elections)
       conditions.set('HISTORY_NOT_WRITTEN', { election, text: 'no' });
   });
-  pass(60_000);
+  pass(60_000, 3_000);
   assert.deepEqual(
     conditions.list().map((each) => each.elections),
     [elections],

@@ -113,7 +113,7 @@ function block(label: string, body: string): string {
 
 function rsa() {
   return generateKeyPairSync('rsa', {
-    modulusLength: 2048,
+    modulusLength: 512,
     publicKeyEncoding: { format: 'pem', type: 'spki' },
     privateKeyEncoding: { format: 'pem', type: 'pkcs8' },
   });

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { credentials, status } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import { parseElectionName } from '@herald/core';
-import { heraldWith, runHere } from '@herald/program/test-support';
+import { heraldWith, ProgramHere, runHere } from '@herald/program/test-support';
 import {
   eventually,
   listenOnLoopback,
@@ -27,7 +27,12 @@ function run(argv: readonly string[]): Promise<EndedProgram> {
 const base = ['node', '--cluster', 'main-tests', '--listen', '127.0.0.1:0'];
 
 test('a node starts, joins, answers, and serves HTTP', async () => {
-  await using first = startHerald([...base, '--id', 'node-a']);
+  await using first = new ProgramHere(heraldWith(nodeCommand), [
+    ...base,
+    '--insecure',
+    '--id',
+    'node-a',
+  ]);
   const { address, nodeId } = await first.logged('node ready');
   assert.equal(nodeId, 'node-a');
   await using second = startHerald([

@@ -1,10 +1,10 @@
 /** An operator chooses the leader with `herald step-down`, `pause` and `resume`. */
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { electorCommand } from '@herald/elector/command';
-import { heraldWith, ProgramHere } from '@herald/program/test-support';
-import { eventually, patienceMs, runHerald, startEtcd } from '@herald/testbed';
+import { ProgramHere, runHere } from '@herald/program/test-support';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EndedProgram, EtcdServer } from '@herald/testbed';
+import { createProgram } from '../program.ts';
 
 let etcd: EtcdServer;
 const electors: ProgramHere[] = [];
@@ -12,7 +12,7 @@ const electors: ProgramHere[] = [];
 let join: readonly string[] = [];
 
 async function startElector(id: string): Promise<ProgramHere> {
-  const elector = new ProgramHere(heraldWith(electorCommand), [
+  const elector = new ProgramHere(createProgram(), [
     ...[
       'elector',
       '--insecure',
@@ -40,16 +40,23 @@ after(async () => {
   await etcd[Symbol.asyncDispose]();
 });
 
+const run = (...words: readonly string[]): Promise<EndedProgram> =>
+  runHere(createProgram(), [...words, '--insecure', ...join]);
+
 /** Retries a command. It is refused without effect until the asked member has heard of the member that it names. */
 async function untilDone(...words: readonly string[]): Promise<EndedProgram> {
   const errors = new Set<string>();
   try {
-    return await eventually(`herald ${words.join(' ')}`, async () => {
-      // An order that times out may still take effect, and would then be refused for ever.
-      const outcome = await runHerald([...words, ...join, '--timeout', `${patienceMs}ms`]);
-      errors.add(outcome.stderr);
-      return outcome.exit === 0 && outcome;
-    });
+    return await eventually(
+      `herald ${words.join(' ')}`,
+      async () => {
+        // An order that times out may still take effect, and would then be refused for ever.
+        const outcome = await run(...words, '--timeout', `${patienceMs}ms`);
+        errors.add(outcome.stderr);
+        return outcome.exit === 0 && outcome;
+      },
+      { pollMs: 500 },
+    );
   } catch (cause) {
     throw new Error(`the command printed:\n${[...errors].join('\n')}`, { cause });
   }
@@ -63,7 +70,7 @@ it('P1: after "herald step-down --to" the named elector leads, and no other lead
   const [second, third] = [await startElector('second'), await startElector('third')];
 
   const words = ['step-down', '--election', 'payments', '--to'];
-  const nobody = await runHerald([...words, 'nobody', ...join]);
+  const nobody = await run(...words, 'nobody');
   assert.equal(nobody.exit, 1);
   assert.match(nobody.stderr, /refused: .*nobody is not on standby/);
 
