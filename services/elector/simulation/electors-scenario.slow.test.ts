@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from './simulate.ts';
 
-test('P1, P2, P4, P6, P11, P12: 20 seeds of random faults break no rule', async () => {
-  assert.match(await simulate('--seed', '11', '--seeds', '20'), /\n20 runs, 0 broken\n$/);
+test('P1, P2, P4, P6, P11, P12, P15: 30 seeds of random faults break no rule', async () => {
+  assert.match(await simulate('--seeds', '30'), /\n30 runs, 0 broken\n$/);
 });
 
 test('the same seed gives the same run', async () => {

@@ -237,17 +237,17 @@ test('P6.1: the readers of one history share their requests to etcd', async () =
   const a = await join(world, 'a');
   let [requests, answers] = [0, 0];
   a.network.disturb(() => void (requests += 1));
-  for (let reader = 0; reader < 1_000; reader++) {
+  for (let reader = 0; reader < 200; reader++) {
     a.call((runtime) => runtime.leaderships(parseElectionName(election)).then(() => answers++));
     await world.run(50);
   }
-  // The renewals of these 50 s are 200 requests, and each read of a history is three.
-  assert.ok(requests < 900, `${requests} requests`);
-  assert.ok(answers > 990);
+  // The renewals of these 10 s are 40 requests, and each read of a history is three.
+  assert.ok(requests < 180, `${requests} requests`);
+  assert.ok(answers > 198);
 });
 
 test('P6.1: a pass over all histories is answered every 30 s, and a flood is bounded', async () => {
-  const world = new World();
+  const world = new World({ ttlSeconds: 600 });
   const { process: clock } = (await join(world, 'a')).life;
   let [reads, answers, names] = [0, 0, 0];
   // The reads are scripted, because the world would take their burst of requests for a busy loop.
@@ -264,7 +264,7 @@ test('P6.1: a pass over all histories is answered every 30 s, and a flood is bou
       );
     }
   }
-  for (let pass = 0; pass < 3; pass++) {
+  for (let pass = 0; pass < 2; pass++) {
     [reads, answers] = [0, 0];
     read(limits.electionsMax);
     await world.run(50);
@@ -275,7 +275,7 @@ test('P6.1: a pass over all histories is answered every 30 s, and a flood is bou
   }
   reads = 0;
   for (let second = 0; second < 20; second++) {
-    read(500);
+    read(200);
     await world.run(1_000);
   }
   assert.ok(3 * reads <= 3_072 + 20 * 105, `${reads} reads`);

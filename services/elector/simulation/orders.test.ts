@@ -259,3 +259,14 @@ test('what a check has set aside is kept until the run begins, and released if a
   assert.deepEqual(runsAtRelease, [2, 2]);
   assert.ok(candidacyOf(a.machine).isLeader());
 });
+
+test('P11.8: a leader does not sleep until a due time of a clock that has since been set back', async () => {
+  const { world, a } = await running(100);
+  const { process: clock } = a.machine.life;
+  const stepMs = 8 * 3_600_000;
+  clock.stepDay(stepMs);
+  await world.until('a run under the wrong clock', () => a.runs.length === 2);
+  await world.run(1_000);
+  clock.stepDay(-stepMs);
+  await world.until('its report', () => candidacyOf(a.machine).trouble.includes('in the future'));
+});

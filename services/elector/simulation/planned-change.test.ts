@@ -119,6 +119,15 @@ test('P12: a hand-over by priority waits for the loop', async () => {
 });
 
 describe('P12.1: a run', () => {
+  test('has its result recorded before other work is told to stop', async () => {
+    const { world, a, results } = await running((_, { sleep }) => sleep(1_000));
+    const { signal } = candidacyOf(a).term!.open;
+    a.network.disturb((call) => (writes(call) ? { requestMs: 200 } : undefined));
+    a.call(changes['a step-down']!);
+    await world.until('the signal', () => signal.aborted);
+    assert.deepEqual(results(), ['ok']);
+  });
+
   test('gets the time that finishTimeoutMs allows, and no other run is claimed meanwhile', async () => {
     const { a, results, successionMs } = await running((_, { sleep }) => sleep(60_000), {
       finishTimeoutMs: 3_600_000,

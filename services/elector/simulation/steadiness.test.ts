@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
+import { checkCostOfSlowEtcd, costOf, slowDown } from './cost.ts';
 import { clusterPath } from './lines.ts';
 import { endpoints } from './machine.ts';
 import type { Machine } from './machine.ts';
@@ -17,23 +18,10 @@ function readsValues(call: Call): boolean {
   return reads(call) && first?.request_range?.revision !== undefined;
 }
 
-function slowDown({ machines }: World, replyMs: number, forMs?: number): void {
-  for (const { network } of machines) network.disturb(() => ({ replyMs }), forMs);
-}
-
 async function keepsLeading(world: World, machine: Machine, forMs: number): Promise<boolean> {
   const { isLeader } = candidacyOf(machine).currentLeadership()!;
   await world.run(forMs);
   return isLeader();
-}
-
-async function costOf(world: World, forMs: number) {
-  const sum = (field: 'dialled' | 'open'): number =>
-    world.machines.reduce((all, { network }) => all + network.connections[field], 0);
-  const [calls, dials] = [world.checks.figures.calls, sum('dialled')];
-  await world.run(forMs);
-  const perSecond = ((world.checks.figures.calls - calls) * 1_000) / forMs;
-  return { perSecond, dials: sum('dialled') - dials, open: sum('open') };
 }
 
 describe('a leader', () => {
@@ -186,23 +174,8 @@ describe('the cost', () => {
     assert.equal((await costOf(world, 6_000)).dials, 0);
   });
 
-  test('P15.3: 100 electors at a slow etcd open their spares once, and then send twice as much', async (t) => {
-    const world = new World();
-    await join(world, 'a');
-    for (let n = 1; n < 100; n++) world.add(`e${n}`);
-    await world.run(3_000);
-    const rest = await costOf(world, 1_000);
-    slowDown(world, 700, 8_000);
-    const [onset, , lasting] = [
-      await costOf(world, 2_000),
-      await costOf(world, 4_000),
-      await costOf(world, 2_000),
-    ];
-    t.diagnostic(JSON.stringify({ rest, onset, lasting }));
-    assert.ok(onset.perSecond <= 6 * rest.perSecond && onset.dials <= 200);
-    assert.ok(lasting.perSecond <= 2 * rest.perSecond);
-    assert.deepEqual([lasting.dials, lasting.open], [0, 100]);
-  });
+  test('P15.3: five electors at a slow etcd open their spares once, and then send twice as much', (t) =>
+    checkCostOfSlowEtcd(t, 5));
 });
 
 describe('P15.4: the log', () => {

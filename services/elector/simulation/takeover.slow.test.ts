@@ -98,3 +98,10 @@ test('P13.8: the history is written after a takeover, and not during it', async 
   await world.until('b turns to the history', () => ledAtFirstRead !== undefined, 15_000);
   assert.equal(ledAtFirstRead, 101);
 });
+
+test('P4.3: another elector vouches for a successor that falls silent in the middle of its takeover', async () => {
+  const { b, led, vouched, world } = await takeover();
+  await world.until('b leads five elections', () => led() === 5, 15_000);
+  b.life.process.pause(1_500, true);
+  await world.until('c vouches for the rest', () => vouched().length >= 96, 700);
+});

@@ -11,13 +11,6 @@ test('P13.9: a successor begins many leaderships before it publishes more than o
   await world.until('b has published all', () => announced() === 101, 10);
 });
 
-test('P4.3: another elector vouches for a successor that falls silent in the middle of its takeover', async () => {
-  const { b, led, vouched, world } = await takeover();
-  await world.until('b leads five elections', () => led() === 5, 15_000);
-  b.life.process.pause(1_500, true);
-  await world.until('c vouches for the rest', () => vouched().length >= 96, 700);
-});
-
 test('P13.10: a leader whose renewals are late is vouched for only when none of its records arrives any more', async (t) => {
   const { b, led, vouched, world } = await takeover();
   const { gossip } = b.life;
