@@ -16,6 +16,7 @@ const PROGRAMS = [
   'integration-tests/dist/wiring/at-rest-program',
   'packages/program/dist/test-support/sample-process',
   'services/elector/dist/index',
+  'services/elector/dist/memory/index',
   'services/elector/dist/test-support/leading-program',
   'services/elector/dist/test-support/signalled-program',
 ];

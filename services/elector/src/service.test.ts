@@ -200,10 +200,14 @@ test('Status reports another elector with the same id, but not a key left from b
     [second, first],
   ] as const) {
     const expected = `another elector has the id a, too, and answers at ${other.address}`;
-    await eventually('it tells of the other one', async () => {
-      const [own] = (await statusOf(asked.address)).elections;
-      return own?.trouble === expected && own.candidates === 2;
-    });
+    await eventually(
+      'it tells of the other one',
+      async () => {
+        const [own] = (await statusOf(asked.address)).elections;
+        return own?.trouble === expected && own.candidates === 2;
+      },
+      { pollMs: 1_000 },
+    );
     assert.equal(asked.election(election).trouble, '', 'it is as ready as without');
   }
   // Twins cannot link, so either may also count as isolated.
@@ -213,7 +217,9 @@ test('Status reports another elector with the same id, but not a key left from b
       .filter((code) => code !== 'ISOLATED');
   assert.deepEqual(await listed(), ['TWIN']);
   await second.close();
-  await eventually('the twin has gone', async () => (await listed())?.length === 0);
+  await eventually('the twin has gone', async () => (await listed())?.length === 0, {
+    pollMs: 500,
+  });
 });
 
 test('StepDown hands over, and Status reports it', async () => {

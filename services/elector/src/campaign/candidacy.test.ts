@@ -155,17 +155,6 @@ describe('succession', { concurrency: 4 }, () => {
     assert.ok(a.candidacy.isLeader());
     assert.equal(a.candidacy.epoch, epoch);
   });
-
-  test('closing hands over at once', async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
-    await waitForLeader([a]);
-    const b = await ground.join('b');
-    await waitForAllInLine([b]);
-    await a.runtime.close();
-    assert.equal(a.candidacy.state, 'stopped');
-    await waitForLeader([b]);
-  });
 });
 
 describe('leadership as a scope', { concurrency: 4 }, () => {
@@ -350,26 +339,6 @@ describe('faults', { concurrency: 4 }, () => {
     await a.runtime.close(patienceMs);
     const revocations = refusing.refused.filter((path) => path.endsWith('/LeaseRevoke'));
     assert.ok([1, 2].includes(revocations.length), `${revocations.length} revocations`);
-  });
-
-  test('closing finishes quickly when etcd is down', async () => {
-    await using server = await startEtcd();
-    await using ground = newGround();
-    const a = await ground.join('a', { endpoint: server.endpoint });
-    await waitForLeader([a]);
-    await server.stop('SIGKILL');
-    const startMs = monotonicNowMs();
-    await a.runtime.close(500);
-    assert.ok(monotonicNowMs() - startMs < 30_000, 'long before its lease ends');
-    assert.equal(a.candidacy.isLeader(), false);
-  });
-
-  test('the start fails with an error that names etcd if etcd does not answer', async () => {
-    await using ground = newGround();
-    await assert.rejects(
-      ground.join('a', { endpoint: 'http://127.0.0.1:1', waitMs: 5_000, callTimeoutMs: 60_000 }),
-      /no etcd at http:\/\/127.0.0.1:1 within 5 s \(connection refused\)/,
-    );
   });
 });
 

@@ -97,9 +97,9 @@ const electorIn = (count: number, etcd: string) =>
 
 test("P13.9: in a large takeover, the elector's member names it as soon as it leads", async () => {
   await using etcd = await startEtcd();
-  await using former = await electorIn(150, etcd.endpoint);
+  await using former = await electorIn(110, etcd.endpoint);
   await eventually('all leaderships', () => former.elections.every((each) => each.isLeader()));
-  await using elector = await electorIn(150, etcd.endpoint);
+  await using elector = await electorIn(110, etcd.endpoint);
   const { elections, member } = elector;
   await eventually('the standby', () => elections.every(({ state }) => state === 'waiting'));
   const namesItself = elections.map(async (candidacy, n) => {

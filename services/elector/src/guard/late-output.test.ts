@@ -176,13 +176,12 @@ for (const protocol of protocols) {
       test(`data that is dropped ${when} gets no more success than in plain Node`, async () => {
         const wrong: string[] = [];
         for (const [name, by, wait] of writes) {
-          const plain = await play(moment, wait, { hasBegun, isGuarded: false });
           const guarded = await play(moment, wait, { hasBegun });
-          const allowed: Outcome[] = ['error'];
+          if (guarded === 'error' || (guarded === 'silence' && by === 'event')) continue;
+          const plain = await play(moment, wait, { hasBegun, isGuarded: false });
           // Node may have answered a call from before the cut by itself.
-          if (by !== 'callback' || when.includes('backlog')) allowed.push(plain);
-          if (by === 'event') allowed.push('silence');
-          if (!allowed.includes(guarded)) wrong.push(`${name}: ${guarded}, in plain Node ${plain}`);
+          if (guarded === plain && (by !== 'callback' || when.includes('backlog'))) continue;
+          wrong.push(`${name}: ${guarded}, in plain Node ${plain}`);
         }
         assert.deepEqual(wrong, []);
       });

@@ -422,9 +422,9 @@ describe('P12.9: after the cut', () => {
 
 async function newWebSocketLeader({ tls = false, perMessageDeflate = false } = {}) {
   const leader = await newLeader();
-  const authority = await CertificateAuthority.create();
-  const { cert, key } = await authority.issue({ hosts: ['127.0.0.1'] });
-  const server = tls ? createTlsServer({ cert, key }) : createServer();
+  const authority = tls ? await CertificateAuthority.create() : undefined;
+  const issued = await authority?.issue({ hosts: ['127.0.0.1'] });
+  const server = issued ? createTlsServer({ cert: issued.cert, key: issued.key }) : createServer();
   const sockets = new WebSocketServer({ noServer: true, perMessageDeflate });
   const guarded = leader.guard.middleware();
   server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
@@ -434,7 +434,7 @@ async function newWebSocketLeader({ tls = false, perMessageDeflate = false } = {
   });
   const url = `${tls ? 'wss' : 'ws'}://${await listen(server)}`;
   const open = async () => {
-    const caller = new WebSocket(url, { ca: authority.ca });
+    const caller = new WebSocket(url, { ca: authority?.ca });
     disposals.push(() => caller.terminate());
     const said: string[] = [];
     caller.on('message', (data: Buffer) => said.push(data.toString()));

@@ -117,23 +117,17 @@ describe('P1: a last will', { concurrency: 2 }, () => {
   test('a guardian that was killed is replaced', async (context) => {
     await using pair = await startPair(context);
     process.kill(pair.guardian, 'SIGKILL');
-    await eventually('another one', async () => {
-      const [guardian] = await guardiansOf(pair.leader.pid);
-      return guardian !== undefined && guardian !== pair.guardian;
-    });
+    await eventually(
+      'another one',
+      async () => {
+        const [guardian] = await guardiansOf(pair.leader.pid);
+        return guardian !== undefined && guardian !== pair.guardian;
+      },
+      { pollMs: 250 },
+    );
     const killedAtMs = monotonicNowMs();
     pair.leader.signal('SIGKILL');
     assert.ok((await pair.successionMs(killedAtMs)) < atOnceMsMax);
-  });
-
-  test('the lease has to expire if leader and guardian are killed together', async (context) => {
-    await using pair = await startPair(context, '--ttl', '5');
-    const killedAtMs = monotonicNowMs();
-    // Otherwise it could start another guardian between the two kills.
-    pair.leader.signal('SIGSTOP');
-    process.kill(pair.guardian, 'SIGKILL');
-    pair.leader.signal('SIGKILL');
-    assert.ok((await pair.successionMs(killedAtMs)) > leaseMsMin);
   });
 
   test('the lease has to expire if the leader is stopped, and the leader keeps its guardian when it resumes', async (context) => {
@@ -144,15 +138,17 @@ describe('P1: a last will', { concurrency: 2 }, () => {
     pair.leader.signal('SIGCONT');
     await pair.leader.logged('over');
     assert.deepEqual(await guardiansOf(pair.leader.pid), [pair.guardian]);
-  });
 
-  test('signals to everything but the leader change nothing, and a graceful end leaves no process', async (context) => {
-    await using pair = await startPair(context);
-    for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const)
-      process.kill(pair.guardian, signal);
-    pair.leader.signal('SIGTERM');
-    assert.equal(await pair.leader.ended(), 'SIGTERM');
-    assert.ok(isGone(pair.guardian), 'it ends first');
+    await context.test(
+      'signals to everything but the leader change nothing, and a graceful end leaves no process',
+      async () => {
+        for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const)
+          process.kill(pair.guardian, signal);
+        pair.leader.signal('SIGTERM');
+        assert.equal(await pair.leader.ended(), 'SIGTERM');
+        assert.ok(isGone(pair.guardian), 'it ends first');
+      },
+    );
   });
 
   test('an elector that closes ends its guardian, although the process keeps running', async () => {

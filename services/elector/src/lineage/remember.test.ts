@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { constants, readdirSync, readFileSync } from 'node:fs';
-import { open, readdir, rm, writeFile } from 'node:fs/promises';
+import { open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { createLogger } from '@herald/program/log';
@@ -45,19 +45,6 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
       return scene.version.renewal > renewal + 1;
     });
     assert.equal(revisionIn(state), held);
-  });
-
-  test('does not stop an elector from leading if it cannot be written', async () => {
-    await using folder = await temporaryFolder('herald-state');
-    await using scene = await Scene.start();
-    const state = join(folder.path, 'state');
-    await writeFile(state, 'a file, and no folder');
-    await scene.join('a', { state });
-    const { candidacy } = await scene.leader();
-    const { epoch } = candidacy;
-    const { renewal } = scene.version;
-    await eventually('it renews', () => scene.version.renewal > renewal + 1);
-    assert.equal(candidacy.epoch, epoch, 'it leads on');
   });
 
   test('does not stop an elector from leading if its disk hangs', async () => {

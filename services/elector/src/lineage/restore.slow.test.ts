@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { createLogger } from '@herald/program/log';
+import { takeFreePorts } from '@herald/testbed';
 import { Conditions } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
@@ -109,4 +110,37 @@ test('P2.4: an elector warns once if etcd refuses Status, and not otherwise', as
   const warnings = lines.filter((line) => line.includes('etcd refuses Status'));
   assert.equal(warnings.length, mark.includes('surplus') ? 0 : 1);
   assert.equal(lapsed.length, warnings.length);
+});
+
+test('P2: after the lineage was raised, no revision of the lost history counts for an elector that ran through it', async () => {
+  await using scene = await Scene.start();
+  const a = await scene.join('a');
+  await scene.leader();
+  const snapshot = await scene.etcd.snapshot();
+  await scene.etcd.advance(100);
+  // Its last epoch, and the last deletion that it has seen, are far ahead of the snapshot.
+  await scene.stepDownPast(100n);
+  await scene.etcd.restore(snapshot);
+  await scene.untilAllRefuse(/it belongs to cluster|marked by/);
+  await scene.raise(a);
+  await scene.leader();
+  const { epoch } = a.candidacy;
+  assert.ok(epoch < 100n, `it waited for etcd to reach its former epoch, and has ${epoch}`);
+
+  await scene.stepDownPast(epoch);
+  const raised = scene.gossip.published.filter(({ version }) => version.lineage === 1);
+  assert.ok(raised.some(({ kind }) => kind === 'vacancy'));
+  assert.ok(raised.every(({ version }) => version.sequence < 100n));
+});
+
+test('a raise succeeds at an elector that has dead endpoints, wherever it is in its list', async () => {
+  await using scene = await Scene.start();
+  const moreEndpoints = (await takeFreePorts(6)).map((port) => `http://127.0.0.1:${port}`);
+  const a = await scene.join('a', { moreEndpoints, random: () => 0 });
+  await scene.leader();
+  await scene.etcd.restore(await scene.etcd.snapshot());
+  await scene.untilAllRefuse(/it belongs to cluster|marked by/);
+  // Each of its own reads at the living endpoint sends it on to the dead ones.
+  assert.equal((await scene.raise(a)).raisedTo, 1);
+  await scene.leader();
 });

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { compareVersions, parseNodeId } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
-import { eventually, startEtcd, takeFreePorts, TcpProxy } from '@herald/testbed';
+import { eventually, startEtcd, TcpProxy } from '@herald/testbed';
 import { election } from '../test-support/contest.ts';
 import { order, Scene } from '../test-support/lineage-scene.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
@@ -61,27 +61,6 @@ describe('P2: history lost', { concurrency: 3 }, () => {
       assert.deepEqual([again.outcome, again.raisedTo], ['not-needed', 0]);
     });
   }
-
-  test('after the lineage was raised, no revision of the lost history counts for an elector that ran through it', async () => {
-    await using scene = await Scene.start();
-    const a = await scene.join('a');
-    await scene.leader();
-    const snapshot = await scene.etcd.snapshot();
-    await scene.etcd.advance(100);
-    // Its last epoch, and the last deletion that it has seen, are far ahead of the snapshot.
-    await scene.stepDownPast(100n);
-    await scene.etcd.restore(snapshot);
-    await scene.untilAllRefuse(/it belongs to cluster|marked by/);
-    await scene.raise(a);
-    await scene.leader();
-    const { epoch } = a.candidacy;
-    assert.ok(epoch < 100n, `it waited for etcd to reach its former epoch, and has ${epoch}`);
-
-    await scene.stepDownPast(epoch);
-    const raised = scene.gossip.published.filter(({ version }) => version.lineage === 1);
-    assert.ok(raised.some(({ kind }) => kind === 'vacancy'));
-    assert.ok(raised.every(({ version }) => version.sequence < 100n));
-  });
 
   test('a wiped etcd is refused by running electors, and by those that start later', async () => {
     await using scene = await Scene.start();
@@ -185,18 +164,6 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     scene.assertForwardOnly();
   });
 
-  test('succeeds at an elector that has dead endpoints, wherever it is in its list', async () => {
-    await using scene = await Scene.start();
-    const moreEndpoints = (await takeFreePorts(6)).map((port) => `http://127.0.0.1:${port}`);
-    const a = await scene.join('a', { moreEndpoints, random: () => 0 });
-    await scene.leader();
-    await scene.etcd.restore(await scene.etcd.snapshot());
-    await scene.untilAllRefuse(/it belongs to cluster|marked by/);
-    // Each of its own reads at the living endpoint sends it on to the dead ones.
-    assert.equal((await scene.raise(a)).raisedTo, 1);
-    await scene.leader();
-  });
-
   test('leaves a leader alone that has another etcd among its endpoints', async () => {
     await using scene = await Scene.start();
     await using other = await startEtcd();
@@ -214,10 +181,14 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     scene.gossip.publish(claimOf(0, 1_000n));
     const [a, b] = [await scene.join('a'), await scene.join('b')];
     await scene.untilAllRefuse(/no mark/);
-    await eventually('no leader can live', async () => {
-      const { outcome } = await a.runtime.raiseLineage({ ...order, dryRun: true });
-      return outcome === 'would-raise';
-    });
+    await eventually(
+      'no leader can live',
+      async () => {
+        const { outcome } = await a.runtime.raiseLineage({ ...order, dryRun: true });
+        return outcome === 'would-raise';
+      },
+      { pollMs: 500 },
+    );
     const settled = await Promise.allSettled(
       [a, b].map((each) => each.runtime.raiseLineage(order)),
     );

@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { runInNewContext } from 'node:vm';
+import { bundled } from '@herald/testbed';
 import { Elector } from '../elector.ts';
 import { compareTokens, leaderGuard } from '../guard/index.ts';
 import { createTestElector } from './index.ts';
@@ -209,7 +210,7 @@ test('an invalid argument from the test is refused by its name', async () => {
 
 test('an elector that leads and has a job lets its process end', async () => {
   const program = `
-    import { createTestElector } from '${import.meta.resolve('./index.js')}';
+    import { createTestElector } from '${bundled(new URL('index.js', import.meta.url)).href}';
     const kit = createTestElector({ elections: ['a'] });
     kit.elector.election('a').schedule('* * * * *', () => console.log('ran'));
     await kit.grant();

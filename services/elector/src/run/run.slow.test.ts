@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually, startEtcd, startHerald } from '@herald/testbed';
+import { eventually, runHerald, startEtcd, startHerald } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import {
   escaping,
@@ -130,5 +130,63 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     await only.logged('ended in good order');
     await own.resume();
     await eventually('its second life', () => lives(only) === 2);
+  });
+
+  test('with --standby it starts early, and a signal or a file tells it when it leads', async () => {
+    const file = join(scene.folder, 'leads');
+    const waiting = [
+      'sh',
+      '-c',
+      'trap "echo leads" USR2; echo "runs 0"; while :; do sleep 0.1; done',
+    ];
+    const { inLine, run } = scene.newElection(waiting);
+    await using first = run('a', '--standby', file);
+    await eventually('the file', () => existsSync(file));
+    assert.match(
+      await readFile(file, 'utf8'),
+      /^HERALD_ELECTION=payments\nHERALD_LINEAGE=0\nHERALD_EPOCH=\d+\n$/,
+    );
+    await using next = run('b', '--standby', 'SIGUSR2');
+    await runs(next);
+    await inLine(2);
+    first.signal('SIGTERM');
+    await next.logged('leads');
+    await first.ended();
+    assert.ok(!existsSync(file), 'it leads no more');
+  });
+
+  test('status reports a command that keeps failing after 2 s, and its elector keeps leading', async (t) => {
+    const options = [
+      '--insecure',
+      '--etcd',
+      scene.etcd.endpoint,
+      '--listen',
+      '127.0.0.1:0',
+      '--restart',
+    ];
+    const command = ['--', 'sh', '-c', 'sleep 2; exit 3'];
+    const run = startHerald([
+      'run',
+      '--id',
+      'a',
+      '--election',
+      'slow',
+      '--log-level',
+      'info',
+      ...options,
+      ...command,
+    ]);
+    t.after(() => run[Symbol.asyncDispose]());
+    const address = String((await run.logged('elector ready'))['address']);
+    await eventually(
+      'two failures',
+      () => run.lines.filter(({ msg }) => msg === 'command ended').length >= 2,
+    );
+    await eventually('the report', async () => {
+      const { stdout } = await runHerald(['status', '--insecure', '--join', address]);
+      return stdout
+        .replace(/\s+/g, ' ')
+        .includes('a stands for slow, but its command is crash-looping (exit code 3');
+    });
   });
 });

@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { silentLogger } from '@herald/program/log';
-import { eventually, runHerald, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
+import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import type { GuardedGroup } from '../last-will/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
@@ -245,28 +245,14 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     await eventually('it leads again', () => candidacy.isLeader() && candidacy.trouble === '');
   });
 
-  test('status reports a command that keeps failing after 2 s, and its elector keeps leading', async (t) => {
-    const options = ['--insecure', '--etcd', etcd.endpoint, '--listen', '127.0.0.1:0', '--restart'];
-    const command = ['--', 'sh', '-c', 'sleep 2; exit 3'];
-    const run = startHerald([
-      'run',
-      '--id',
-      'a',
-      '--election',
-      'slow',
-      '--log-level',
-      'info',
-      ...options,
-      ...command,
-    ]);
-    t.after(() => run[Symbol.asyncDispose]());
-    const address = String((await run.logged('elector ready'))['address']);
-    await eventually('the report', async () => {
-      const { stdout } = await runHerald(['status', '--insecure', '--join', address]);
-      return stdout
-        .replace(/\s+/g, ' ')
-        .includes('a stands for slow, but its command is crash-looping (exit code 3');
-    });
+  test('a command that keeps failing after 2 s is reported, and gets no pause', async (t) => {
+    const { candidacy, start } = await newLeader(t);
+    await start(`echo $$ >"$0/pid"; sleep 2; exit 3`, { restart: true });
+    const { text } = await eventually('the report', () =>
+      candidacy.conditions.list().find(({ code }) => code === 'CRASH_LOOP'),
+    );
+    assert.match(text, /crash-looping \(exit code 3 within/);
+    assert.equal(candidacy.trouble, '');
   });
 
   test('a command that has just started gets time to install its handler for --standby', async (t) => {

@@ -1,5 +1,6 @@
 /** Electors around an etcd that loses its history. */
 import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
 import { compareVersions, parseNodeId } from '@herald/core';
 import type { Version } from '@herald/core';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
@@ -89,7 +90,10 @@ export class Scene implements AsyncDisposable {
   raise(contestant: Contestant): Promise<RaiseAnswer> {
     return eventually('the lineage is raised', async () => {
       const answer = await contestant.runtime.raiseLineage(order);
-      return answer.outcome !== 'leader-lives' && answer;
+      if (answer.outcome !== 'leader-lives') return answer;
+      // Each attempt opens a connection to every endpoint.
+      await delay(Math.min(answer.waitMs, 1_000));
+      return false;
     });
   }
 

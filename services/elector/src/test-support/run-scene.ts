@@ -66,16 +66,6 @@ export const escaping = [
    set -m
    sh -c 'trap "" TERM; echo "runs $HERALD_EPOCH"; exec sleep 600' & wait`,
 ];
-export const python = [
-  'python3',
-  '-uc',
-  `import fcntl, os, sys, time
-lock = open(sys.argv[1], 'w')
-try: fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-except OSError: sys.exit(print('overlap'))
-print('runs', os.environ['HERALD_EPOCH'])
-time.sleep(600)`,
-];
 
 /** An etcd and a folder for the elections of one test file. */
 export class RunScene implements AsyncDisposable {

@@ -1,10 +1,5 @@
-/**
- * Polls the electors of one process for `isLeader()`, on one clock. Counts the moments at which
- * more than one leads.
- */
+/** Follows the electors of one process, and counts the leaderships that begin while another elector leads. */
 import type { Contestant } from './contest.ts';
-
-const sampleIntervalMs = 1;
 
 export interface LeaderCheck extends AsyncDisposable {
   readonly overlaps: number;
@@ -13,28 +8,24 @@ export interface LeaderCheck extends AsyncDisposable {
 }
 
 export function checkOneLeader(contestants: readonly Contestant[]): LeaderCheck {
-  const wasLeading = new Map<string, boolean>();
-  const stops = new Map<string, number>();
+  const disposed = new AbortController();
+  const terms: { readonly name: string; readonly isLeader: () => boolean }[] = [];
   let overlaps = 0;
-  const sample = (): void => {
-    const leading = contestants.filter(({ candidacy }) => candidacy.isLeader());
-    if (leading.length > 1) overlaps++;
-    for (const contestant of contestants) {
-      const { name } = contestant;
-      const isLeading = leading.includes(contestant);
-      if (!isLeading && wasLeading.get(name) === true) stops.set(name, (stops.get(name) ?? 0) + 1);
-      wasLeading.set(name, isLeading);
+  const follow = async ({ candidacy, name }: Contestant): Promise<void> => {
+    for await (const { open } of candidacy.terms(disposed.signal)) {
+      if (terms.some(({ isLeader }) => isLeader())) overlaps++;
+      terms.push({ name, isLeader: open.isLeader });
     }
   };
-  const timer = setInterval(sample, sampleIntervalMs);
+  const following = Promise.all(contestants.map(follow));
   return {
     get overlaps() {
       return overlaps;
     },
-    interruptions: (name) => stops.get(name) ?? 0,
-    [Symbol.asyncDispose]: () => {
-      clearInterval(timer);
-      return Promise.resolve();
+    interruptions: (name) => terms.filter((each) => each.name === name && !each.isLeader()).length,
+    [Symbol.asyncDispose]: async () => {
+      disposed.abort();
+      await following;
     },
   };
 }
