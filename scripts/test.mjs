@@ -25,13 +25,14 @@ import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import { buildIfOutdated, isUpToDate, packageStep } from './build-step.mjs';
 import { built, ciScriptOf, ciScripts, hasAny, testFiles } from './test-files.mjs';
 import { withoutPasses } from './test-progress.mjs';
+import { withSourceStacks } from './test-stacks.mjs';
 import { TestSummary } from './test-summary.mjs';
 
 /**
  * How many files run at a time. Most files are idle half of the time or more. Slow ones start whole clusters and
  * compilers.
  */
-const CONCURRENCY = { fast: 6, slow: 4 };
+const CONCURRENCY = { fast: 11, slow: 4 };
 
 /**
  * The fast tests that share a process, because loading and compiling the same modules again takes longer than most tests
@@ -41,17 +42,17 @@ const CONCURRENCY = { fast: 6, slow: 4 };
 const elector = (...folders) => folders.map((folder) => join('services/elector/src', folder));
 const REST = [];
 const GROUPS = [
-  [...elector('history', 'lineage'), 'services/elector/simulation'],
-  REST,
-  ['packages/cli', 'packages/certs', 'packages/lab', 'bench'],
-  elector('last-will', 'run'),
+  elector('.'),
+  ['packages/cli'],
   elector('campaign', 'term', 'hand-over', 'guard', 'http'),
   ['packages/client', 'packages/wire'],
+  [...elector('history', 'lineage'), 'services/elector/simulation'],
   elector('command', 'etcd'),
-  elector('.', 'jobs'),
-  ['packages/member', 'services/gossip-node'],
-  ['integration-tests'],
+  elector('last-will', 'run', 'jobs', 'memory', 'options'),
   ['packages/program', 'packages/testbed'],
+  ['packages/member', 'services/gossip-node'],
+  ['integration-tests', 'examples', 'packages/lab', 'bench'],
+  REST,
   // A dry run of a signal's listener walks the heap within its time limit, so these tests need a small one.
   elector('other-listeners'),
 ];
@@ -80,6 +81,10 @@ const isFast = !values.all && !values.slow;
 if (isFast) delete process.env.NODE_EXTRA_CA_CERTS;
 // Their etcds are small and nearly idle. With one thread and fewer collections, they need a quarter less CPU.
 if (isFast) Object.assign(process.env, { GOMAXPROCS: '1', GOGC: '400' });
+// Their processes inherit these flags. With no core to spare, it is cheaper to collect garbage seldom and on one thread.
+if (isFast) {
+  process.execArgv.push('--single-threaded-gc', '--min-semi-space-size=16', '--no-flush-bytecode');
+}
 
 if (values.ci !== undefined && !ciScripts.includes(values.ci)) {
   console.error(`test: --ci must be one of ${ciScripts.join(', ')}`);
@@ -144,7 +149,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt
 process.exitCode = 1;
 const fileCount = files.length * repeat;
 const shown = values.verbose ? results() : withoutPasses(results(), { fileCount });
-Readable.from(shown).compose(new spec()).pipe(process.stdout);
+Readable.from(withSourceStacks(shown)).compose(new spec()).pipe(process.stdout);
 
 /** One file for each process to start. */
 function entriesOf(paths) {
