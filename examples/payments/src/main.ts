@@ -52,6 +52,7 @@ await app.listen({ host, port: Number(port) });
 const elector = await createElector({
   elections: { payments: `${host}:${port}` },
   listen: `${host}:${setting('ELECTOR_PORT', '7400')}`,
+  join: setting('HERALD_JOIN', '').split(',').filter(Boolean),
   etcd: setting('HERALD_ETCD').split(','),
   keys: setting('HERALD_KEYS'),
   ttlSeconds: Number(setting('TTL_SECONDS', '5')),
