@@ -77,6 +77,7 @@ test('lineage raise waits for the last leader, and gives up on one that is renew
   const late = await run(until(Infinity), [...argv, '--timeout', '200ms']);
   assert.equal(late.code, exitCodes.failed);
   assert.match(late.stderr, /after 200 ms z may lead payments: somebody renews that record/);
+  assert.match(late.stderr, /If those of elector-a are wrong, correct them.* Only if that leader/);
 });
 
 test('lineage raise leaves out a dead entry of --join, unless only that member could know more', async () => {

@@ -37,6 +37,7 @@ import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 import { formatRoute, throughElector } from './route.ts';
 import type { Route } from './route.ts';
+import { adviseOnStateFolder, restsOnStateFolder } from './state-folder.ts';
 import { namesEtcd, storedOptions } from './stored.ts';
 
 /** Added to the remaining validity of a leader's record, so that the record has certainly expired after the wait. */
@@ -181,12 +182,35 @@ async function raiseAtElector(asking: Asking, context: RaiseContext): Promise<nu
   const route = throughElector(cluster, asked);
   if (!isJson) note(formatRoute(route));
   print(isJson ? toLine({ ...raiseJson(found), ...route }) : formatRaise(found));
-  if (!yes || found.outcome !== 'leader-lives') return exitCodes.ok;
+  if (found.outcome !== 'leader-lives') return exitCodes.ok;
+  if (!yes) {
+    if (!isJson)
+      note(
+        `note: the raise fails if that leader goes on renewing its record. In that case, ${adviseOnLeader(found)}\n`,
+      );
+    return exitCodes.ok;
+  }
   throw new ProcessError(
     'FAILED',
-    `after ${formatSpan(timeoutMs)} ${found.waitFor}: somebody renews that record. ` +
-      'Stop the elector that still uses the old etcd, and try again',
+    `after ${formatSpan(timeoutMs)} ${found.waitFor}: somebody renews that record. If it still leads after one lease, ${adviseOnLeader(found)}`,
   );
+}
+
+/** A leader that goes on renewing has an etcd that works, so the mistake may be that of the elector which refuses. */
+function adviseOnLeader({ electorId, trouble }: RaiseLineageResponse): string {
+  const steps = restsOnStateFolder(trouble, electorId)
+    ? [
+        adviseOnStateFolder(electorId),
+        'If they differ, see "Electors with different etcds" in docs/TROUBLE.md',
+      ]
+    : [
+        `If those of ${electorId} are wrong, correct them, and do not raise the lineage`,
+        'Only if that leader uses an old or wrong etcd or prefix, stop it and its standbys, and try again',
+      ];
+  return [
+    `compare the --etcd and --prefix of ${electorId} with those of that leader`,
+    ...steps,
+  ].join('. ');
 }
 
 /**

@@ -27,6 +27,8 @@ import { mapped, reachElector, seedsOf } from '../ask/reach.ts';
 import { askCertificates } from './certificates.ts';
 import type { CertificatesState } from './certificates.ts';
 import { conditionsFromTexts } from './earlier-builds.ts';
+import { settleLeaderships } from './leaderships.ts';
+import type { Leadership, Report } from './leaderships.ts';
 import { askOtherGroups } from './other-groups.ts';
 import type { OtherGroup } from './other-groups.ts';
 
@@ -79,6 +81,8 @@ export interface ClusterState {
   readonly overflow?: Overflow | undefined;
   /** Given addresses whose members are not connected to this group. */
   readonly otherGroups?: readonly OtherGroup[];
+  /** Of this group and of the cluster's other groups. Those of one election were held at the same time. */
+  readonly leaderships?: readonly Leadership[];
 }
 
 export interface Overflow {
@@ -167,7 +171,7 @@ export interface Look {
    * The previous result. A change that had already reached all members then is not counted again.
    */
   readonly before?: ClusterState | undefined;
-  /** Also asks each given address whether it belongs to another group. */
+  /** Also reports the given addresses that belong to another group. Their leaders count in any case. */
   readonly withOtherGroups?: true;
 }
 
@@ -176,16 +180,19 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
   const { client, election, lostForMs = lostForMsDefault, signal, timeoutMs } = look;
   const call = { signal, timeoutMs };
   const list = await (client.survey?.(call) ?? client.listMembers(call));
-  const askingOthers = look.withOtherGroups ? askOtherGroups(list, look) : [];
   const reported = withoutLongLost(list.members, lostForMs);
   const members = membersState(reported);
   const asked = reported.filter(
     (member) => member.contact.role === 'elector' && standingOf(member) !== 'left',
   );
-  const [answers, certificates] = await Promise.all([
-    askElectors(asked, (elector) => askElector(elector, list.cluster, look)),
+  const [firstAnswers, certificates, outside] = await Promise.all([
+    askElectors(asked, ({ contact: { address, nodeId: electorId } }) =>
+      askElector({ address, electorId }, list.cluster, look),
+    ),
     askCertificates(reported, look),
+    askOtherGroups({ ...list, members: reported }, look),
   ]);
+  const { answers, leaderships } = await settle(firstAnswers, outside.reports, list.cluster, look);
   const statuses = answers.flatMap(({ status }) => status ?? []);
   const named = statuses.flatMap(({ elections }) => elections.map((each) => each.election));
   const known =
@@ -203,7 +210,7 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
       ...(newest.has(state) ? await countNews(state, members, look) : notCounted),
     })),
   );
-  const otherGroups = await askingOthers;
+  const otherGroups = look.withOtherGroups ? outside.groups : [];
   // If this group does not know an election, the client asks the other given addresses.
   const isOfOtherGroup = ({ election: name, electorAddress }: ElectionState): boolean =>
     !named.some((each) => each === name) &&
@@ -234,7 +241,29 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
     ),
     overflow: overflowOf(statuses, election),
     otherGroups,
+    leaderships: leaderships.filter((each) => election === undefined || each.election === election),
   };
+}
+
+/** Replaces the answers of electors that seemed to lead together with later ones. */
+async function settle(
+  first: readonly ElectorAnswer[],
+  outside: readonly Report[],
+  cluster: string,
+  look: Look,
+): Promise<{ answers: readonly ElectorAnswer[]; leaderships: readonly Leadership[] }> {
+  const answers = [...first];
+  const reports = first.map(({ state, status }, index): Report => ({
+    address: state.address,
+    status,
+    askAgain: async () => {
+      const answer = await askElector(state, cluster, look);
+      answers[index] = answer;
+      return answer.status;
+    },
+  }));
+  const leaderships = await settleLeaderships([...reports, ...outside]);
+  return { answers, leaderships };
 }
 
 /** A member before 0.7 does not list its elections, so a later elector is asked instead, if there is one. */
@@ -318,12 +347,11 @@ export function askElectors(
 }
 
 async function askElector(
-  { contact }: MemberInfo,
+  { address, electorId }: Pick<ElectorState, 'address' | 'electorId'>,
   cluster: string,
   look: Look,
 ): Promise<ElectorAnswer> {
   const { client, connection, signal, timeoutMs } = look;
-  const { address, nodeId: electorId } = contact;
   const dialled = mapped(address, connection);
   const describeProblem = (problem: string): string =>
     dialled === address ? problem : `(dialled at ${dialled}) ${problem}`;

@@ -1,18 +1,20 @@
 /**
  * Finds given addresses whose members are not connected to the group that `herald status` shows.
  * Electors find each other only within an election, so two services without `--join` form two
- * groups. That is only a note, because independent services are no fault.
+ * groups. That is only a note, because independent services are no fault. `split-elections.ts` reports
+ * groups that lead the same election.
  */
 import { setMaxListeners } from 'node:events';
 import type { Client } from '@herald/client';
 import type { Address } from '@herald/core';
 import { visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import type { MemberInfo, MemberList } from '@herald/wire';
+import type { MemberInfo, MemberList, StatusResponse } from '@herald/wire';
 import type { Connection } from '../ask/asking.ts';
 import { standingOf } from '../ask/members.ts';
 import { mapped, seedsOf } from '../ask/reach.ts';
 import { listNames } from '../output.ts';
+import type { Report } from './leaderships.ts';
 
 /** A silent address must not delay the command by more than a second, closing included. */
 const searchMsMax = 900;
@@ -34,22 +36,44 @@ interface Search {
   readonly timeoutMs: number;
 }
 
+interface Outside {
+  readonly groups: readonly OtherGroup[];
+  /** The electors of this cluster that the given addresses know, and that are not shown. */
+  readonly reports: readonly Report[];
+}
+
 /** Never rejects, because an address that is silent or refuses the command adds nothing. */
-export async function askOtherGroups(shown: MemberList, search: Search): Promise<OtherGroup[]> {
+export async function askOtherGroups(shown: MemberList, search: Search): Promise<Outside> {
   const { client, connection, signal, timeoutMs } = search;
   const seeds = seedsOf(client);
-  if (seeds.length < 2) return [];
+  if (seeds.length < 2) return { groups: [], reports: [] };
   using limit = timeLimit(Math.min(timeoutMs, searchMsMax), signal);
-  setMaxListeners(0, limit.signal);
+  setMaxListeners(0, limit.signal, signal);
+  const listed = keysOf(shown);
   const answers = await Promise.allSettled(
-    seeds.toSorted().map(async (address) => {
+    seeds.toSorted().map(async (address): Promise<Outside> => {
       const list = await connection.transport.members(address, limit, sample);
-      if (isSameGroup(shown, list)) return [];
-      const elections = await electionsOf(list, address, connection, limit.signal);
-      return [{ address, cluster: list.cluster, elections }];
+      const { cluster, members } = list;
+      const isSame = isSameGroup(shown, list);
+      const reports = await Promise.all(
+        members
+          .filter((member) => member.contact.role === 'elector' && isPresent(member))
+          .filter((member) => !isSame || !listed.has(keyOf(member)))
+          .map((member) => reportOf(member, address, search, limit.signal)),
+      );
+      const names = reports.flatMap(({ status }) => status?.elections ?? []);
+      const elections = [...new Set(names.map(({ election }) => election))].sort();
+      return {
+        groups: isSame ? [] : [{ address, cluster, elections }],
+        reports: cluster === shown.cluster ? reports : [],
+      };
     }),
   );
-  return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+  const found = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+  return {
+    groups: found.flatMap(({ groups }) => groups),
+    reports: found.flatMap(({ reports }) => reports),
+  };
 }
 
 /**
@@ -58,8 +82,7 @@ export async function askOtherGroups(shown: MemberList, search: Search): Promise
  * An id alone is not, because separate groups may use the same ids.
  */
 export function isSameGroup(shown: MemberList, other: MemberList): boolean {
-  const keyOf = ({ contact }: MemberInfo): string => `${contact.nodeId} ${contact.address}`;
-  const listed = new Set(shown.members.map(keyOf));
+  const listed = keysOf(shown);
   return (
     shown.cluster === other.cluster &&
     other.members.some((member) => isPresent(member) && listed.has(keyOf(member)))
@@ -68,27 +91,29 @@ export function isSameGroup(shown: MemberList, other: MemberList): boolean {
 
 const isPresent = (member: MemberInfo): boolean => member.self || standingOf(member) === 'live';
 
-async function electionsOf(
-  { members }: MemberList,
+const keyOf = ({ contact }: MemberInfo): string => `${contact.nodeId} ${contact.address}`;
+
+/** A member that has left does not count, because it may have started again in another group. */
+function keysOf({ members }: MemberList): ReadonlySet<string> {
+  return new Set(members.filter((each) => each.self || standingOf(each) !== 'left').map(keyOf));
+}
+
+/** @param searching Limits only the wait for an elector that has not answered anything yet. */
+async function reportOf(
+  { contact, self }: MemberInfo,
   given: Address,
-  connection: Connection,
-  signal: AbortSignal,
-): Promise<string[]> {
-  const answers = await Promise.allSettled(
-    members
-      .filter((member) => member.contact.role === 'elector' && isPresent(member))
-      .map(async ({ contact, self }) => {
-        const address = self ? given : mapped(contact.address, connection);
-        const { elections, electorId } = await connection.transport.status(
-          address,
-          { election: undefined },
-          { signal },
-        );
-        return electorId === contact.nodeId ? elections.map(({ election }) => election) : [];
-      }),
-  );
-  const names = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
-  return [...new Set(names)].sort();
+  { connection, signal, timeoutMs }: Search,
+  searching: AbortSignal,
+): Promise<Report> {
+  const dialled = self ? given : mapped(contact.address, connection);
+  const ask = async (until: AbortSignal): Promise<StatusResponse | undefined> => {
+    using limit = timeLimit(timeoutMs, until);
+    const asked = connection.transport.status(dialled, { election: undefined }, limit);
+    const status = await asked.catch(() => undefined);
+    return status?.electorId === contact.nodeId ? status : undefined;
+  };
+  const status = await ask(self ? signal : searching);
+  return { address: contact.address, status, askAgain: () => ask(signal) };
 }
 
 /** Addresses that report the same share one note. */
@@ -102,7 +127,8 @@ export function otherGroupNotes(state: {
     const text =
       cluster === state.cluster
         ? `another group of members${running} is not shown here; to connect the groups, ` +
-          'start its members with a --join that names a member of this one'
+          'start its members with a --join that names a member of this one, ' +
+          'but only if all electors of an election have the same --etcd and --prefix'
         : `another cluster, ${cluster}${running || ','} is not shown here`;
     alike.set(text, [...(alike.get(text) ?? []), address]);
   }

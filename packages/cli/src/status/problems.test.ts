@@ -5,6 +5,7 @@ import { parseElectionName, parseNodeId } from '@herald/core';
 import type { JobInfo, JobRun, MemberCondition } from '@herald/wire';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import { conditionsFromTexts } from './earlier-builds.ts';
+import type { Leadership } from './leaderships.ts';
 import { judges, problemsOf } from './problems.ts';
 import { verdictOn } from './verdict.ts';
 
@@ -80,6 +81,18 @@ const withElectors = (...electors: readonly ElectorState[]): ClusterState => ({
 const withB = (changed: Partial<CandidacyState>): ClusterState =>
   withElectors(a, elector('b', changed));
 
+const leadershipOf = (electorId: string, more: Partial<Leadership> = {}): Leadership => ({
+  ...{ election: 'payments', electorId, address: `${electorId}:7400` },
+  ...{ epoch: 17n, ledForMs: 60_000, leaseMs: 3_000, ...more },
+});
+
+/** `a` leads, and `b` has refused etcd for this long. */
+function withRefusal(forMs: number, source = ''): ClusterState {
+  const state = withB({ state: 'refusing', trouble: `etcd's history was lost${source}. Raise` });
+  const conditions = state.conditions.map((each) => ({ ...each, forMs }));
+  return { ...state, conditions, leaderships: [leadershipOf('a')] };
+}
+
 function withExpiry(inMs: number, file = 'etcd-cert'): ClusterState {
   const expiry = { file, subject: 'CN=x', expiresAtMs: nowMs + inMs, validFromMs: 1 };
   const expiries = ['a', 'b'].map((holder) => ({ holder, ...expiry }));
@@ -152,6 +165,31 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
     ],
   ],
   ledTwice: [[withB({ state: 'leading' }), /led by a, b at the same time.*--etcd/]],
+  ledInTwoGroups: [
+    [
+      {
+        ...well,
+        leaderships: ['payments', 'mail'].flatMap((election) =>
+          ['s', 'a'].map((id) => leadershipOf(id, { election })),
+        ),
+      },
+      /^a at a:7400, s at s:7400 lead payments, mail at the same time.*--prefix/,
+    ],
+  ],
+  ledBesideRefusal: [
+    [
+      withRefusal(4_000),
+      /^a at a:7400 leads payments, .* by b: .* etcd or prefix -> .*--elector b:7400 /,
+    ],
+    [withRefusal(4_000, ', according to the state folder of b'), /stop b, empty that folder/],
+    [withRefusal(4_000, ', according to the state folder of b2'), /^(?!.*folder).* differ /],
+    [
+      {
+        ...withElectors({ ...a, ...silent }, elector('b', { state: 'refusing', trouble: 'lost' })),
+      },
+      /^a at a:7400 leads payments, .* by b -> .*ask again/,
+    ],
+  ],
   overdueJobs: [
     [withElection({ job: job(nowMs - 600_000) }), /was due 10 min ago, and has not begun/],
   ],
@@ -247,6 +285,23 @@ test('a late count does not turn a mistyped election into one to start', () => {
   const [first] = problemsOf(state, nowMs);
   assert.equal(first?.problem, 'nobody leads paymnets');
   assert.match(first.remedy, /^check the name\. .* are: payments$/);
+});
+
+test('a restore or a raise that one side has not noticed yet is not taken for different etcds', () => {
+  const textOf = (state: ClusterState): string => JSON.stringify(problemsOf(state, nowMs));
+  const raise = /if this is the right etcd/;
+  const justRaised = {
+    ...withRefusal(60_000),
+    leaderships: [leadershipOf('a', { ledForMs: 500 })],
+  };
+  for (const state of [withRefusal(2_000), justRaised]) {
+    assert.match(textOf(state), raise);
+    assert.doesNotMatch(textOf(state), /sides differ/);
+  }
+  assert.doesNotMatch(textOf(withRefusal(4_000)), raise);
+  // The record of the last leader outlasts its leadership.
+  const refusing = ['a', 'b'].map((id) => elector(id, { state: 'refusing', trouble: 'lost' }));
+  assert.deepEqual(judges.ledBesideRefusal(withElectors(...refusing)), []);
 });
 
 test('a healthy cluster has no problems and no notes', () => {

@@ -22,15 +22,18 @@ import {
   unreachableMembers,
 } from './member-problems.ts';
 import type { Problem } from './problem.ts';
+import { ledBesideRefusal, ledInTwoGroups, withoutFutileRaise } from './split-elections.ts';
 import { strangeLeaders } from './strange-leaders.ts';
 
 type ClusterCheck = (state: ClusterState, nowMs: number) => readonly Problem[];
 
 /** The checks, with the most urgent first. */
 export const judges = {
+  ledInTwoGroups,
   alone,
   leaderless,
   ledTwice,
+  ledBesideRefusal,
   strangeLeaders,
   expiredCertificates,
   conditionProblems,
@@ -46,5 +49,6 @@ export const judges = {
 } satisfies Readonly<Record<string, ClusterCheck>>;
 
 export function problemsOf(state: ClusterState, nowMs: number): readonly Problem[] {
-  return Object.values<ClusterCheck>(judges).flatMap((judge) => judge(state, nowMs));
+  const advised = withoutFutileRaise(state);
+  return Object.values<ClusterCheck>(judges).flatMap((judge) => judge(advised, nowMs));
 }

@@ -379,7 +379,8 @@ export class LineageTracker {
   }
 
   /** Acts on a verdict that needs no further confirmation. */
-  #take(read: LineageRead, verdict: LineageVerdict, { gossip }: KnownBefore, etcd: Etcd): void {
+  #take(read: LineageRead, verdict: LineageVerdict, before: KnownBefore, etcd: Etcd): void {
+    const { gossip } = before;
     if (verdict.kind === 'accepted' && this.#accept(verdict.accepted)) {
       if (gossip?.lineage === this.lineage) void this.remember(gossip.epoch);
       if (read.markKey !== undefined) this.#noteWrite(read.markKey);
@@ -388,8 +389,20 @@ export class LineageTracker {
     }
     // An elector marks a new etcd when it starts, so a mark that is missing now has been removed.
     if (verdict.kind === 'unmarked') this.#refuse({ ...wiped, lineage: this.lineage });
-    if (verdict.kind === 'lost') this.#refuse(verdict);
+    if (verdict.kind === 'lost') this.#refuse(this.#withSource(verdict, read, before));
     this.#markAsLost(read, etcd);
+  }
+
+  /**
+   * Names the state folder if nothing else contradicts this etcd, because the folder may stem from
+   * another one. `herald status` and `herald lineage raise` look for these words.
+   */
+  #withSource(loss: LineageLoss, read: LineageRead, before: KnownBefore): LineageLoss {
+    if (this.#remembered === undefined || before.accepted !== this.#remembered) return loss;
+    const isLost = (known: KnownBefore): boolean => judgeLineage(read, known).kind === 'lost';
+    if (!isLost(before) || isLost({ ...before, accepted: undefined })) return loss;
+    const detail = `${loss.detail}, according to the state folder of ${this.#options.id}`;
+    return { ...loss, detail };
   }
 
   /**
