@@ -24,6 +24,7 @@ const SLOW_TESTS = {
     '/packaging/ranges.',
     '/manual/node-red.',
     '/manual/testing-page-runners.',
+    '/manual/wrong-etcd.',
     '/packaging/node-versions.',
     '/packaging/runtimes.',
     '/jobs/jobs.',
