@@ -192,6 +192,7 @@ function createParts(
     closing,
     delays,
     optionNames: options.optionNames,
+    pagingMs: options.pagingMs ?? 0,
     givenTimeoutMs: parseCall({ timeoutMs: options.timeoutMs } as CallOptions, undefined).timeoutMs,
     pace: new Pace(delays, options, random, given.clock.nowMs()),
     endpoints: new EndpointPool(seeds, random),

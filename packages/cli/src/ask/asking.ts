@@ -211,7 +211,15 @@ export interface ClientChoice extends SecurityChoice {
   readonly join: readonly string[];
   readonly election?: string | undefined;
   readonly timeoutMs?: number | undefined;
+  /** `askCommand` adds this to the options of every command. */
+  readonly isTimeoutDefault?: boolean;
 }
+
+/**
+ * A large fleet has up to 43 pages of members, which are fetched in turn. So each page restarts a default time limit, but
+ * only for this long, because a broken member may never end its list.
+ */
+const pagingMsMax = 30_000;
 
 /**
  * Returns the default addresses. If no member answers there, but an elector answers on another port
@@ -245,7 +253,8 @@ export async function openClient(
   const { election = 'any', join: named } = options;
   const seeds = named.length > 0 ? named : await localMembers(asking, options, connection);
   const { addressMap, transport, trustedKeys } = connection;
-  const given = { seeds, election, addressMap, transport, trustedKeys, optionNames };
+  const pagingMs = options.isTimeoutDefault === true ? pagingMsMax : 0;
+  const given = { seeds, election, addressMap, transport, trustedKeys, optionNames, pagingMs };
   return createClient(given);
 }
 
@@ -288,8 +297,9 @@ export function askCommand<const Table extends OptionTable & typeof security>(
     variables: (env, argv) => withRemembered(command.variables?.(env, argv) ?? env, argv),
     check: (options) => [...keyProblems(options), ...(command.check?.(options) ?? [])],
     run: async (context: CommandContext<Table>) => {
+      const options = { ...context.options, isTimeoutDefault: !context.flags.has('--timeout') };
       try {
-        return (await command.run(context)) ?? exitCodes.ok;
+        return (await command.run({ ...context, options })) ?? exitCodes.ok;
       } catch (error) {
         if (!(error instanceof HeraldClientError)) throw error;
         if (context.signal.aborted) throw context.signal.reason;

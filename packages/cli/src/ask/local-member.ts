@@ -59,7 +59,7 @@ export async function findLocalMember(search: LocalSearch): Promise<Address | un
   setMaxListeners(0, signal);
   let found: Address | undefined;
   const ask = async (address: Address): Promise<void> => {
-    await transport.members(address, { signal });
+    await transport.members(address, { signal }, { sampleSize: 1 });
     found ??= address;
     ended.abort();
   };

@@ -73,7 +73,7 @@ export async function clusterAt(
 ): Promise<string | undefined> {
   using limit = timeLimit(timeoutMs, signal);
   try {
-    return (await transport.members(parseAddress(address), { signal: limit.signal })).cluster;
+    return (await transport.members(parseAddress(address), limit, { sampleSize: 1 })).cluster;
   } catch {
     signal.throwIfAborted();
     return undefined;

@@ -12,7 +12,7 @@ import type { TransportCall } from '../transport.ts';
  * @returns `undefined` if no node answered.
  */
 export async function askInTurn<Answer extends object>(
-  { clock, endpoints, pace }: DiscoveryParts,
+  { clock, endpoints, pace, pagingMs }: DiscoveryParts & { readonly pagingMs: number },
   call: PendingCall,
   what: Attempt['what'],
   attemptTimeoutMs: number | undefined,
@@ -32,7 +32,14 @@ export async function askInTurn<Answer extends object>(
       signal: call.signal,
       log: call.log,
       timeoutMs: isLast ? call.limit.ms : (attemptTimeoutMs ?? pace.attemptTimeoutMs(call.log)),
-      ask: (sent, restart) => send(endpoint, { ...sent, onPage: restart }),
+      ask: (sent, restart) => {
+        const onPage = (): void => {
+          restart();
+          const nowMs = clock.nowMs();
+          if (nowMs - call.startedAtMs < pagingMs) call.limit.restart(nowMs);
+        };
+        return send(endpoint, { ...sent, onPage });
+      },
     });
     if (end.kind === 'answered') return end.answer;
     endpoints.failed(endpoint, clock.nowMs());

@@ -91,9 +91,11 @@ export interface ClientOptions extends SecurityOptions {
   readonly random?: Random;
 }
 
-/** Only Herald's own commands give this, so the public types of options lack it. */
+/** Only Herald's own commands give these, so the public types of options lack them. */
 export interface CommandOptions {
   readonly optionNames?: OptionNames;
+  /** For this long after its start, each page of a list of members restarts the call's time limit. Default: 0. */
+  readonly pagingMs?: number;
 }
 
 export interface CallOptions {

@@ -46,6 +46,7 @@ export const checkNames = {
     clock: true,
     random: true,
     optionNames: true,
+    pagingMs: true,
   }),
   http: optionCheck<HttpOptions>('http', { scheme: true, dispatcher: true }),
   transport: optionCheck<SecurityOptions & { pinnedTo: string; isCommand: boolean }>(

@@ -14,6 +14,8 @@ export interface ClientParts extends DiscoveryParts {
   readonly http: HttpOptions;
   readonly readFailure: Reader;
   readonly optionNames: OptionNames | undefined;
+  /** See `CommandOptions`. */
+  readonly pagingMs: number;
 }
 
 /** One election that a client follows. */
