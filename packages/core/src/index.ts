@@ -105,5 +105,6 @@ export { jittered, pickOne, pickSome, pickSomeInPlace, seededRandom } from './ra
 export type { Random } from './random.ts';
 export type { LinkView } from './engine.ts';
 export type { CloseCause, Effect, Input } from './effects.ts';
+export { noGreeting } from './effects.ts';
 export { defaultTuning } from './tuning.ts';
 export type { EngineTuning } from './tuning.ts';

@@ -15,7 +15,7 @@ import {
   tlsTroubleIn,
   memberFactsIn,
 } from '@herald/wire';
-import type { ReceivedMessage, SentMessage } from '@herald/wire';
+import type { ReceivedMessage, SentMessage, TlsTroubleCode } from '@herald/wire';
 import { lookUpPatiently, socketLookup, whyNoAddress } from '@herald/wire/look-up-host';
 import { dropOldest } from '@herald/wire';
 import { dialedStream } from './grpc-streams.ts';
@@ -23,10 +23,13 @@ import type { FrameStream } from './link-stream.ts';
 import type { FrameCounter } from './frame-counter.ts';
 import type { Gatekeeper } from './tls/index.ts';
 
+/** The code of a failure whose reason is in Herald's own words. */
+export type DialTrouble = TlsTroubleCode | 'slow-name';
+
 export interface DialerListener {
   /** @param certified With TLS: the identity in the peer's certificate. */
   dialed(link: LinkId, stream: FrameStream, certified: CertifiedIdentity | undefined): void;
-  failed(link: LinkId, reason: string, cause: CloseCause): void;
+  failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialTrouble): void;
 }
 
 /** How long a dial waits for the first address of a name. It must end before the core gives up. */
@@ -77,10 +80,10 @@ export class Dialer {
     for (const link of this.#pending.keys()) this.cancel(link);
   }
 
-  #fail(link: LinkId, reason: string, cause: CloseCause): void {
+  #fail(link: LinkId, reason: string, cause: CloseCause, trouble?: DialTrouble): void {
     if (!this.#pending.has(link)) return; // cancelled
     this.cancel(link);
-    this.#listener.failed(link, reason, cause);
+    this.#listener.failed(link, reason, cause, trouble);
   }
 
   /**
@@ -96,7 +99,7 @@ export class Dialer {
         this.#unknownHosts.add(host);
         dropOldest(this.#unknownHosts, unknownHostsMax);
       });
-      this.#fail(link, cause, 'ended');
+      this.#fail(link, cause, 'ended', 'slow-name');
     }, firstLookUpMs).unref();
   }
 
@@ -157,7 +160,8 @@ export class Dialer {
       const cause = causeIn(message);
       const trouble = cause === 'lost' ? this.#gate && tlsTroubleIn(message) : undefined;
       if (trouble === undefined) this.#fail(link, message, cause);
-      else this.#fail(link, trouble.explanation, trouble.isAnswered ? 'ended' : 'lost');
+      else
+        this.#fail(link, trouble.explanation, trouble.isAnswered ? 'ended' : 'lost', trouble.code);
     });
   }
 }

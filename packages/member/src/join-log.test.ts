@@ -91,7 +91,7 @@ it('P1.13: of the failures of TLS, only the certificate of another cluster makes
   ] as const) {
     const log = new JoinLog(silentLogger, [], engine, new AbortController().signal);
     log.dialled(link, parseAddress('127.0.0.1:1'));
-    log.failed(link, tlsTroubleIn(error)?.explanation ?? assert.fail(error), 'ended');
+    log.failed(link, 'any words', 'ended', tlsTroubleIn(error)?.code ?? assert.fail(error));
     assert.equal(log.acceptance.strangers.size, count, error);
   }
 });

@@ -3,14 +3,21 @@
  * once for an address. It is logged again only if a different cause occurred there in between, or a
  * link to that address came up.
  */
-import { limits } from '@herald/core';
+import { limits, noGreeting } from '@herald/core';
 import type { Address, CloseCause, Effect, LinkId, MemberView } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
-import { dropOldest, readableReason, wrongPort, wrongPortAdvice } from '@herald/wire';
+import {
+  dropOldest,
+  readableReason,
+  unansweredDial,
+  wrongPort,
+  wrongPortAdvice,
+} from '@herald/wire';
 import { slowLookUpAdvice } from '@herald/wire/look-up-host';
 import { Acceptance } from './acceptance.ts';
 import { nowMs } from './clock.ts';
 import { localFailure } from './dialer.ts';
+import type { DialTrouble } from './dialer.ts';
 import type { MemberLogger } from './options.ts';
 
 /** A new member learns of the others within this time after its first link. */
@@ -19,11 +26,7 @@ const countAfterMs = 1000;
 /** Matches errors that mean that no process listens at the dialled address, or none does yet. */
 const notRunning = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
 
-/**
- * Matches the dialer's explanations for a certificate of another cluster. An expired certificate
- * does not match, because it may belong to this cluster.
- */
-const foreignCertificate = /not signed by an authority that we trust|not that of a member of our/;
+const slowName = `the name server is slow: ${slowLookUpAdvice}`;
 
 /**
  * A member that uses TLS ends a plain-text connection at once. So does a member that is stopping.
@@ -47,10 +50,9 @@ const explanations: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, 'connection refused: start that member, or correct the address'],
   [/Name resolution failed|ENOTFOUND|EAI_AGAIN/, 'host not found: correct the address'],
   [
-    /no greeting in time|nobody answers/,
+    new RegExp(`${noGreeting}|${unansweredDial}`),
     'timed out: that machine is gone, a firewall drops what we send, or it is not a Herald port',
   ],
-  [/the name server has not answered/, `the name server is slow: ${slowLookUpAdvice}`],
   [wrongPort, wrongPortAdvice],
   [/UNIMPLEMENTED|without gRPC status/, wrongPortAdvice],
   [
@@ -63,6 +65,13 @@ const explanations: readonly (readonly [RegExp, string])[] = [
     endedAtOnce,
   ],
 ];
+
+interface Refusal {
+  readonly cause: string;
+  readonly atMs: number;
+  /** The connection was merely ended, so the process at that address may not be a member. */
+  readonly mayBeAnother: boolean;
+}
 
 export class JoinLog {
   readonly acceptance = new Acceptance();
@@ -82,7 +91,7 @@ export class JoinLog {
   readonly #closing: AbortSignal;
   #hasJoined = false;
   /** Members that answered and refused this one. */
-  readonly #refusals = new Map<Address, { readonly cause: string; readonly atMs: number }>();
+  readonly #refusals = new Map<Address, Refusal>();
   /** Whether any member that has answered would accept this member. */
   #isAccepted = false;
 
@@ -185,6 +194,7 @@ export class JoinLog {
         : `refused (${reason}): ${detail}`;
     if (reason === 'cluster-mismatch') this.acceptance.rejected(address, cause);
     // If only our node id is taken, the other member would accept us under a different one.
+    // Every release sends these words, and no code for them.
     if (detail.includes('is taken by')) this.#isAccepted = true;
     else this.#addRefusal(address, cause);
     this.#logCause(address, cause);
@@ -194,15 +204,21 @@ export class JoinLog {
    * A dial has failed. If a member answered, the cause is always logged. Otherwise it is logged
    * only for a join address, and only while there is no link.
    */
-  failed(link: LinkId, reason: string, cause: CloseCause): void {
+  failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialTrouble): void {
     const address = this.#dials.get(link);
     if (address === undefined) return;
     this.#dials.delete(link);
-    if (foreignCertificate.test(reason)) this.acceptance.rejected(address, reason);
-    const explanation = explanations.find(([pattern]) => pattern.test(reason))?.[1];
+    // An expired certificate does not count, because it may belong to this cluster.
+    if (trouble === 'foreign-ca' || trouble === 'wrong-identity')
+      this.acceptance.rejected(address, reason);
+    const explanation =
+      trouble === 'slow-name'
+        ? slowName
+        : explanations.find(([pattern]) => pattern.test(reason))?.[1];
     const isAnswered = cause === 'ended' && explanation === undefined;
     const text = explanation ?? readableReason(reason);
-    if (isAnswered || explanation === endedAtOnce) this.#addRefusal(address, text);
+    if (isAnswered || explanation === endedAtOnce)
+      this.#addRefusal(address, text, trouble === 'ended' || explanation === endedAtOnce);
     else this.#expireRefusal(address);
     const isExpected = this.#joinAddresses.has(address) && !this.#vacatedAddresses.has(address);
     if (isAnswered || (!this.#isLinked && isExpected)) {
@@ -220,17 +236,14 @@ export class JoinLog {
     return this.#engine.links().length > 0;
   }
 
-  #addRefusal(address: Address, cause: string): void {
+  #addRefusal(address: Address, cause: string, mayBeAnother = false): void {
     if (!this.#configuredAddresses.has(address)) return;
-    this.#refusals.set(address, { cause, atMs: nowMs() });
+    this.#refusals.set(address, { cause, atMs: nowMs(), mayBeAnother });
     dropOldest(this.#refusals, limits.addressesMax);
   }
 
   #expireRefusal(address: Address): void {
-    const { cause = '', atMs = 0 } = this.#refusals.get(address) ?? {};
-    // If the connection was merely ended, the process at that address may not be a member, so the
-    // earlier refusal no longer counts.
-    const mayBeAnother = /ended (?:it|the connection)/.test(cause);
+    const { atMs = 0, mayBeAnother = false } = this.#refusals.get(address) ?? {};
     if (mayBeAnother || nowMs() - atMs > refusalKeptMs) this.#refusals.delete(address);
   }
 

@@ -12,6 +12,7 @@ import { hostOf, peerLimits } from './admission.ts';
 import type { Admission } from './admission.ts';
 import { nowMs } from './clock.ts';
 import { Dialer } from './dialer.ts';
+import type { DialTrouble } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 import { acceptedStream } from './grpc-streams.ts';
 import type { JoinLog } from './join-log.ts';
@@ -51,8 +52,8 @@ export class LinkStreams {
         this.#add(link, stream);
         feed({ kind: 'link-dialed', link, certified });
       },
-      failed: (link, reason, cause) => {
-        this.#remove(link, reason, cause);
+      failed: (link, reason, cause, trouble) => {
+        this.#remove(link, reason, cause, trouble);
       },
     });
     const { encode, decode } = this.frames;
@@ -181,12 +182,12 @@ export class LinkStreams {
     this.#remove(link, reason);
   }
 
-  #remove(link: LinkId, reason: string, cause: CloseCause = 'ended'): void {
+  #remove(link: LinkId, reason: string, cause: CloseCause = 'ended', trouble?: DialTrouble): void {
     const { admission, feed, joinLog } = this.#options;
     this.#streams.delete(link);
     admission.releaseLink(link);
     this.#dialer.cancel(link);
-    joinLog.failed(link, reason, cause);
+    joinLog.failed(link, reason, cause, trouble);
     feed({ kind: 'link-closed', link, reason, cause });
   }
 }

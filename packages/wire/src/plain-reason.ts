@@ -32,7 +32,7 @@ export function namesLocalFailure(text: string): boolean {
  * lookup, so running out of file descriptors would look like an unknown host. To tell the two
  * apart, this tries to open a file.
  */
-function systemErrorIn(reason: string): string | undefined {
+export function systemErrorIn(reason: string): string | undefined {
   if (!reason.includes('Name resolution failed'))
     return /\b(?:connect|getaddrinfo) (E[A-Z]+)\b/.exec(reason)?.[1];
   try {
@@ -53,6 +53,9 @@ export const wrongPort =
 
 export const wrongPortAdvice =
   'that is not the gRPC port of a member: use the port of its --listen (by default 7400 for electors, 7410 for nodes)';
+
+/** The reason of a dial that Herald has given up. It is a constant, because grpc-js passes on only text. */
+export const unansweredDial = 'nobody answers there';
 
 const wordsBySystemError: readonly (readonly [RegExp, string])[] = [
   [/connect ECONNREFUSED \S+/, 'connection refused'],

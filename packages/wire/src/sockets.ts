@@ -13,6 +13,7 @@ import { Channel, connectivityState, experimental } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import { withSharedLookUps } from './host-resolver.ts';
 import { lookUpHost, slowLookUpMs } from './look-up-host.ts';
+import { unansweredDial } from './plain-reason.ts';
 
 type Helper = experimental.ChannelControlHelper;
 type Subchannel = experimental.SubchannelInterface;
@@ -161,7 +162,7 @@ export function withOwnedSockets(helper: Helper): Helper {
     },
     updateState: (state, picker, message) => {
       if (message !== null && abortedDial.test(message)) {
-        const details = message.replace(abortedDial, 'nobody answers there');
+        const details = message.replace(abortedDial, unansweredDial);
         helper.updateState(state, new experimental.UnavailablePicker({ details }), details);
       } else {
         helper.updateState(state, countingCalls(picker), message);

@@ -12,6 +12,7 @@ import { httpEndpoint, listOf, parsedBy, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { History } from '@herald/wire';
+import { isUnimplemented } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import {
   connect,
@@ -186,14 +187,16 @@ async function historyAt(
       const text = `the elector at ${address} did not answer within ${timeoutMs} ms`;
       throw new HeraldClientError('DEADLINE_EXCEEDED', withSlowName(text, [hostOf(address)]));
     }
-    const remedy = message.includes('UNIMPLEMENTED')
+    const remedy = isUnimplemented(error)
       ? '. It runs an earlier version, which keeps no history: upgrade it, or name etcd with --etcd'
       : '';
-    throw new HeraldClientError(code, `the elector at ${address}: ${message}${remedy}`);
+    throw new HeraldClientError(code, `the elector at ${address}: ${message}${remedy}`, {
+      cause: error,
+    });
   }
 }
 
 /** UNIMPLEMENTED does not count as a refusal, because it only means that the elector is of an earlier build. */
-function isRefusal({ code, message }: HeraldClientError): boolean {
-  return code === 'REJECTED' && !message.includes('UNIMPLEMENTED');
+function isRefusal(error: HeraldClientError): boolean {
+  return error.code === 'REJECTED' && !isUnimplemented(error);
 }

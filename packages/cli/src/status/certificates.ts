@@ -1,9 +1,9 @@
 /** Asks members when their certificates expire. Nodes add their conditions, since nothing else asks them. */
 import type { Client } from '@herald/client';
-import { messageOf, pickSome } from '@herald/core';
+import { pickSome } from '@herald/core';
 import type { Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
-import { expiriesOf } from '@herald/wire';
+import { connectionFailureOf, expiriesOf } from '@herald/wire';
 import type { CertificateExpiry, MemberCondition, MemberInfo, MemberList } from '@herald/wire';
 import type { Connection } from '../ask/asking.ts';
 import { standingOf } from '../ask/members.ts';
@@ -88,7 +88,7 @@ export async function askCertificates(
     } catch (error) {
       // Other checks report members that do not answer, but give the cause only for electors. So a
       // node's expired certificate is recorded here.
-      if (role === 'node' && /certificate.* has expired/.test(messageOf(error))) {
+      if (role === 'node' && connectionFailureOf(error) === 'expired') {
         expiredNodes.push(nodeId);
       }
     }

@@ -5,7 +5,7 @@
  */
 import { ageMs, hostOf } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { namesLocalFailure } from '@herald/wire';
+import { concernsCertificates, namesLocalFailure } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import { shortfall } from '../leader/belief.ts';
 import type { KnownRecord } from '../leader/belief.ts';
@@ -177,7 +177,7 @@ function judgeSilence({ call, optionNames, question }: FailureContext): Judgemen
     // reached. So only that failure is reported.
     const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
     if (local !== undefined) return ['UNREACHABLE', `${message}${detailOf(local)}`];
-    const isOfTls = unreachable.detail?.includes('certificate') === true;
+    const isOfTls = concernsCertificates(unreachable.detail ?? '');
     const advice = isOfTls ? 'check the keys of this client and of the nodes' : `check ${seeds}`;
     return ['UNREACHABLE', `${message}${detailOf(unreachable)}; ${advice}`];
   }

@@ -8,6 +8,7 @@
  */
 import type { Contact, Role, CertifiedIdentity } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
+import { noGreeting } from '../effects.ts';
 import type { CloseCause } from '../effects.ts';
 import type { RefuseFrame } from '../frames.ts';
 import { linkId } from '../ids.ts';
@@ -279,7 +280,7 @@ export class Overlay {
       if (dueMs > nowMs) this.#nextGreetingMs = Math.min(this.#nextGreetingMs, dueMs);
       else {
         this.#enter(link, 'closing', nowMs);
-        outbox.emit({ kind: 'close', link: link.id, reason: 'no greeting in time' });
+        outbox.emit({ kind: 'close', link: link.id, reason: noGreeting });
         this.#failed(link, 'lost', nowMs);
       }
     }

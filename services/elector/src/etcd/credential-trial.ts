@@ -7,6 +7,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
+import { connectionFailureOf } from '@herald/wire';
 import type { Conditions } from '@herald/wire';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { EtcdTls } from './channel.ts';
@@ -86,7 +87,10 @@ export class CredentialTrial {
    * like a member with a wrong certificate. The former credentials tell them apart, if the new ones fail both before and after them.
    */
   async #isRefusal(error: Error, endpoint: string, tried: EtcdCredentials): Promise<boolean> {
-    if (isElectorError(error, 'ETCD_REFUSED') || error.message.includes('our certificate'))
+    if (
+      isElectorError(error, 'ETCD_REFUSED') ||
+      connectionFailureOf(error) === 'certificate-refused'
+    )
       return true;
     if (!isElectorError(error, 'ETCD_UNREACHABLE')) return false;
     if (isDeepStrictEqual(tried.tls, this.#accepted.tls)) return false;

@@ -8,7 +8,7 @@
  */
 import { ClientClosedError } from 'etcd3';
 import { messageOf } from '@herald/core';
-import { readableReason } from '@herald/wire';
+import { connectionFailureOf, readableReason } from '@herald/wire';
 import { ElectorError, isElectorError } from '../errors.ts';
 import type { ElectorErrorCode } from '../errors.ts';
 
@@ -233,6 +233,7 @@ export function reasonOf(thrown: unknown, endpoint: string): string {
   const message = messageOf(thrown);
   const remedy = remedies.find(([scheme, text]) => scheme.test(endpoint) && text.test(message));
   const reason = remedy?.[2] ?? readableReason(message);
-  const options = reason.includes('our certificate') ? ' (etcd.tls.cert, --etcd-cert)' : '';
+  const options =
+    connectionFailureOf(thrown) === 'certificate-refused' ? ' (etcd.tls.cert, --etcd-cert)' : '';
   return `${reason}${options}${peerPortHint(endpoint, thrown)}`;
 }

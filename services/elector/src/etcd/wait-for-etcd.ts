@@ -2,6 +2,7 @@
 import { Backoff, hostOf } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import { connectionFailureOf } from '@herald/wire';
 import { forgetAddresses, whyNoAddress } from '@herald/wire/look-up-host';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
@@ -56,7 +57,7 @@ export async function waitForEtcd(
         if (isElectorError(error, 'ETCD_REFUSED', 'JOB_REFUSED')) throw error;
         const cause = isElectorError(error) ? (error.cause ?? error) : error;
         const reason = reasonOf(cause, endpoints[0] ?? '');
-        const isMissing = where === defaults.etcd && reason === 'connection refused';
+        const isMissing = where === defaults.etcd && connectionFailureOf(error) === 'refused';
         last = { error, reason: isMissing ? `${reason}; ${trialHint}` : reason };
         await clock.sleep(backoff.nextMs(), either);
       }
