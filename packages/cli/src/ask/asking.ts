@@ -45,6 +45,7 @@ import { standardOutput } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { hasFlag, withRemembered } from '../remembered.ts';
 import { findLocalMember, openElectorPorts } from './local-member.ts';
+import { findStalledStage } from './stalled-stage.ts';
 
 /** How commands reach the cluster and show its answers. Tests substitute their own implementation. */
 export interface Asking {
@@ -52,7 +53,8 @@ export interface Asking {
     options: SecurityOptions & { pinnedTo?: string; isCommand?: boolean },
   ) => Transport & OperatorTransport;
   /** Finds other addresses on this machine at which an elector may listen. Default: none. */
-  readonly openPorts?: () => Promise<readonly string[]>;
+  readonly openPorts?: typeof openElectorPorts;
+  readonly findStalledStage?: typeof findStalledStage;
   /** Such as `12:03:04`. */
   readonly timeOfDay: () => string;
   readonly screen: Screen;
@@ -61,6 +63,7 @@ export interface Asking {
 export const overGrpc: Asking = {
   transport: createGrpcTransport,
   openPorts: openElectorPorts,
+  findStalledStage,
   timeOfDay: () => new Date().toTimeString().slice(0, 8),
   screen: standardOutput,
 };

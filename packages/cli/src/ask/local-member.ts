@@ -6,12 +6,12 @@ import { once, setMaxListeners } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Transport } from '@herald/client';
-import { parseAddress } from '@herald/core';
+import { parseAddress, splitAddress } from '@herald/core';
 import type { Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 import { electorPorts } from '@herald/program/embedding';
 
-const host = '127.0.0.1';
+const onLoopback = electorPorts.map((port) => `127.0.0.1:${port}`);
 /**
  * How long the search waits for an answer before it also asks the next port. Only a port that
  * accepts and then stays silent causes this delay, because a closed port refuses at once.
@@ -23,21 +23,23 @@ const headStartMs = 250;
  */
 const patienceMs = 2_000;
 
-/** Returns the open elector ports of this machine. It probes by TCP, which is far cheaper than a gRPC call. */
-export async function openElectorPorts(): Promise<readonly string[]> {
-  const ifOpen = async (port: number): Promise<string[]> => {
-    const socket = connect({ host, port });
+/** Returns the addresses at which something listens. It probes by TCP, which is far cheaper than a gRPC call. */
+export async function openElectorPorts(
+  addresses: readonly string[] = onLoopback,
+): Promise<readonly string[]> {
+  const ifOpen = async (address: string): Promise<string[]> => {
+    const socket = connect(splitAddress(parseAddress(address)));
     using limit = timeLimit(patienceMs);
     try {
       await once(socket, 'connect', { signal: limit.signal });
-      return [`${host}:${port}`];
+      return [address];
     } catch {
       return [];
     } finally {
       socket.destroy();
     }
   };
-  return (await Promise.all(electorPorts.map(ifOpen))).flat();
+  return (await Promise.all(addresses.map(ifOpen))).flat();
 }
 
 export interface LocalSearch {

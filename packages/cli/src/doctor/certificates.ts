@@ -29,6 +29,9 @@ const renewals = {
     'run "herald certs" again with the same options, or ask the operator of etcd for a new certificate',
 } as const;
 
+const peerRenewal =
+  'run "herald certs" again with the same options, and copy the new folder to that member, which reads it automatically';
+
 export function checkFiles(paths: KeyPaths, nowMs: number): Finding[] {
   return (['ca', 'cert', 'etcdCa', 'etcdCert'] as const).flatMap((name) => {
     const path = paths[name];
@@ -93,7 +96,7 @@ export async function checkPeerCertificate(
     await once(socket, 'secureConnect', { signal });
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return [];
-    return [checkEnd(address, lifeOf(certificate), renewals.cert, Date.now())];
+    return [checkEnd(address, lifeOf(certificate), peerRenewal, Date.now())];
   } catch {
     // An unreachable member is not reported here, because `checkMember` reports it.
     return [];

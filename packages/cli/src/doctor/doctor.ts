@@ -40,6 +40,7 @@ import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkMember } from './members.ts';
 import { checkListenNames, checkNames } from './names.ts';
+import { findOwnListeners } from './own-members.ts';
 import { checkLimits, checkPort } from './system.ts';
 
 /** The default etcd of electors. Nodes need no etcd, so most machines have none. */
@@ -48,7 +49,7 @@ const localEtcd = 'http://127.0.0.1:2379';
 const doctorOptions = {
   join: {
     ...join,
-    description: `Member to reach from here; default: one of ${usualMembers.join(' and ')}`,
+    description: 'Member to reach from here; default: one that listens on this machine',
   },
   etcd: {
     flag: '--etcd <url>',
@@ -160,29 +161,57 @@ async function certificates({
 }
 
 /**
- * Every member that `--join` names must answer. Without `--join`, one answer from the default
- * addresses is enough. If any member answers, the cluster is checked too.
+ * Every member that `--join` names must answer. Without `--join`, one answer from this
+ * machine is enough. If any member answers, the cluster is checked too.
  */
 async function members(context: CheckContext): Promise<readonly Finding[]> {
   const { asking, connection, options, signal } = context;
   if (connection === undefined) return [];
   const { timeoutMs } = options;
-  const questions = { ...connection, signal, timeoutMs };
-  const isNamed = options.join.length > 0;
-  const asked = isNamed
-    ? options.join
-    : (await localMembers(asking, options, connection)).map((each) => parseAddress(each));
-  const found = await Promise.all(
-    asked.map(async (address) => ({ address, findings: await checkMember(address, questions) })),
-  );
-  const answering = found.filter(({ findings }) => findings[0]?.state === 'ok');
-  if (answering.length === 0 && !isNamed) {
+  const questions = { ...connection, findStalledStage: asking.findStalledStage, signal, timeoutMs };
+  const ask: AskMembers = (addresses) =>
+    Promise.all(
+      addresses.map(async (address) => ({
+        address,
+        findings: await checkMember(address, questions),
+      })),
+    );
+  const found =
+    options.join.length > 0
+      ? await ask(options.join)
+      : await askOwnMembers(ask, connection, context);
+  if (found.length === 0) {
     const remedy = 'start one on this machine, or name one elsewhere with --join';
-    return [finding('member', asked.join(', '), 'no member answers there', remedy)];
+    return [finding('member', usualMembers.join(', '), 'no member answers there', remedy)];
   }
-  const ofMembers = (isNamed ? found : answering).flatMap(({ findings }) => findings);
-  const seeds = answering.map(({ address }) => address);
+  const ofMembers = found.flatMap(({ findings }) => findings);
+  const seeds = found.filter(hasAnswered).map(({ address }) => address);
   return seeds.length === 0 ? ofMembers : [...ofMembers, ...(await checkCluster(seeds, context))];
+}
+
+interface AskedMember {
+  readonly address: Address;
+  readonly findings: readonly Finding[];
+}
+
+type AskMembers = (addresses: readonly Address[]) => Promise<readonly AskedMember[]>;
+
+const hasAnswered = ({ findings }: AskedMember): boolean => findings[0]?.state === 'ok';
+
+/** The members that answer. Without any, the processes on a member's port, which may hang or have other keys. */
+async function askOwnMembers(
+  ask: AskMembers,
+  connection: Connection,
+  { asking, options }: CheckContext,
+): Promise<readonly AskedMember[]> {
+  const usual = (await localMembers(asking, options, connection)).map((each) => parseAddress(each));
+  const onLoopback = await ask(usual);
+  if (onLoopback.some(hasAnswered)) return onLoopback.filter(hasAnswered);
+  const { expected, others } = await findOwnListeners(asking, options.listen);
+  const further = await ask([...expected, ...others].filter((each) => !usual.includes(each)));
+  const answering = further.find(hasAnswered);
+  if (answering !== undefined) return [answering];
+  return [...onLoopback, ...further].filter(({ address }) => expected.includes(address));
 }
 
 const afterEtcdCheck =

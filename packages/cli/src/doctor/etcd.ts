@@ -54,10 +54,7 @@ type EtcdCheck = (facts: EtcdFacts) => readonly [found: string, remedy: string] 
 const judges: readonly EtcdCheck[] = [
   ({ alarms }) =>
     alarms.includes('NOSPACE')
-      ? [
-          'is full and refuses all writes (alarm NOSPACE)',
-          `${conditionKinds.ETCD_FULL.remedy}. Raise --quota-backend-bytes if it fills again`,
-        ]
+      ? ['is full and refuses all writes (alarm NOSPACE)', conditionKinds.ETCD_FULL.remedy]
       : undefined,
   ({ alarms, corrupt }) => (alarms.includes('CORRUPT') ? judgeCorruption(corrupt) : undefined),
   ({ alarms, trouble }) =>
@@ -161,8 +158,16 @@ async function ask(url: string, questions: EtcdQuestions): Promise<EtcdAnswers> 
   }
   // grpc-js does not tell why a connection was ended. The request for the metrics may show that.
   if (!endedAtOnce.test(messageOf(inspection.reason))) throw inspection.reason;
-  const overHttp = page.status === 'fulfilled' ? 'it speaks only HTTP' : messageOf(page.reason);
-  throw new Error(`ended the connection (${overHttp})`);
+  throw new EndedConnection(page.status === 'fulfilled' ? undefined : messageOf(page.reason));
+}
+
+class EndedConnection extends Error {
+  readonly speaksHttp: boolean;
+
+  constructor(httpFailure: string | undefined) {
+    super(`ended the connection (${httpFailure ?? 'it speaks only HTTP'})`);
+    this.speaksHttp = httpFailure === undefined;
+  }
 }
 
 const endedAtOnce = /Failed to connect|ECONNRESET|EPIPE|socket hang up/;
@@ -241,7 +246,8 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
   [
     /alert (?:bad certificate|certificate required|handshake failure|unknown ca)/,
     'requires a client certificate, but none was given or accepted',
-    'give --etcd-cert and --etcd-key, or with --keys the folder of an elector',
+    'give --etcd-cert and --etcd-key, or with --keys the folder of an elector. ' +
+      "If you did, add the CA of that certificate to etcd's --trusted-ca-file, and restart etcd",
   ],
   [
     /alert certificate expired/,
@@ -264,15 +270,19 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
     'write http:// in place of https://',
   ],
   [
-    /Protocol error|only HTTP|HTTP status code|UNIMPLEMENTED|no application protocol|larger than max/,
+    /Protocol error|HTTP status code|UNIMPLEMENTED|no application protocol|larger than max/,
     ...wrongPort,
   ],
   [
-    /^http:\S+ ended the connection/,
-    'ended the connection, as an etcd with TLS does',
-    'write https:// in place of http://',
+    /certificate has expired|certificate is not yet valid/,
+    'its certificate has expired, or is not valid yet',
+    "renew etcd's certificate, for example with herald certs, and copy it to etcd. If it is valid, correct the clock of this machine",
   ],
-  [/ECONNREFUSED/, 'connection refused', 'start it, or correct the URL'],
+  [
+    /ECONNREFUSED/,
+    'connection refused',
+    'start it, or correct the URL. If it runs, check that its --listen-client-urls cover this address',
+  ],
   [
     /E(?:HOST|NET)UNREACH/,
     'no way to that host',
@@ -291,10 +301,20 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
 ];
 
 export function explain(url: string, error: unknown): Finding {
-  const text = `${url} ${messageOf(error)}`;
+  const text = messageOf(error);
   const cause = text.includes('DEADLINE_EXCEEDED') && whyNoAddress(new URL(url).hostname);
   if (cause) return finding('etcd', url, cause, slowLookUpAdvice);
   const [, found, remedy] = silences.find(([pattern]) => pattern.test(text)) ?? [];
+  if (error instanceof EndedConnection) {
+    if (error.speaksHttp) return finding('etcd', url, ...wrongPort);
+    if (found === undefined && url.startsWith('http:'))
+      return finding(
+        'etcd',
+        url,
+        'ended the connection, as an etcd with TLS does',
+        'write https:// in place of http://',
+      );
+  }
   const advice = `${remedy ?? 'check its log'}${peerPortHint(url, error)}`;
   return finding('etcd', url, found ?? reasonOf(error), advice);
 }

@@ -4,40 +4,19 @@ import { counted, hostOf, messageOf, parseElectionName } from '@herald/core';
 import type { Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
-import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
-import type { Connection } from '../ask/asking.ts';
+import { connectionFailureOf } from '@herald/wire';
+import { whyNoAddress } from '@herald/wire/look-up-host';
+import type { Asking, Connection } from '../ask/asking.ts';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
+import { failedMember } from './member-failures.ts';
 
-export interface Questions {
-  readonly transport: Connection['transport'];
+export interface Questions extends Pick<Connection, 'tls' | 'transport'> {
+  readonly findStalledStage: Asking['findStalledStage'];
   readonly signal: AbortSignal;
   /** The time limit of each call. */
   readonly timeoutMs: number;
 }
-
-const ownAddress = 'If the member runs at another address, correct its --advertise';
-
-const remedies: readonly (readonly [RegExp, string])[] = [
-  [
-    /refused/,
-    'nothing listens there: start the member, or correct the port (electors: 7400, nodes: 7410). ' +
-      ownAddress,
-  ],
-  [/unknown/, 'correct the name, or repair DNS on this machine. ' + ownAddress],
-  [
-    /no way to that host/,
-    'check the routes and firewalls between this machine and that one. ' + ownAddress,
-  ],
-  [
-    /did not answer/,
-    'check whether its process hangs, or a firewall drops packets to it. ' + ownAddress,
-  ],
-  [
-    /TLS|certificate|--insecure/,
-    'both ends need keys of the same cluster: "herald certs" writes them',
-  ],
-];
 
 /** Any election name will do, because every answer to a lookup carries the member's clock. */
 const anyElection = parseElectionName('any');
@@ -56,11 +35,15 @@ export async function checkMember(address: Address, questions: Questions): Promi
   } catch (error) {
     signal.throwIfAborted();
     const cause = whyNoAddress(hostOf(address));
-    if (cause !== undefined) return [finding('member', address, cause, slowLookUpAdvice)];
+    if (cause !== undefined) return [failedMember(address, cause, 'slow-name')];
     const reason = messageOf(error);
     const found = limit.signal.aborted ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
-    const remedy = remedies.find(([pattern]) => pattern.test(found))?.[1];
-    return [finding('member', address, found, remedy ?? 'check the log of that member')];
+    using again = timeLimit(timeoutMs, signal);
+    const failure =
+      connectionFailureOf(error) ??
+      (await questions.findStalledStage?.(address, questions.tls?.material, again.signal));
+    signal.throwIfAborted();
+    return [failedMember(address, found, failure ?? 'connection')];
   }
 }
 

@@ -108,7 +108,9 @@ export async function checkPort(
       process.platform === 'darwin'
         ? `lsof -nP -iTCP:${address.port} -sTCP:LISTEN`
         : `ss -ltnp sport = :${address.port}`;
-    const remedy = `stop the program that uses it ("${command}" names it), or choose another port with --listen`;
+    const remedy =
+      `find the program that uses it ("${command}" names it). If that is a member, keep it, and check it with --join and its keys. ` +
+      'Otherwise stop it, or choose another port with --listen';
     return finding('port', subject, 'taken, and no member of the cluster answers there', remedy);
   }
 }
@@ -118,7 +120,10 @@ export async function checkPort(
  * are all local addresses, because a listener on any one of them blocks the wildcard. The
  * interfaces list only 127.0.0.1 of the loopback addresses, so the others come from the seeds.
  */
-function localAddresses(address: ListenAddress, seeds: readonly string[]): readonly string[] {
+export function localAddresses(
+  address: ListenAddress,
+  seeds: readonly string[],
+): readonly string[] {
   if (!isWildcard(address)) return [joinAddress(address)];
   return Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])

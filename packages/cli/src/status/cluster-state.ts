@@ -24,6 +24,8 @@ import type { Connection } from '../ask/asking.ts';
 import { membersState, standingOf } from '../ask/members.ts';
 import type { MembersState } from '../ask/members.ts';
 import { mapped, reachElector, seedsOf } from '../ask/reach.ts';
+import { keyFailureOf } from '../key-remedies.ts';
+import type { KeyFailure } from '../key-remedies.ts';
 import { askCertificates } from './certificates.ts';
 import type { CertificatesState } from './certificates.ts';
 import { conditionsFromTexts } from './earlier-builds.ts';
@@ -111,6 +113,8 @@ export interface ElectionState {
   /** How long the leader has led, by its own report. Undefined if it does not report that. */
   readonly ledForMs: number | undefined;
   readonly leaseLeftMs: number;
+  /** How long nobody has led, if an elector has a record that shows it. */
+  readonly vacantForMs?: number;
   /**
    * Whether a candidate that is not a Herald elector holds the election, and no elector vouches for
    * that candidate.
@@ -138,6 +142,8 @@ export interface ElectorState {
   readonly address: string;
   /** Why the elector did not answer, such as `could not be reached: connection refused`. Undefined if it answered. */
   readonly silence: string | undefined;
+  /** Set if keys are the cause of `silence`. */
+  readonly keyFailure?: KeyFailure | undefined;
   /** The id of another elector that answered at this address. One of the two advertises an address that is not its own. */
   readonly answeredBy: string | undefined;
   /** Why the elector has no last will although it should have one. An earlier build never reports that. */
@@ -366,7 +372,13 @@ async function askElector(
   } catch (error) {
     signal.throwIfAborted();
     const silence = visibleText(messageOf(error));
-    return silent({ electorId, address, silence, answeredBy: undefined });
+    return silent({
+      electorId,
+      address,
+      silence,
+      answeredBy: undefined,
+      keyFailure: keyFailureOf(error),
+    });
   }
 }
 
@@ -444,8 +456,17 @@ export function electionState(
   }
   if (newest === undefined || record === undefined)
     return { ...nobody, election, job, status: 'unknown' };
-  const { status, validForMs } = newest.best;
-  return { ...nobody, election, job, status, ...claimOf(record), leaseLeftMs: validForMs };
+  const { carried, status, validForMs } = newest.best;
+  const vacantForMs = (carried?.ageMs ?? 0) - (record.kind === 'leader' ? record.validityMs : 0);
+  return {
+    ...nobody,
+    election,
+    job,
+    status,
+    ...claimOf(record),
+    leaseLeftMs: validForMs,
+    ...(status !== 'current' && { vacantForMs }),
+  };
 }
 
 /**

@@ -23,6 +23,15 @@ function idsOf(standings: readonly ElectorCandidacy[]): string {
   return listNames([...new Set(standings.map(({ elector }) => elector.electorId))]);
 }
 
+/** A standby that takes longer is held up by something. */
+const takeoverMs = 3_000;
+
+const keysFirst = 'correct the keys first, as described below, because they may hide a leader';
+
+function hasKeyFailure({ electors }: ClusterState): boolean {
+  return electors.some(({ keyFailure }) => keyFailure !== undefined);
+}
+
 export function leaderless(state: ClusterState): readonly Problem[] {
   if (state.elections.length === 0) {
     const isSilent = state.electors.length > 0;
@@ -32,7 +41,9 @@ export function leaderless(state: ClusterState): readonly Problem[] {
           ? 'no elector answers, so the elections are unknown'
           : 'the cluster has no elector, so nobody can lead',
         remedy: isSilent
-          ? 'ask the nodes for the last leader of an election: herald status --election NAME'
+          ? hasKeyFailure(state)
+            ? keysFirst
+            : 'ask the nodes for the last leader of an election: herald status --election NAME'
           : 'start an elector beside each replica of your service, with a --join that names a member: see docs/DEPLOY.md',
       },
     ];
@@ -52,15 +63,14 @@ export function leaderless(state: ClusterState): readonly Problem[] {
   // An outage of etcd can leave a thousand elections without a leader, so elections with the same problem share one report.
   const alike = new Map<string, { readonly first: ElectionState; readonly names: string[] }>();
   for (const each of vacant) {
-    const standings = standingsIn(state, each.election);
-    const key = `${describeVacancy(each, '')} ${remedyOfVacancy(each, standings, '')}`;
+    const key = `${describeVacancy(each, '')} ${remedyOfVacancy(each, state, '')}`;
     const known = alike.get(key);
     if (known === undefined) alike.set(key, { first: each, names: [each.election] });
     else known.names.push(each.election);
   }
   return [...alike.values()].map(({ first, names }) => ({
     problem: describeVacancy(first, listNames(names)),
-    remedy: remedyOfVacancy(first, standingsIn(state, first.election)),
+    remedy: remedyOfVacancy(first, state),
   }));
 }
 
@@ -80,19 +90,20 @@ function describeVacancy(
 }
 
 function remedyOfVacancy(
-  { election: name, unknownHolder }: ElectionState,
-  standings: readonly ElectorCandidacy[],
+  { election: name, unknownHolder, vacantForMs }: ElectionState,
+  state: ClusterState,
   election = name,
 ): string {
+  const standings = standingsIn(state, name);
   if (unknownHolder) {
     return 'stop that candidate, or start the electors with --allow-foreign (allowForeign) if you want that candidate to lead';
   }
   if (standings.length === 0) {
+    if (hasKeyFailure(state)) return keysFirst;
     return `bring back its electors, or start another for ${election}, with the options that they had`;
   }
-  if (standings.some(({ state }) => state === 'waiting')) {
-    return 'wait: a standby takes over when the lease of the last leader ends, usually within 3 s';
-  }
+  const standbys = standings.filter((each) => each.state === 'waiting');
+  if (standbys.length > 0) return remedyWithStandbys(standbys, state, vacantForMs);
   const paused = standings.filter(({ state }) => state === 'paused');
   const [first] = paused;
   if (first !== undefined && paused.length === standings.length) {
@@ -102,6 +113,22 @@ function remedyOfVacancy(
     ? 'the reasons follow below'
     : 'none reports trouble, so ask again in a few seconds';
   return `none of its electors is on standby (${idsOf(standings)}): ${next}`;
+}
+
+function remedyWithStandbys(
+  standbys: readonly ElectorCandidacy[],
+  state: ClusterState,
+  vacantForMs = Infinity,
+): string {
+  if (vacantForMs <= takeoverMs)
+    return `wait: a standby takes over when the lease of the last leader ends, usually within ${takeoverMs / 1_000} s`;
+  if (standbys.some(({ trouble }) => trouble !== ''))
+    return 'no standby has taken over: the reasons follow below';
+  if (hasKeyFailure(state)) return keysFirst;
+  return (
+    'no standby has taken over, so etcd does not answer, or an earlier candidate has died or hangs, and keeps its place until its --ttl has passed. ' +
+    'To find the cause, and to end that lease sooner, see "A standby does not take over" in docs/TROUBLE.md'
+  );
 }
 
 export function ledTwice(state: ClusterState): readonly Problem[] {
@@ -202,7 +229,9 @@ export function membersBehind({ elections }: ClusterState): readonly Problem[] {
     ];
     return {
       problem: `${informed} of ${members} members know the newest leader of ${election}; ${reasons.join('; ')}`,
-      remedy: `this usually resolves within seconds. Otherwise find the members that are cut off: herald trace --election ${election}`,
+      remedy:
+        `this usually resolves within seconds. Otherwise find the members that are cut off: herald trace --election ${election}. ` +
+        'If such a member logs "record refused", copy the newest trusted-keys.pem to it',
     };
   });
 }

@@ -1,6 +1,7 @@
 /** Checks that the members are connected, that they answer, and that each has an id and an address of its own. */
 import { counted } from '@herald/core';
 import { unreachableLeaderAdvice } from '../ask/unreachable-leader.ts';
+import { keyRemedies } from '../key-remedies.ts';
 import { listNames } from '../output.ts';
 import { ownIdRemedy } from '../own-id.ts';
 import type { ClusterState, ElectorState } from './cluster-state.ts';
@@ -55,9 +56,10 @@ export function silentElectors(state: ClusterState): readonly Problem[] {
 
 /** An elector dials the others itself, so they hear from it even if its address is wrong. */
 function remedyOfSilence(
-  { address, answeredBy, electorId }: ElectorState,
+  { address, answeredBy, electorId, keyFailure }: ElectorState,
   { elections, members }: ClusterState,
 ): string {
+  if (keyFailure !== undefined) return keyRemedies[keyFailure];
   const isLost = members.unreachable.includes(electorId);
   if (answeredBy !== undefined) {
     return isLost

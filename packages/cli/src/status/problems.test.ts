@@ -134,7 +134,15 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
       /has no elector.*start an elector beside each replica.* --join /,
     ],
     [{ ...well, elections: [] }, /no elector answers.*--election/],
-    [withElection({ status: 'vacant' }), /^nobody leads payments -> wait/],
+    [withElection({ status: 'vacant', vacantForMs: 500 }), /^nobody leads payments -> wait/],
+    [withElection({ status: 'unknown' }), /-> no standby has taken over, so/],
+    [
+      {
+        ...withElection({ status: 'expired', vacantForMs: 19_000 }),
+        electors: [elector('b', { trouble: 'no leader' })],
+      },
+      /-> no standby has taken over: the reasons follow/,
+    ],
     [{ ...withElection({ status: 'vacant' }), electors: [] }, /start another for /],
     [
       { ...withElection({ status: 'vacant' }), electors: [elector('a', { state: 'joining' })] },

@@ -89,7 +89,7 @@ const expiryJson = selecting<HeldExpiry>({
 export function statusLine(state: ClusterState, verdict: Verdict): string {
   const { infos, kind, problems, warnings } = verdict;
   const nowMs = new Date().getTime();
-  const elections = state.elections.map(({ job, ...each }) => ({
+  const elections = state.elections.map(({ job, vacantForMs: _, ...each }) => ({
     ...each,
     job: job && { ...jobJson(job), overdue: isOverdue(job, nowMs) },
   }));
@@ -112,7 +112,7 @@ export function statusLine(state: ClusterState, verdict: Verdict): string {
   });
 }
 
-export function electorJson(elector: ElectorState): object {
+export function electorJson({ keyFailure: _, ...elector }: ElectorState): object {
   const elections = elector.elections.map((each) => ({
     ...each,
     handOver: each.handOver && handOverJson(each.handOver),

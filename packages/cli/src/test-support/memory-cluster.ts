@@ -12,6 +12,7 @@ import type {
   StepDownRequest,
 } from '@herald/wire';
 import { runCommandLine } from '@herald/program';
+import type { Asking } from '../ask/asking.ts';
 import type { Screen } from '../output.ts';
 import { createProgram } from '../program.ts';
 
@@ -64,6 +65,7 @@ interface Ran {
 export interface Cluster {
   readonly network: MemoryNetwork;
   readonly operator: Omit<OperatorTransport, keyof AsyncDisposable>;
+  readonly probes?: Pick<Asking, 'findStalledStage' | 'openPorts'>;
 }
 
 export function cluster(): Cluster {
@@ -99,7 +101,7 @@ export function cluster(): Cluster {
 }
 
 export async function run(
-  { network, operator }: Cluster,
+  { network, operator, probes }: Cluster,
   argv: readonly string[],
   onOutput: (text: string, end: () => void) => void = () => undefined,
   onNote: typeof onOutput = () => undefined,
@@ -107,7 +109,7 @@ export async function run(
   const ending = new AbortController();
   const printed = { stdout: '', stderr: '' };
   const transport = (): Transport & OperatorTransport => ({ ...network.transport(), ...operator });
-  const program = createProgram({ transport, timeOfDay: () => '12:00:00', screen });
+  const program = createProgram({ ...probes, transport, timeOfDay: () => '12:00:00', screen });
   const code = await runCommandLine(program, {
     argv,
     env: { HERALD_INSECURE: 'true' },

@@ -53,7 +53,7 @@ export const conditionKinds = {
     meaning: 'etcd refuses writes with NOSPACE, so jobs stop',
     remedy:
       'compact and defragment etcd: etcdctl compact --physical REVISION && etcdctl defrag --cluster && etcdctl alarm disarm. ' +
-      'For the revision, see "etcd is full" in docs/TROUBLE.md',
+      'For the revision, see "etcd is full" in docs/TROUBLE.md. Raise --quota-backend-bytes if it fills again',
     section: 'etcd-is-full',
   },
   HISTORY_LOST: {
@@ -67,7 +67,8 @@ export const conditionKinds = {
     severity: 'problem',
     meaning: 'the service fails its health check',
     remedy:
-      'repair the service beside it. The elector is on standby again when the service is healthy',
+      'repair the service beside it. The elector is on standby again when the service is healthy. ' +
+      'If the service already works, correct its address or the check (--check, or health in the library)',
     section: 'nobody-leads',
     warnsOf: 'health',
     patienceMs: 30_000,
@@ -120,7 +121,9 @@ export const conditionKinds = {
   COMMAND_MISSING: {
     severity: 'warning',
     meaning: 'the command of herald run cannot be started on this machine',
-    remedy: 'install the program on that machine, or correct its path. Herald finds it within 10 s',
+    remedy:
+      'install the program on that machine, with its interpreter, and make it executable. Herald finds it within 10 s. ' +
+      'If its path is wrong, restart herald run with the right one',
     section: 'a-standby-could-not-take-over',
     shutsGate: true,
   },
@@ -185,7 +188,8 @@ export const conditionKinds = {
     severity: 'info',
     meaning: 'leaderships are not recorded in etcd',
     remedy:
-      "let the elector's user write all keys under the prefix, or delete a key that cannot be read",
+      "let the elector's user write all keys under the prefix, or delete the key that cannot be read, which its log names. " +
+      'This note ends when the elector next records a change of leader',
     section: 'a-protection-is-missing',
     begins: 'the history of leaderships is not written',
     warnsOf: 'history',

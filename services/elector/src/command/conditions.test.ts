@@ -261,6 +261,13 @@ const codes = Object.keys(conditionKinds) as ConditionCode[];
 
 describe('conditions', { concurrency: 8 }, () => {
   for (const code of codes.filter((each) => !alone.includes(each))) testCondition(code);
+
+  test('the remedy for a command that has failed its check says when its elector rejoins', async () => {
+    await using scene = new ConditionScene(etcd, 'failed-command');
+    const check = ['--check-command', 'false', '--start-timeout', '1s'];
+    const elector = await scene.command('run', '--election', 'a', ...check, '--', 'sleep', '600');
+    await scene.untilReported(elector, 'UNHEALTHY', /-> .*rejoins \d+ min after .* restart/);
+  });
 });
 describe('conditions of the whole process', () => {
   for (const code of alone) testCondition(code);

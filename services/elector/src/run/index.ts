@@ -2,6 +2,7 @@
 export { CommandCheck } from './command-check.ts';
 export { programProblem } from './find-program.ts';
 export { launcherProblem } from './launcher-problem.ts';
+export { preloadWarning } from './preload.ts';
 export { Probe } from './probe.ts';
 export { Runner } from './runner.ts';
 export type { RunningElector } from './runner.ts';

@@ -11,6 +11,7 @@ import { throughShell, withArguments } from './exact-environment.ts';
 import type { Launch } from './exact-environment.ts';
 import { programProblem } from './find-program.ts';
 import { launcherProblem } from './launcher-problem.ts';
+import { preloadWarning } from './preload.ts';
 import { parseStandby, prepareStandby, standbyProblem } from './standby.ts';
 
 describe('before a command starts', async () => {
@@ -130,4 +131,16 @@ describe('before a command starts', async () => {
     }
     assert.ok(existsSync(join(folder, 'run/herald')));
   });
+});
+
+test("NODE_OPTIONS gets a warning for an agent, but not for flags or Yarn's loader", () => {
+  for (const agent of [
+    '-r a',
+    '--import=a',
+    '--require /.pnp.cjs -r a',
+    '-r /node_modules/.pnpm/a.js',
+  ])
+    assert.match(preloadWarning(agent) ?? '', /-- env NODE_OPTIONS=/, agent);
+  for (const other of [undefined, '--report-compact', '--require "/my app/.pnp.cjs"'])
+    assert.equal(preloadWarning(other), undefined, other);
 });

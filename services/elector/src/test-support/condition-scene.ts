@@ -124,7 +124,9 @@ export class ConditionScene implements AsyncDisposable {
       async (note) => {
         const { conditions = [] } = await ask();
         for (const each of conditions) note(new Error(`it reports ${each.code}: ${each.text}`));
-        return conditions.some((each) => each.code === code && text.test(each.text));
+        return conditions.some(
+          (each) => each.code === code && text.test(`${each.text} -> ${each.remedy}`),
+        );
       },
       { pollMs: 200 },
     ).finally(() => client.close());
