@@ -97,7 +97,8 @@ export const conditionKinds = {
     severity: 'problem',
     meaning: 'an elector has the keys or the name of another cluster',
     remedy:
-      'give the elector the keys and the name of the cluster that it should join, or correct --join',
+      'give the elector the keys and the name of the cluster that it should join, or correct --join. ' +
+      'If they are right, correct the member that refuses it',
     section: 'an-elector-is-refused',
   },
   INTERNAL_ERROR: {
