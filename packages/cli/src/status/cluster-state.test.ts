@@ -19,7 +19,10 @@ test('lost machines are reported for a day, or for the time that the operator gi
     lost('c', 'node', 25),
     lost('d', 'elector', 40),
   ];
-  const client = { survey: () => Promise.resolve({ cluster: 'prod', members }) };
+  const client = {
+    stats: () => ({ endpoints: [] }),
+    survey: () => Promise.resolve({ cluster: 'prod', members }),
+  };
   const look = {
     client: client as unknown as Client,
     connection: {} as Connection,
