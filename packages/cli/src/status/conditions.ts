@@ -89,7 +89,7 @@ const releasedWordings = new Map<string, (line: Line) => Partial<Problem>>(
       problem: `${id} has no last will (${elector.noLastWillBecause ?? text})`,
       remedy:
         'if it is killed, a successor has to wait for its lease, and a command of herald run ' +
-        "keeps running beside the successor's",
+        "keeps running beside the successor's. Remove the cause, and restart the elector if this note stays",
     }),
   } satisfies Partial<Record<ConditionCode, (line: Line) => Partial<Problem>>>),
 );

@@ -218,7 +218,9 @@ export function membersBehind({ elections }: ClusterState): readonly Problem[] {
       if (!isCountLate) return [];
       return {
         problem: `the members that know the newest leader of ${election} could not be counted in time`,
-        remedy: `some member is slow to answer. To find it: herald convergence --election ${election}`,
+        remedy:
+          `some member is slow to answer. To find it: herald convergence --election ${election}. ` +
+          'If that names none, ask again with a longer --timeout. A member that hangs is soon reported as unreachable',
       };
     }
     if (news.informed === news.members) return [];
