@@ -190,6 +190,8 @@ const electionStatus = sparse(
     handOver: optional(handOver),
     /** Why this leader does no work although it leads; `undefined` if nothing shows that. */
     idleBecause: optional(detail, ''),
+    /** It leads, but its command has not passed a check yet. An elector of an earlier build does not report that. */
+    awaitsCheck: asIs<boolean | undefined>(),
   }),
 );
 export type ElectionStatus = ValueOf<typeof electionStatus>;

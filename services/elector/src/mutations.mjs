@@ -1,6 +1,19 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'candidacy.ts',
+    tests: ['./run/runner'],
+    edits: [
+      ['K9', 'no leader awaits its check', 'this.isReadyIn?.(leadership) === false', 'false'],
+      [
+        'K9',
+        'a leader without a check awaits one',
+        'this.isReadyIn?.(leadership) === false',
+        '!this.isReadyIn?.(leadership)',
+      ],
+    ],
+  },
+  {
     file: 'create-elector.ts',
     tests: ['integration-tests/src/wiring/elector'],
     edits: [

@@ -36,7 +36,7 @@ export function watchElector(elector: Elector, conditions: Conditions, watching:
     const remedy = conditionKinds.HISTORY_LOST.remedy.replace('ADDRESS', member.address);
     show('HISTORY_LOST', history.refusal?.split('. ', 1)[0], { remedy });
     for (const candidacy of elections) {
-      const { double, election, profile, refusals, term } = candidacy;
+      const { double, election, idleBecause, profile, refusals } = candidacy;
       const about = { election };
       const { byEtcd } = refusals;
       show('ETCD_REFUSED', byEtcd, {
@@ -49,8 +49,8 @@ export function watchElector(elector: Elector, conditions: Conditions, watching:
       show('TWIN', describeTwin(candidacy), isById ? about : { election, remedy: ownAddress });
       show(
         'LEADER_IDLE',
-        term?.idleBecause && `it leads, but might not be working: ${term.idleBecause}`,
-        term?.idleBecause === notStarted ? { election, remedy: awaitStart } : about,
+        idleBecause && `it leads, but might not be working: ${idleBecause}`,
+        idleBecause === notStarted ? { election, remedy: awaitStart } : about,
       );
       // Without a service address, the elector's own address stands in, and no port is checked.
       const isLax = watching.checksPortOnly && profile.address !== profile.electorAddress;

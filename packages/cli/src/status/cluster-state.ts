@@ -161,6 +161,7 @@ export type CandidacyState = Pick<
   | 'checksPortOnly'
   | 'handOver'
   | 'idleBecause'
+  | 'awaitsCheck'
 >;
 
 export interface Look {
@@ -399,7 +400,17 @@ export function electorState(
     answeredBy: undefined,
     noLastWillBecause,
     elections: chosen.map(
-      ({ candidates, checksPortOnly, election, handOver, idleBecause, place, state, trouble }) => ({
+      ({
+        awaitsCheck,
+        candidates,
+        checksPortOnly,
+        election,
+        handOver,
+        idleBecause,
+        place,
+        state,
+        trouble,
+      }) => ({
         election,
         state,
         place,
@@ -408,6 +419,7 @@ export function electorState(
         checksPortOnly,
         handOver,
         idleBecause,
+        awaitsCheck,
       }),
     ),
   };

@@ -1,4 +1,4 @@
-/** `herald status --gate`, against a cluster in memory whose standby has one condition. */
+/** `herald status --gate`, against a cluster in memory in which one elector has a condition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exitCodes } from '@herald/program';
@@ -37,5 +37,31 @@ for (const [code, gate, exitWithoutGate] of [
     assert.ok(gated.stdout.endsWith(`The gate is ${gate}.\n`), gated.stdout);
     assert.equal(gated.code, gate === 'open' ? ok : unwell);
     assert.equal((await run(clusterWith(code), argv)).code, exitWithoutGate);
+  });
+}
+
+for (const [leader, awaitsCheck, gatedExit] of [
+  ['awaits its first pass shuts the gate', true, unwell],
+  ['gets calls, or has an earlier build, leaves the gate open', false, ok],
+] as const) {
+  test(`K9: an idle leader that ${leader}, and is no problem`, async () => {
+    const idle = {
+      ...leading,
+      awaitsCheck,
+      idleBecause: 'its command has not passed its --check yet',
+    };
+    const status = (flag: string): ReturnType<typeof run> =>
+      run(clusterOf({ 'elector-a': idle, 'elector-b': waiting }), [
+        'status',
+        '--join',
+        'node-1:1',
+        flag,
+      ]);
+    const gated = await status('--gate');
+    assert.equal(gated.code, gatedExit);
+    assert.match(gated.stdout, /elector-a leads payments, but might not be working/);
+    const plain = await status('--json');
+    assert.equal(plain.code, ok);
+    assert.match(plain.stdout, /"isWell":true.*"LEADER_IDLE"/);
   });
 }

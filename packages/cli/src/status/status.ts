@@ -47,7 +47,7 @@ const gate = {
   flag: '--gate',
   schema: onOff(),
   description:
-    'Also exit with code 5 if a member reports a fault that would spoil its next takeover or restart. Use it before a deployment',
+    "Also exit with code 5 if a member reports a fault that would spoil its next takeover or restart, or if a leader's command has not passed its check yet. Use it before a deployment",
 } as const;
 
 export const statusCommand = (asking: Asking) =>
@@ -66,7 +66,7 @@ export const statusCommand = (asking: Asking) =>
       const look = { client, connection, election, lostForMs, signal, timeoutMs };
       const state = await lookAtCluster({ ...look, withOtherGroups: true });
       const verdict = verdictOn(state);
-      const passes = options.gate ? isGateOpen(verdict) : verdict.kind !== 'problem';
+      const passes = options.gate ? isGateOpen(state, verdict) : verdict.kind !== 'problem';
       const gateLine = options.gate ? `The gate is ${passes ? 'open' : 'shut'}.\n` : '';
       print(
         options.json

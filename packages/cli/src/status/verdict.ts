@@ -35,11 +35,17 @@ export function verdictOn(state: ClusterState, nowMs = new Date().getTime()): Ve
  * Whether a deployment may go on. The note on a retired service or on a flapping leader does not stop it, because waiting
  * would not help, and the deployment may be the cure.
  *
- * Rule K9: `herald status --gate` fails for a problem, and for a warning with which the next takeover or restart would fail.
+ * Rule K9: `herald status --gate` fails for a problem, for a warning with which the next takeover or restart would fail,
+ * and while a leader's command has yet to pass its check. `LEADER_IDLE` does not tell that, because a leader that serves
+ * can have it too: one whose check cannot be started, or a Node program that has left its loop.
  */
-export function isGateOpen({ problems, warnings }: Verdict): boolean {
+export function isGateOpen({ electors }: ClusterState, { problems, warnings }: Verdict): boolean {
   const kinds: Readonly<Record<string, ConditionKind | undefined>> = conditionKinds;
-  return problems.length === 0 && !warnings.some(({ code = '' }) => kinds[code]?.shutsGate);
+  return (
+    problems.length === 0 &&
+    !warnings.some(({ code = '' }) => kinds[code]?.shutsGate) &&
+    !electors.some(({ elections }) => elections.some((each) => each.awaitsCheck))
+  );
 }
 
 /** `1 note needs attention`. */

@@ -137,6 +137,8 @@ export interface Standing {
   readonly state: StatusResponse['elections'][number]['state'];
   readonly place?: number;
   readonly trouble?: string;
+  readonly idleBecause?: string;
+  readonly awaitsCheck?: boolean;
   /** The time until its job is next due. */
   readonly jobInMs?: number;
 }
@@ -190,12 +192,12 @@ export function clusterOf(
       const name = address.replace(':1', '');
       const standing = electors[name];
       if (standing === undefined) return Promise.reject(new Error('connection refused'));
-      const { jobInMs, place = 0, state, trouble = '' } = standing;
+      const { jobInMs, place = 0, state, trouble = '', ...more } = standing;
       const job = jobInMs === undefined ? undefined : jobDueIn(jobInMs);
       const own = state === 'leading' ? { leadingForMs: 2_100, ledForMs: 240_000 } : {};
       const said = { leadingForMs: 0, ledForMs: 0, ...own, epoch: BigInt(16 + place), place };
       const best = node.answer(election, undefined);
-      const elections = [{ election, state, trouble, best, job, ...said }];
+      const elections = [{ election, state, trouble, best, job, ...said, ...more }];
       return Promise.resolve({ electorId: parseNodeId(name), elections });
     },
   };

@@ -108,6 +108,7 @@ const electionStatus = plain({
   place: uint32,
   job: optional(job),
   candidates: optional(fc.integer({ min: 1, max: 2 ** 32 - 1 })),
+  awaitsCheck: fc.boolean(),
   checksPortOnly: fc.boolean(),
   handOver: optional(
     plain({

@@ -133,6 +133,7 @@ export async function serveElector(
     throw asProcessError(error, options);
   });
   own('elector', elector);
+  for (const candidacy of elector.elections) candidacy.isReadyIn = isReady;
   await serveHttp(context, registry, {
     title: 'Herald elector',
     checks: { elections: () => describeReadiness(elector) },

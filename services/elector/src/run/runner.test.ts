@@ -189,6 +189,21 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     assert.equal(check.isReadyIn({ ...leadership }), false);
   });
 
+  test('K9: a leader awaits its check even before its command starts, but not without a check or in a hand-over', async (t) => {
+    const { candidacy, release, start } = await newLeader(t);
+    assert.deepEqual([candidacy.awaitsCheck, candidacy.idleBecause], [false, undefined]);
+    const check = new CommandCheck(() => false, 600_000, silentLogger);
+    candidacy.isReadyIn = check.isReadyIn;
+    assert.equal(candidacy.awaitsCheck, true);
+    assert.match(candidacy.idleBecause ?? '', /has not passed/);
+    await start(stubborn, { check });
+    const steppedDown = candidacy.stepDown({ graceful: true });
+    await eventually('the hand-over', () => !candidacy.isLeader());
+    assert.equal(candidacy.awaitsCheck, false);
+    release();
+    await steppedDown;
+  });
+
   for (const [startTimeoutMs, isReady] of [
     [600_000, false],
     [0, true],
@@ -202,6 +217,8 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
         candidacy.conditions.find('CHECK_NOT_STARTED', candidacy.election),
       );
       assert.equal(check.isReadyIn(candidacy.currentLeadership()!), isReady);
+      candidacy.isReadyIn = check.isReadyIn;
+      assert.equal(candidacy.awaitsCheck, !isReady);
     });
   }
 
