@@ -36,6 +36,9 @@ electors:
   # Or your service as a command that `herald run` starts only on the leader: [payments, --port, '8080']. It must be in
   # the image.
   run: []
+  # The StatefulSet's updateStrategy. With {rollingUpdate: {partition: 2}}, an upgrade replaces only the last of three pods.
+  # Use that to try a new release of `run`, whose standbys are ready even if the command is broken (docs/DEPLOY.md).
+  updateStrategy: {}
   # An image for these pods only, if the command needs its own. If pods have only IPv6, add the address for callers to
   # env:
   # {name: HERALD_ADDRESS, value: 'own-address:8080'}.

@@ -119,9 +119,10 @@ describe('the archive', { skip: !hasDocker && 'NOT RUN, since no Docker engine a
   });
 
   it('runs the replicas of RUN.md, which keep their guardian through an upgrade of the folder', async () => {
-    const recipe = blockOf('RUN', 'exec herald run')
-      .replaceAll('10.0.0.', '127.0.0.')
-      .replace(/-- python3[^]*/, '-- perl server.pl "$host:8080"\n');
+    const recipe = blockOf('RUN', 'exec herald run').replace(
+      /-- python3[^]*/,
+      '-- perl server.pl "$host:8080"\n',
+    );
     // With this lease, only a guardian lets the successor lead in time.
     writeFileSync(
       join(folder.path, 'replica.sh'),

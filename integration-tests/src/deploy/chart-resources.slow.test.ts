@@ -207,3 +207,12 @@ describe('the pods of the chart', { skip }, () => {
     assert.deepEqual(valuesOf(containers[0], 'HERALD_STATE'), ['/data']);
   });
 });
+
+test('the electors have an update strategy only if one is given', { skip }, async () => {
+  const strategyOf = async (updateStrategy?: object): Promise<unknown> =>
+    (await render({ electors: { updateStrategy } })).spec(workloads.electors)['updateStrategy'];
+  const canary = { rollingUpdate: { partition: 2 } };
+  assert.equal(await strategyOf(), undefined);
+  assert.deepEqual(await strategyOf(canary), canary);
+  await assert.rejects(strategyOf({ partition: 2 }), /partition/);
+});

@@ -81,6 +81,9 @@ spec:
   replicas: {{ $values.replicas }}
   # A pod that cannot start does not block the others.
   podManagementPolicy: Parallel
+  {{- with $values.updateStrategy }}
+  updateStrategy: {{- toYaml . | nindent 4 }}
+  {{- end }}
   selector:
     matchLabels: {{- include "herald.selector" . | nindent 6 }}
       app.kubernetes.io/component: elector

@@ -4,11 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { eventually, temporaryFolder } from '@herald/testbed';
+import { printed, saveScripts } from '../canary/printed.ts';
 import { hasCommit } from '../earlier-build.ts';
 import { commitOf } from '../releases.ts';
 import { givenCluster, rolloutLimits, succeed } from './cluster.ts';
@@ -195,6 +196,85 @@ test('on Kubernetes, in HTTP mode', { skip: !cluster && withoutCluster }, async 
       await namespace.kubectl('uncordon', nodeName);
     }
   });
+});
+
+test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async (t) => {
+  assert.ok(cluster);
+  const [machine] = await machinesOf(cluster);
+  const serviceImage = `${cluster.image.repository}:${cluster.image.tag}`;
+  const page = await Page.read();
+  await using release = await Release.install({
+    cluster,
+    page,
+    machine,
+    serviceImage,
+    usesRun: true,
+  });
+  const { namespace, traffic } = release;
+  const step = stepsOf(t, release);
+  const canary = 'herald-elector-2';
+  await saveScripts(namespace.folder, 'RUN', 'serves.sh');
+  await saveScripts(namespace.folder, 'DEPLOY', 'deploy-chart.sh');
+  const command = await printed('DEPLOY', 'sh deploy-chart.sh');
+  const values = JSON.parse(await namespace.shell('helm get values herald --output json')) as {
+    readonly electors: object;
+  };
+  const deploy = async (change: object, startSeconds: number): Promise<string> => {
+    const changed = { ...values, electors: { ...values.electors, ...change } };
+    await writeFile(join(namespace.folder, 'values.yaml'), JSON.stringify(changed));
+    await eventually(
+      'an open gate',
+      (note) => release.herald('status --gate').catch(note),
+      rolloutLimits,
+    );
+    return namespace.shell(`export START_SECONDS=${startSeconds}\n${command}`);
+  };
+  const revisions = async (): Promise<readonly unknown[]> =>
+    (await release.pods('elector')).map(
+      ({ metadata }) => metadata.labels['controller-revision-hash'],
+    );
+  const others = async (): Promise<readonly unknown[]> =>
+    (await release.pods('elector')).filter(({ metadata }) => metadata.name !== canary).map(lifeOf);
+  await release.settle();
+  const former = await revisions();
+
+  for (const [fault, run] of Object.entries({
+    'exits at once': ['sh', '-c', 'exit 1'],
+    'never passes its check': ['sleep', '600'],
+  })) {
+    await step(`a release that ${fault} reaches one pod, and is rolled back`, async () => {
+      const before = await others();
+      const outcome = await release.during(() =>
+        assert.rejects(deploy({ run }, 3), /ended with 1:.*Rollback was a success/s),
+      );
+      assert.deepEqual([await others(), await revisions()], [before, former]);
+      const partition = '--output=jsonpath={.spec.updateStrategy.rollingUpdate.partition}';
+      assert.equal(
+        Number(await namespace.kubectl('get', 'statefulset/herald-elector', partition)),
+        0,
+      );
+      return outcome;
+    });
+  }
+
+  await step(
+    'a good release reaches all pods and fails no call, also if the canary has led',
+    async () => {
+      await release.moveLeader(canary);
+      await release.settle();
+      const outcome = await release.during(async () => {
+        const output = await deploy({ podAnnotations: { release: 'v2' } }, 40);
+        assert.equal(output.match(/stepped down/g)?.length, 2, output);
+      });
+      assert.deepEqual(outcome.failed, []);
+      assert.deepEqual(
+        (await revisions()).filter((each) => former.includes(each)),
+        [],
+      );
+      assert.equal(await traffic.served(), canary);
+      return outcome;
+    },
+  );
 });
 
 function assertAtMost({ failed }: Outcome, count: number): void {

@@ -19,6 +19,8 @@ export interface ReleaseOptions {
   readonly serviceImage: string;
   /** The machine that the callers run on. */
   readonly machine: string;
+  /** Whether the service runs under `herald run`, and not beside its elector. */
+  readonly usesRun?: boolean;
 }
 
 /** What callers and electors saw of an event. */
@@ -39,10 +41,10 @@ interface Workload {
 /** The number of calls after the end of an event that still count towards it. */
 const trailingCalls = 40;
 
-/** Lets the page's commands find `herald`, and gives Helm a second file of values that overrides the page's example. */
+/** Lets the page's commands find `herald`, and gives Helm further files of values that override the page's example. */
 const preamble = `
 herald() { '${process.execPath}' '${heraldProgram()}' "$@"; }
-helm() { command helm "$@" --values site.json; }
+helm() { command helm "$@" --values run.yaml --values site.json; }
 `;
 
 export class Release implements AsyncDisposable {
@@ -73,6 +75,7 @@ export class Release implements AsyncDisposable {
       const tls = await etcdFiles(namespace, cluster.host);
       const etcd = keep(await startEtcd({ host: cluster.host, tls }));
       await writeFile(join(folder, 'values.yaml'), page.block('containers:'));
+      await writeFile(join(folder, 'run.yaml'), options.usesRun ? page.block('run: [') : '');
       await writeFile(join(folder, 'site.json'), await siteValues(options, etcd.endpoint));
       await symlink(page.deployFolder, join(folder, 'deploy'));
       for (const words of ['herald certs', 'generic herald-etcd', 'helm install']) {
@@ -189,14 +192,16 @@ async function etcdFiles(
 
 /** Values that replace the page's example images and its example etcd. */
 async function siteValues(
-  { cluster, serviceImage }: ReleaseOptions,
+  { cluster, serviceImage, usesRun }: ReleaseOptions,
   endpoint: string,
 ): Promise<string> {
   const service = { name: 'payments', image: serviceImage, command: await commandOf('service') };
   return JSON.stringify({
     image: cluster.image,
     etcd: { endpoints: [endpoint] },
-    electors: { containers: [service] },
+    electors: usesRun
+      ? { containers: [], image: serviceImage, run: service.command }
+      : { containers: [service] },
     leaderService: { image: cluster.haproxyImage },
   });
 }

@@ -10,6 +10,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from 'node:tls';
 import { eventually, ownNetwork } from '@herald/testbed';
+import { openOperator } from '../canary/operator.ts';
+import { printed, saveScripts } from '../canary/printed.ts';
 import { hasCommit } from '../earlier-build.ts';
 import { whyMissing } from '../tools.ts';
 import { whyNoContainers } from './container.ts';
@@ -242,6 +244,44 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
     await fetch(`http://${earlier.machine.address}:8080/panic`);
     await eventually('a restart', async () => (await earlier.property('NRestarts')) === '1');
     await earlier.ready();
+  });
+
+  await step('a canary keeps a broken release from the other machines', async () => {
+    using operator = await openOperator(home, (address, command) =>
+      (hosts.find(({ machine }) => machine.address === address) ?? assert.fail(address)).run(
+        command,
+      ),
+    );
+    await saveScripts(home, 'DEPLOY', 'replace.sh');
+    for (const host of hosts) {
+      await host.configure(
+        'elector',
+        page.phrase('HERALD_CHECK='),
+        page.phrase('HERALD_CHECK_FAILURES='),
+      );
+      await host.run(`for each in v1 v2; do install -D /usr/local/bin/payments /opt/payments/$each/payments; done
+        install -D /usr/bin/false /opt/payments/broken/payments
+        ln -sf /opt/payments/v1/payments /usr/local/bin/payments`);
+    }
+    const command = await printed('DEPLOY', 'sh deploy.sh');
+    const [gate = ''] = command.split('&&');
+    for (const [release, exit, installed] of [
+      ['broken', 1, 'v1'],
+      ['v2', 0, 'v2'],
+    ] as const) {
+      await eventually('an open gate', async () => (await operator.start(gate).ended()) === 0);
+      await withoutFailure(`a canary of the release "${release}"`, async () => {
+        const script = operator.start(command.replace('v2', release));
+        assert.equal(await script.ended(), exit, `${script.stdout}\n${script.stderr}`);
+        assert.match(script.stdout, /stepped down from payments/);
+      });
+      for (const host of hosts) {
+        assert.equal(
+          await host.run('readlink /usr/local/bin/payments'),
+          `/opt/payments/${installed}/payments`,
+        );
+      }
+    }
   });
 
   await step('a stop may take as long as the options of Herald allow', async () => {

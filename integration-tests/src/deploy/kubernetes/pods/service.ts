@@ -24,6 +24,10 @@ async function leads(): Promise<boolean> {
 
 async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
   await text(request);
+  if (request.url === '/healthz') {
+    response.end();
+    return;
+  }
   const isLeader = await leads();
   if (isLeader) await delay(workMs);
   response.writeHead(isLeader ? 200 : 425).end(hostname());

@@ -1,0 +1,143 @@
+/** Follows the deployment of docs/RUN.md under traffic, with its replicas, its HAProxy and its addresses. */
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { eventually, ownNetwork, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
+import type { Program, ProgramExit } from '@herald/testbed';
+import { underLoad } from '../systemd/load.ts';
+import type { LoadResult } from '../systemd/load.ts';
+import { deployFolder, runTool, whyMissing } from '../tools.ts';
+import { openOperator } from './operator.ts';
+import { printed } from './printed.ts';
+
+const skip =
+  (await whyMissing('ip', '-V')) ??
+  (await whyMissing('haproxy', '-v')) ??
+  (await whyMissing('curl', '--version'));
+if (skip === undefined) ownNetwork();
+
+const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const callersUrl = 'http://10.0.0.9:8080/';
+const server = fileURLToPath(new URL('server.js', import.meta.url));
+const served = async (): Promise<string> => (await fetch(callersUrl)).text();
+
+test('the deployment of docs/RUN.md tries a release on a canary', { skip }, async (t) => {
+  for (const host of [...hosts, '10.0.0.9'])
+    await runTool('ip', ['addr', 'add', host, 'dev', 'lo']);
+  await using folder = await temporaryFolder('herald-canary');
+  await using etcd = await startEtcd();
+  const replicas = new Map<string, Program>();
+  /** The calls of `replace.sh` in the last deployment. */
+  let replaced: { readonly host: string; readonly release: string }[] = [];
+  let beforeRollback: (() => Promise<void>) | undefined;
+
+  const replace = async (host: string, release: string): Promise<void> => {
+    if (release === 'v1') await beforeRollback?.();
+    replaced.push({ host, release });
+    await replicas.get(host)?.stop({ graceMs: 30_000 });
+    const variables = { HERALD_ETCD: etcd.endpoint, HERALD_KEYS: 'keys/elector' };
+    const program = release === 'missing' ? './missing' : process.execPath;
+    replicas.set(
+      host,
+      operator.start(`exec sh replica.sh ${host} '${program}' ${release}`, variables),
+    );
+  };
+  using operator = await openOperator(folder.path, replace);
+  const gate = (): Promise<ProgramExit> =>
+    operator.start('herald status --gate --keys keys/operator --join 10.0.0.1:7400').ended();
+
+  const deploy = async (
+    release: string,
+    exit: number,
+    variables: NodeJS.ProcessEnv,
+  ): Promise<LoadResult & { readonly output: string }> => {
+    const command = (await printed('RUN', 'sh deploy.sh web')).replace('v2', release);
+    let output = '';
+    replaced = [];
+    const load = await underLoad(callersUrl, async () => {
+      const passesGate = async (): Promise<Program | false> => {
+        const attempt = operator.start(command, variables);
+        await attempt.ended();
+        return attempt.stdout.includes('The gate is open.') && attempt;
+      };
+      const script = await eventually('a deployment', passesGate, { timeoutMs: 180_000 });
+      output = `${script.stdout}\n${script.stderr}`;
+      assert.equal(await script.ended(), exit, output);
+    });
+    t.diagnostic(
+      `${release}: ${load.failed.length} of ${load.calls} calls failed, longest gap ${Math.round(load.gapMs)} ms`,
+    );
+    return { ...load, output };
+  };
+  const isRolledBack = async (release: string, startSeconds: number): ReturnType<typeof deploy> => {
+    const result = await deploy(release, 1, { START_SECONDS: String(startSeconds) });
+    const host = replaced[0]?.host;
+    assert.deepEqual(replaced, [
+      { host, release },
+      { host, release: 'v1' },
+    ]);
+    assert.match(result.output, /stepped down from web/);
+    assert.equal(await served(), 'v1');
+    return result;
+  };
+
+  const replica = await printed('RUN', 'file replica.sh');
+  await writeFile(
+    join(folder.path, 'replica.sh'),
+    replica.replace(/-- python3.*/, () => `-- "$2" '${server}' "$host" "$3"`),
+  );
+  await writeFile(join(folder.path, 'replace.sh'), 'ssh "root@$1" "$2"');
+  assert.equal(await operator.start('herald certs --cluster prod --out keys').ended(), 0);
+  const bind = await printed('RUN', '> haproxy.cfg');
+  assert.equal(await operator.start(bind.replace('/opt/herald/deploy', deployFolder)).ended(), 0);
+  const proxy = startProgram(['haproxy', '-f', 'haproxy.cfg'], { cwd: folder.path });
+  t.after(() => Promise.all([proxy, ...replicas.values()].map((each) => each.kill())));
+  for (const host of hosts) await replace(host, 'v1');
+  await eventually('the first release', async (note) => (await served().catch(note)) === 'v1');
+  for (const host of hosts) {
+    await eventually(`${host} to be ready`, (note) =>
+      fetch(`http://${host}:9400/readyz`).then(({ ok }) => ok, note),
+    );
+  }
+
+  await t.test('a release that exits at once is rolled back', async () => {
+    assert.deepEqual((await isRolledBack('exits', 2)).failed, []);
+  });
+
+  await t.test('a release whose command is missing is rolled back', async () => {
+    assert.deepEqual((await isRolledBack('missing', 2)).failed, []);
+  });
+
+  await t.test(
+    'K9: a release that never passes its check shuts the gate, and is rolled back',
+    async (step) => {
+      let gateExit: ProgramExit | undefined;
+      beforeRollback = async () => {
+        gateExit = await gate();
+      };
+      step.after(() => (beforeRollback = undefined));
+      assert.deepEqual((await isRolledBack('never-passes', 2)).failed, []);
+      assert.equal(gateExit, 5);
+    },
+  );
+
+  await t.test('a release that passes its check only once is rolled back', async () => {
+    await isRolledBack('passes-once', 15);
+  });
+
+  await t.test('a good release reaches all replicas, with one change of leader', async () => {
+    const { failed } = await deploy('v2', 0, { START_SECONDS: '40', HOLD_SECONDS: '4' });
+    assert.deepEqual(failed, []);
+    assert.deepEqual(
+      replaced.map(({ host, release }) => `${host} ${release}`).sort(),
+      hosts.map((host) => `${host} v2`),
+    );
+    assert.equal(await served(), 'v2');
+    const leaderships = replaced.map(
+      ({ host }) => replicas.get(host)?.stderr.match(/leadership started/g)?.length ?? 0,
+    );
+    assert.deepEqual(leaderships, [1, 0, 0]);
+  });
+});
