@@ -211,7 +211,8 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
     usesRun: true,
   });
   const { namespace, traffic } = release;
-  const step = stepsOf(t, release);
+  // A canary's log is deleted in its rollback, so the changes of leader cannot be counted.
+  const step = stepsOf(t, release, callFiguresOf);
   const canary = 'herald-elector-2';
   await saveScripts(namespace.folder, 'RUN', 'serves.sh');
   await saveScripts(namespace.folder, 'DEPLOY', 'deploy-chart.sh');
@@ -245,7 +246,7 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
     await step(`a release that ${fault} reaches one pod, and is rolled back`, async () => {
       const before = await others();
       const outcome = await release.during(() =>
-        assert.rejects(deploy({ run }, 3), /ended with 1:.*Rollback was a success/s),
+        assert.rejects(deploy({ run }, 3), /ended with 1:.*stepped down.*Rollback was a success/s),
       );
       assert.deepEqual([await others(), await revisions()], [before, former]);
       const partition = '--output=jsonpath={.spec.updateStrategy.rollingUpdate.partition}';
@@ -286,11 +287,11 @@ function assertAtMost({ failed }: Outcome, count: number): void {
 }
 
 /** Each step is a subtest that reports its figures, or else the state of the pods. */
-function stepsOf(t: TestContext, { namespace }: Release) {
+function stepsOf(t: TestContext, { namespace }: Release, describe = figuresOf) {
   return (title: string, step: () => Promise<Outcome>): Promise<void> =>
     t.test(title, async (subtest) => {
       try {
-        subtest.diagnostic(figuresOf(await step()));
+        subtest.diagnostic(describe(await step()));
       } catch (error) {
         subtest.diagnostic(await namespace.describe());
         throw error;
@@ -298,15 +299,25 @@ function stepsOf(t: TestContext, { namespace }: Release) {
     });
 }
 
-function figuresOf({ calls, failed, gapsMs }: Outcome): string {
-  const seconds = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`;
+function figuresOf(outcome: Outcome): string {
+  const { gapsMs } = outcome;
+  return [
+    callFiguresOf(outcome),
+    `changes of leader: ${gapsMs.length}`,
+    `nobody led for ${seconds(gapsMs.reduce((sum, each) => sum + each, 0))}`,
+  ].join('; ');
+}
+
+function callFiguresOf({ calls, failed }: Outcome): string {
   return [
     `${failed.length} of ${calls.length} calls failed`,
     ...new Set(failed.map(({ outcome }) => String(outcome))),
-    `changes of leader: ${gapsMs.length}`,
-    `nobody led for ${seconds(gapsMs.reduce((sum, each) => sum + each, 0))}`,
     `slowest call: ${seconds(Math.max(...calls.map(({ tookMs }) => tookMs)))}`,
   ].join('; ');
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(2)} s`;
 }
 
 /** The machines that accept pods. */
