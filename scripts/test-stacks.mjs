@@ -4,25 +4,33 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 export async function* withSourceStacks(events) {
   for await (const event of events) {
-    const errors = new Set(event.type === 'test:fail' ? [event.data.details.error] : []);
-    for (const error of errors) {
-      if (typeof error?.stack !== 'string') continue;
-      error.stack = error.stack.replace(/(file:\/\/\S+?\.js):(\d+):(\d+)/g, inSource);
-      errors.add(error.cause);
-    }
+    if (event.type === 'test:fail') pointAtSource(event.data);
     yield event;
   }
 }
 
-function inSource(place, url, line, column) {
+function pointAtSource(test) {
+  if (test.file) Object.assign(test, originOf(pathToFileURL(test.file), test.line, test.column));
+  const errors = new Set([test.details.error]);
+  for (const error of errors) {
+    if (typeof error?.stack !== 'string') continue;
+    error.stack = error.stack.replace(/(file:\/\/\S+?\.js):(\d+):(\d+)/g, (text, ...place) => {
+      const origin = originOf(...place);
+      return origin ? `${origin.file}:${origin.line}:${origin.column}` : text;
+    });
+    errors.add(error.cause);
+  }
+}
+
+function originOf(url, line, column) {
   const path = new URL(`${url}.map`);
-  if (!existsSync(path)) return place;
+  if (!existsSync(path)) return undefined;
   const map = new SourceMap(JSON.parse(readFileSync(path, 'utf8')));
   const { fileName, lineNumber, columnNumber } = map.findOrigin(Number(line), Number(column));
-  if (fileName === undefined) return place;
-  return `${fileURLToPath(new URL(fileName, url))}:${lineNumber}:${columnNumber}`;
+  if (fileName === undefined) return undefined;
+  return { file: fileURLToPath(new URL(fileName, url)), line: lineNumber, column: columnNumber };
 }

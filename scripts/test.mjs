@@ -149,7 +149,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt
 process.exitCode = 1;
 const fileCount = files.length * repeat;
 const shown = values.verbose ? results() : withoutPasses(results(), { fileCount });
-Readable.from(withSourceStacks(shown)).compose(new spec()).pipe(process.stdout);
+Readable.from(shown).compose(new spec()).pipe(process.stdout);
 
 /** One file for each process to start. */
 function entriesOf(paths) {
@@ -191,7 +191,8 @@ async function* results() {
     if (entries.length === 0) continue;
     const { signal } = interruption;
     const repeated = Array.from({ length: repeat }, () => entries).flat();
-    yield* summary.record(run({ files: repeated, concurrency, timeout: TIMEOUT_MS, signal }));
+    const events = run({ files: repeated, concurrency, timeout: TIMEOUT_MS, signal });
+    yield* summary.record(withSourceStacks(events));
   }
   for (const file of hasEngine ? [] : inContainers) {
     summary.skip({ file, name: file, reason: 'NOT RUN, since no Docker engine answers' });
