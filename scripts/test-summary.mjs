@@ -41,8 +41,8 @@ export class TestSummary {
       if (event.type === 'test:complete' && isTestFile(name)) {
         this.#secondsByFile.set(relative('.', name), details.duration_ms / 1000);
       }
-      // The totals are the diagnostics that belong to no file.
-      if (event.type === 'test:diagnostic' && file === undefined) {
+      // The totals belong to no file. Nor does an error that comes after the end of its test.
+      if (event.type === 'test:diagnostic' && file === undefined && /^\w+ [\d.]+$/.test(message)) {
         const [total, count] = message.split(' ');
         this.#totals.set(total, (this.#totals.get(total) ?? 0) + Number(count));
       } else {
