@@ -113,13 +113,13 @@ export class TableComparison {
 
   /**
    * Handles the peer's answer to our bucket hashes. Returns the members that we hold in the buckets
-   * of that answer, but that the answer does not list.
+   * of that answer, but that the answer does not list. Two ids can share a hash, so the state has to match too.
    */
   receiveDigest({ buckets, liveness, more }: MembersFrame): MemberRecord[] {
     if (!more) this.#underWay = undefined;
-    const listed = new Set(liveness.map(({ idHash }) => idHash));
+    const listed = new Set(liveness.map(({ idHash, stateHash }) => `${idHash} ${stateHash}`));
     return [...this.#table.compared(buckets)]
       .flatMap(([, records]) => records)
-      .filter(({ state }) => !listed.has(state.idHash));
+      .filter(({ state }) => !listed.has(`${state.idHash} ${state.hash}`));
   }
 }

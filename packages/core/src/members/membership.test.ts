@@ -152,3 +152,37 @@ describe('two members that hold different tables', () => {
     );
   });
 });
+
+describe('a member whose id shares its hash with another', () => {
+  const pair = [
+    member(contact('n-1lcc2ap')),
+    member(contact('n-1zdh1t', { generation: 2 })),
+  ] as const;
+
+  for (const lacking of ['dialler', 'acceptor']) {
+    it(`P3: reaches the ${lacking} of a link, and the comparisons end`, () => {
+      assert.equal(pair[0].state.idHash, pair[1].state.idHash);
+      const benches = ['acceptor', 'dialler'].map(
+        (name, fanout) =>
+          new Bench({
+            self: contact(name),
+            members: name === lacking ? [pair[0]] : pair,
+            seeds: [contact('acceptor')].slice(0, fanout),
+            tuning: { rotationMs: 0, fanout },
+          }),
+      );
+      const wire = new Wire(benches);
+      wire.others = new Set(pair.map(({ state }) => state.contact.address));
+      wire.advance(6000);
+      assert.ok(benches.every((bench) => bench.view(pair[1].state.contact) !== undefined));
+      const comparisons = (): number =>
+        benches
+          .flatMap(({ log }) => ofKind(log, 'send'))
+          .filter(({ frame }) => frame.kind === 'member-hashes').length;
+      const before = comparisons();
+      wire.advance(20_000);
+      assert.ok(before > 0);
+      assert.equal(comparisons(), before);
+    });
+  }
+});
