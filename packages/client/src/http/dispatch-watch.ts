@@ -41,6 +41,8 @@ const shared = globalThis as Partial<Record<symbol, FetchDispatcher>>;
 export class DispatchWatch {
   /** `unknown`: nothing was dispatched here, because the arguments are invalid or `fetch` is not Node's own. */
   progress: 'unknown' | 'connecting' | 'sent' = 'unknown';
+  /** The status of the answer, which `fetch` does not show if it takes the answer for an error. */
+  status: unknown;
   /** To be passed to `fetch`. */
   readonly init: { readonly dispatcher?: FetchDispatcher; readonly redirect: 'error' | 'manual' };
   #hiddenStatus: number | undefined;
@@ -71,7 +73,8 @@ export class DispatchWatch {
           if (isStreamed && exchange) this.#exchange = new WeakRef(exchange as Exchange);
         });
         intercept(handler, onHead, (args) => {
-          if (!isHidden(args[statusAt])) return;
+          this.status = args[statusAt];
+          if (!isHidden(this.status)) return;
           this.#hiddenStatus = Number(args[statusAt]);
           args[statusAt] = inertStatus;
         });

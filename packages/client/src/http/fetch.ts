@@ -7,18 +7,20 @@
  */
 import { hostOf, messageOf } from '@herald/core';
 import { dialledHeader } from '@herald/wire';
-import { lateLookUpOf, lookUpHost, slowLookUpMs } from '@herald/wire/look-up-host';
+import { lookUpHost, slowLookUpMs } from '@herald/wire/look-up-host';
 import type { WithLeaderOptions } from '../options/client-options.ts';
 import { HeraldClientError } from '../errors.ts';
 import { afterWorkRan } from '../call/may-have-run.ts';
 import { onAbort } from '../base/on-abort.ts';
-import type { LeaderResult } from '../leader/results.ts';
+import { fieldsOf } from '../base/thrown.ts';
 import type { ClientParts, Followed } from '../work/followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
 import { NotLeaderError, readSocketFailure } from '../call/work-failure.ts';
 import type { Reader, Reading } from '../call/work-failure.ts';
 import type { OwnWork, OwnWorkContext, WorkContext } from '../work/work.ts';
 import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
+import { addLeader, addTo, explainRefusal, innermostMessage } from './explain.ts';
+import type { LastTries } from './explain.ts';
 import { progressOf, sendOnceOptions } from './other-runtimes.ts';
 import { leaderBody } from './leader-body.ts';
 import { copyOf } from './response-copy.ts';
@@ -47,8 +49,7 @@ type WithLeader = (
 /** What a request and its redirects share. */
 interface FetchCall {
   readonly limit: TimeLimit;
-  /** The leader that was tried last. */
-  leader?: LeaderResult;
+  tries?: LastTries;
 }
 
 export function createFetch(withLeader: WithLeader, followed: Followed): LeaderFetch {
@@ -76,21 +77,18 @@ export function createFetch(withLeader: WithLeader, followed: Followed): LeaderF
         Object.defineProperty(response, 'redirected', { value: true });
       }
       const { body } = response;
-      if (!request.endWithLeader || !request.isForLeader || !body || !call.leader) return response;
-      return copyOf(response, { body: leaderBody(body, followed, call.leader.version) });
+      if (!request.endWithLeader || !request.isForLeader || !body || !call.tries) return response;
+      return copyOf(response, { body: leaderBody(body, followed, call.tries.leader.version) });
     } catch (error) {
       if (first.body instanceof ReplayBody) first.body.cancel(error);
       // After an abort, reject with the signal's reason as the standard `fetch` does, because
       // libraries recognise their own aborts by that reason.
       first.signal?.throwIfAborted();
-      if (!(error instanceof HeraldClientError)) throw error;
-      const { leader } = call;
-      if (leader !== undefined && leader.address === leader.electorAddress) {
-        const fix = "give the election its service's address, as in payments=HOST:PORT";
-        addTo(error, `the leader publishes no address, so the request went to its elector: ${fix}`);
+      if (!(error instanceof HeraldClientError)) {
+        if (call.tries) explainRefusal(error, call.tries);
+        throw error;
       }
-      const slowName = leader && lateLookUpOf(hostOf(leader.address));
-      if (slowName !== undefined) addTo(error, slowName);
+      if (call.tries) addLeader(error, call.tries);
       if (response === undefined) throw error;
       addTo(error, 'the request before the redirect ran');
       throw afterWorkRan(error);
@@ -98,19 +96,12 @@ export function createFetch(withLeader: WithLeader, followed: Followed): LeaderF
   };
 }
 
-/** Node prints the stack of an uncaught error, which has its own copy of the message. */
-function addTo(error: Error, text: string): void {
-  const { message, stack } = error;
-  error.message = `${message}; ${text}`;
-  if (stack !== undefined) error.stack = stack.replace(message, () => error.message);
-}
-
 /** A failure that is already classified, so that `withLeader` need not infer from the error whether the request ran. */
 class RequestFailure extends Error {
   readonly failure: Reading;
 
   constructor(failure: Reading, thrown?: unknown) {
-    super(failure.final?.message ?? messageOf(causeOf(thrown)), { cause: thrown });
+    super(failure.final?.message ?? innermostMessage(thrown), { cause: thrown });
     this.name = 'RequestFailure';
     this.failure = failure;
   }
@@ -130,9 +121,10 @@ function sendToLeader(
   const { body, idempotent, signal } = request;
   const work: OwnWork<Response> = async (leader, context) => {
     const { address } = leader;
-    call.leader = leader;
+    const isAgain = context.attempt > 1 && call.tries?.leader.address === address;
+    call.tries = { leader, failure: isAgain ? call.tries?.failure : undefined };
     try {
-      return await tryAt(address, request, context);
+      return await tryAt(call.tries, request, context);
     } catch (error) {
       throw body instanceof ReplayBody ? afterTry(body, address, error) : error;
     }
@@ -141,23 +133,27 @@ function sendToLeader(
 }
 
 async function tryAt(
-  address: string,
+  tries: LastTries,
   request: LeaderRequest,
   context: OwnWorkContext,
 ): Promise<Response> {
+  const { address } = tries.leader;
   const url = urlAt(address, request);
   if (url === undefined) {
     const message = `the leader's address ${JSON.stringify(address)} is not host:port: use withLeader`;
     throw new RequestFailure({ ...notSent, final: new HeraldClientError('REJECTED', message) });
   }
   const watch = watchOf(request);
+  tries.watch = watch;
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
   const headers = Object.assign({}, context.headers, dialledHeader(address));
   const askNameServer = lookUpIfLate(address, watch);
   let response: Response;
   try {
     response = await send(request, url, { headers, signal: context.signal }, watch);
+    tries.failure = undefined;
   } catch (error) {
+    if (!context.signal.aborted) tries.failure = innermostMessage(error);
     const progress = watch.progress === 'unknown' ? progressOf(request, error) : watch.progress;
     if (progress === 'unknown' || isMistake(error)) throw error;
     if (progress === 'sent') throw new RequestFailure(lost, error);
@@ -227,7 +223,7 @@ async function sendElsewhere(
     return await send(request, href, { signal: ending.signal, headers: {} }, watchOf(request));
   } catch (error) {
     if (error === ending.signal.reason) throw error;
-    const message = `the leader redirected to ${origin}, which failed: ${messageOf(causeOf(error))}`;
+    const message = `the leader redirected to ${origin}, which failed: ${innermostMessage(error)}`;
     throw new HeraldClientError('UNREACHABLE', message, { cause: error });
   } finally {
     for (const cleanUp of cleanups) cleanUp();
@@ -321,14 +317,9 @@ function locationOf(response: Response): URL | undefined {
 function badRedirect(response: Response, reason: string): TypeError {
   discard(response);
   const message = `the redirect of ${response.url} (HTTP ${response.status}) is not followed: ${reason}`;
-  return Object.assign(new TypeError(message), { mayHaveRun: true });
-}
-
-/** Node's `fetch` reports only "fetch failed", and has the reason as the cause. */
-function causeOf(thrown: unknown): unknown {
-  return (thrown as { cause?: unknown } | undefined)?.cause ?? thrown;
+  return Object.assign(new TypeError(message), { code: 'REJECTED', mayHaveRun: true });
 }
 
 function isMistake(thrown: unknown): boolean {
-  return mistakes.has((causeOf(thrown) as { code?: unknown } | undefined)?.code);
+  return mistakes.has(fieldsOf(fieldsOf(thrown)['cause'] ?? thrown)['code']);
 }

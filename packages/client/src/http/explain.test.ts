@@ -1,0 +1,105 @@
+/** Each way in which `client.fetch` can fail before the headers, on real sockets. */
+import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+import type { RequestListener } from 'node:http';
+import { test } from 'node:test';
+import { listenOnLoopback, patienceMs } from '@herald/testbed';
+import { Agent, ProxyAgent } from 'undici';
+import { createTestTier } from '../memory/test-tier.ts';
+import { closedPort, startServer } from '../test-support/http-leaders.ts';
+import type { LeaderFetch } from './request.ts';
+
+type Failure = Error & { readonly code?: string };
+
+/** The error of a POST. A call that would go on until its deadline is ended by closing the client. */
+async function failureAt(
+  address: string,
+  init: Parameters<LeaderFetch>[1] = {},
+  url = '/',
+): Promise<Failure> {
+  const tier = createTestTier({ election: 'payments' });
+  tier.elect({ address });
+  await using client = tier.createClient({
+    timeoutMs: patienceMs,
+    hooks: {
+      onAttempt: ({ outcome }) => {
+        if (outcome === 'unreachable') void client.close();
+      },
+    },
+  });
+  const error = await client.fetch(url, { method: 'POST', ...init }).then(
+    () => assert.fail('the call succeeded'),
+    (thrown: unknown) => thrown as Failure,
+  );
+  assert.ok(error.message.includes(address), error.message);
+  assert.equal(typeof error.code, 'string');
+  return error;
+}
+
+test('a web proxy that refuses the tunnel is named', async (t) => {
+  const proxy = createServer().on('connect', (_request, socket) => {
+    socket.on('error', () => undefined).end('HTTP/1.1 403 Forbidden\r\n\r\n');
+  });
+  const dispatcher = new ProxyAgent(`http://127.0.0.1:${await listenOnLoopback(proxy)}`);
+  t.after(() => Promise.all([proxy.close(), dispatcher.destroy()]));
+  const { message } = await failureAt(`127.0.0.1:${await closedPort()}`, { dispatcher });
+  assert.match(message, /Proxy response \(403\)/);
+});
+
+test('if all addresses of a name fail, each is named', async () => {
+  const both = [
+    { address: '127.0.0.1', family: 4 },
+    { address: '::1', family: 6 },
+  ];
+  const dispatcher = new Agent({
+    connect: { lookup: (_host, _options, found) => found(null, both) },
+  });
+  const { message } = await failureAt(`localhost:${await closedPort()}`, { dispatcher });
+  assert.match(message, /connect E\w+ 127\.0\.0\.1:\d+, connect E\w+ ::1/);
+});
+
+test('a port that the standard blocks stays a TypeError', async () => {
+  const error = await failureAt('127.0.0.1:6000');
+  assert.ok(error instanceof TypeError);
+  assert.match(error.message, /^fetch failed; .*bad port/);
+});
+
+test('a failed handshake is named', async () => {
+  using server = await startServer(() => undefined);
+  assert.match((await failureAt(server.address, {}, 'https://payments/')).message, /SSL/);
+});
+
+const redirectTo =
+  (location: string): RequestListener =>
+  (_request, response) =>
+    response.writeHead(303, { location }).end();
+
+const answers: readonly (readonly [string, RequestListener, RegExp])[] = [
+  ['a closed connection', ({ socket }) => socket.end(), /^HeraldClientError: .*other side closed/],
+  ['an answer that is not HTTP', ({ socket }) => socket.end('hello\r\n'), /HTTP\//],
+  [
+    'a demand to sign in to a proxy',
+    (_request, response) => response.writeHead(407).end(),
+    /was 407/,
+  ],
+  ['a redirect to another scheme', redirectTo('mailto:a'), /^TypeError: .*no HTTP URL/],
+  ['a redirect to a blocked port', redirectTo('http://127.0.0.1:6000'), /bad port/],
+];
+
+for (const [what, answer, cause] of answers) {
+  test(`${what} is named`, async () => {
+    using server = await startServer(answer);
+    assert.match(String(await failureAt(server.address)), cause);
+  });
+}
+
+test('a call that ends while it waits for a connection says so', async () => {
+  const tier = createTestTier({ election: 'payments' });
+  tier.elect({ address: '127.0.0.1:8080' });
+  await using client = tier.createClient({ timeoutMs: patienceMs });
+  const dispatcher = { dispatch: () => Boolean(setImmediate(() => void client.close())) };
+  await assert.rejects(
+    client.fetch('/', { dispatcher }),
+    /127\.0\.0\.1:8080 failed: no connection/,
+  );
+});
