@@ -66,6 +66,20 @@ jobs:
           node-version: 24
       - run: npm audit
 
+  # Herald allows only one minor version of grpc-js. If this passes with a later one, try to widen the range.
+  newest-grpc-js:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: FORCE_GRPC_JS=latest npm test -- --slow --verbose packaging/ranges
+
   # The README's two commands, on a machine that has only Node.
   macos:
     runs-on: macos-15
