@@ -3,7 +3,7 @@
  * sample with the first page, and refuse one of more than 1,024 bytes.
  *
  * Rule P13.7: The size of a sample does not grow with the fleet. Nor does its cost for the member, which indexes its
- * members again only after they have changed.
+ * members again only after they have changed. A takeover, a hand-over, a lookup and a scrape never list the fleet.
  */
 import { pickSomeInPlace } from '@herald/core';
 import type { Address, ClusterName, MemberView, NodeId, Random } from '@herald/core';
@@ -60,6 +60,16 @@ export class MemberLists {
       this.#source.members().filter((view) => isListed(view, nowMs)),
       nowMs,
     );
+  }
+
+  /** What `all` says of one member, without listing the others. */
+  standing(nodeId: NodeId, nowMs: number): MemberStanding | undefined {
+    const [view] = this.#listed([nodeId], 1, nowMs);
+    return view && standingOf(view, nowMs);
+  }
+
+  liveElectors(nowMs: number): MemberList {
+    return this.#listOf(this.#listed(this.#currentIndex().electors, Infinity, nowMs), nowMs);
   }
 
   /**

@@ -7,6 +7,8 @@ export interface Gossip extends Pick<
 > {
   /** @internal See `Member.held`. An elector's own reads use this, so that they publish nothing. */
   held: Member['held'];
+  /** @internal See `Member.standing`. */
+  standing: Member['standing'];
   /** @internal See `Member.expectRecords`. */
   expectRecords?(): void;
   /** See `Member.refusal`. */

@@ -15,7 +15,7 @@ import type {
 } from '@herald/core';
 import type { LeaseClock, MemberObserver } from '@herald/member';
 import { answerFieldsOf, encodeRecord } from '@herald/wire';
-import type { LeaderAnswer, MemberList } from '@herald/wire';
+import type { LeaderAnswer, MemberList, MemberStanding } from '@herald/wire';
 import type { Gossip } from './gossip.ts';
 
 /** Another elector that `members` lists as reachable. */
@@ -94,6 +94,11 @@ export class LoneGossip implements Gossip {
 
   members(): MemberList {
     return { cluster: this.cluster, members: this.peers.map(asReachable) };
+  }
+
+  /** @internal */
+  standing(nodeId: NodeId): MemberStanding | undefined {
+    return this.members().members.find(({ contact }) => contact.nodeId === nodeId)?.facts;
   }
 
   #versionOf(election: ElectionName): Version | undefined {

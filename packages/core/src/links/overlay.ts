@@ -13,6 +13,7 @@ import type { CloseCause } from '../effects.ts';
 import type { RefuseFrame } from '../frames.ts';
 import { linkId } from '../ids.ts';
 import type { Address, LinkId } from '../ids.ts';
+import type { MemberRecord } from '../members/state.ts';
 import { limits } from '../limits.ts';
 import { Addresses } from './addresses.ts';
 import { Dialling } from './dialling.ts';
@@ -65,10 +66,11 @@ export class Overlay {
   }
 
   addSeeds(addresses: readonly Address[], role: Role | undefined): void {
-    const members = [...this.#context.members.liveRecords()].map(({ state }) => state.contact);
+    let live: readonly MemberRecord[] | undefined;
     for (const address of addresses) {
-      const member = members.find((contact) => contact.address === address);
-      this.#addresses.addSeed(address, role, member);
+      live ??= [...this.#context.members.liveRecords()];
+      const member = live.find(({ state }) => state.contact.address === address);
+      this.#addresses.addSeed(address, role, member?.state.contact);
     }
     this.#dialling.reconsider();
   }

@@ -102,7 +102,7 @@ async function moveToFront(
   to: string,
 ): Promise<void> {
   const between = candidatesBefore(line, leader, to);
-  const facts = gossip.members().members.find(({ contact }) => contact.nodeId === to)?.facts;
+  const facts = gossip.standing(to as NodeId);
   if (facts?.reachability !== 'reachable' || facts.suspected || facts.status !== 'up') {
     throw refused(`${to} is on standby, but does not answer`);
   }

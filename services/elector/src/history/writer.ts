@@ -334,7 +334,7 @@ export class HistoryWriter implements LeadershipRecorder {
     const { gossip, id } = this.#options;
     if (seen?.heardMs === undefined) return undefined;
     if (hasExpired || seen.hasRestarted) return 'crashed';
-    const facts = gossip.members().members.find(({ contact }) => contact.nodeId === seen.id)?.facts;
+    const facts = seen.id && gossip.standing(seen.id);
     // A member with this elector's id is this process, and not the one that led.
     if (facts === undefined || seen.id === id) return undefined;
     if (facts.status !== 'up') return 'left';

@@ -80,7 +80,7 @@ export function addHistoryRoute(
 function sourceOf(member: OverviewSource): HistorySource {
   return {
     nowMs: () => member.nowMs(),
-    electors: () => reachableElectors(member.members().members).toSorted(),
+    electors: () => reachableElectors(member.liveElectors().members).toSorted(),
     stateOf: (election) => {
       const { record, status } = knownLeaderIn(member.answer(election)) ?? {};
       const change = [record?.version.lineage, record?.version.epoch, status].join();

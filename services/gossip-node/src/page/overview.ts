@@ -32,7 +32,10 @@ export interface OverviewPart extends ServerEvent {
 }
 
 export interface OverviewSource
-  extends LeaderSource, Pick<AnsweringMember, 'members'>, Pick<Member, 'conditions' | 'nodeId'> {
+  extends
+    LeaderSource,
+    Pick<AnsweringMember, 'members'>,
+    Pick<Member, 'conditions' | 'liveElectors' | 'nodeId'> {
   nowMs(): number;
 }
 
