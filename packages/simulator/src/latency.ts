@@ -7,6 +7,8 @@ import type { Random } from '@herald/core';
 export interface Latency {
   /** The one-way delay of a new stream. */
   streamMs(random: Random): number;
+  /** What the distance between two members adds to that delay. Default: nothing. */
+  distanceMs?(from: number, to: number): number;
   /** The delay of one frame, which is at least its stream's delay `streamMs`. */
   frameMs(streamMs: number, random: Random): number;
 }

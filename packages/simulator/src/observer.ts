@@ -29,5 +29,6 @@ export interface SimulationObserver {
    * here.
    */
   stepped?(member: SimulatedMember, input: Input, effects: readonly Effect[]): void;
-  sent?(member: SimulatedMember, message: Frame | PushesFrame): void;
+  /** @param to The index of the receiver. */
+  sent?(member: SimulatedMember, message: Frame | PushesFrame, to: number): void;
 }

@@ -6,6 +6,7 @@ import {
   durationMs,
   heraldVersion,
   oneOf,
+  onOff,
   ProcessError,
   runCommandLine,
   text,
@@ -50,8 +51,14 @@ export function programWith(guests: Guests): ProgramDefinition {
       scenario: {
         flag: '--scenario <name>',
         schema: oneOf([...scenarioNames, ...Object.keys(guests)]),
-        default: 'calm',
-        description: 'What happens',
+        optional: true,
+        description: 'What happens; default: calm, with --formed rack',
+      },
+      formed: {
+        flag: '--formed',
+        schema: onOff(),
+        description:
+          'The members know each other from the start, which saves most of the time in a large fleet',
       },
       nodes: {
         flag: '--nodes <count>',
@@ -92,7 +99,9 @@ export function programWith(guests: Guests): ProgramDefinition {
         description: 'Write the figures there: an object for one run, an array for several',
       },
     },
-    run: async ({ options: { scenario, nodes, services, first, seeds, soak, json }, print }) => {
+    run: async ({ options, print }) => {
+      const { first, formed, json, nodes, seeds, services, soak } = options;
+      const { scenario = formed ? 'rack' : 'calm' } = options;
       if (json !== undefined) checkWritable(json);
       const outcomes: SimulationResult[] = [];
       const untilMs = performance.now() + (soak ?? 0);
@@ -104,10 +113,12 @@ export function programWith(guests: Guests): ProgramDefinition {
       };
       const log = isAlone ? tell : undefined;
       const guest = guests[scenario];
-      const plan =
-        soak === undefined
+      const plan = {
+        ...(soak === undefined
           ? { scenario: scenario as ScenarioName, nodes: nodes ?? 500 }
-          : { scenario: 'random' as const, nodes: nodes ?? 100 };
+          : { scenario: 'random' as const, nodes: nodes ?? 100 }),
+        ...(formed && { formed }),
+      };
       for (let seed = first; goesOn(); seed++) {
         const outcome = guest
           ? await playGuest(scenario, guest, seed, log)

@@ -15,6 +15,8 @@ export interface SimulationPlan {
   readonly seed: number;
   /** Further services, whose renewals travel during the whole scenario. Default: none. */
   readonly services?: number | undefined;
+  /** Whether the members know each other from the start. */
+  readonly formed?: boolean;
 }
 
 export interface SimulationResult extends Omit<SimulationPlan, 'scenario'> {
@@ -45,8 +47,8 @@ export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): Simul
   const costs = startCosts();
   const scenario: Scenario = scenarios[run.scenario];
   const conditions = scenario.conditions?.(seededRandom(run.seed ^ conditionsSalt));
-  const { nodes, seed } = run;
-  const stage = new Stage({ nodes, seed, ...(tuning && { tuning }), ...conditions }, log);
+  const { formed = false, nodes, seed } = run;
+  const stage = new Stage({ formed, nodes, seed, ...(tuning && { tuning }), ...conditions }, log);
   let broken: Error | undefined;
   try {
     stage.form();
@@ -104,9 +106,9 @@ export function verdictOf({
     const took = `${virtualSeconds.toFixed(1)} s of virtual time, ${cpuSeconds.toFixed(1)} s of CPU`;
     return `held: every check after every step; ${took}`;
   }
-  const { nodes, seed, scenario, services } = run;
+  const { formed, nodes, seed, scenario, services } = run;
   const size =
     (services ? `--services ${services} ` : '') + (nodes === 0 ? '' : `--nodes ${nodes} `);
-  const replay = `npm run sim -- ${size}--seed ${seed} --scenario ${scenario}`;
+  const replay = `npm run sim -- ${size}--seed ${seed} --scenario ${scenario}${formed ? ' --formed' : ''}`;
   return `broken after ${virtualSeconds.toFixed(3)} s: ${describeBreak(broken)}\nreplay: ${replay}`;
 }

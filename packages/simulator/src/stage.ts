@@ -19,7 +19,7 @@ import { BrokenPromise } from './checks/broken-promise.ts';
 import type { PromiseCode } from './checks/broken-promise.ts';
 import { HeldRecordsCheck } from './checks/held-records-check.ts';
 import { MemberStatesCheck } from './checks/member-states-check.ts';
-import { RenewalsCheck } from './checks/renewals-check.ts';
+import { RenewalsCheck, renewalsSkewMax } from './checks/renewals-check.ts';
 import { SpreadMeter } from './measures/spread.ts';
 import { WireMeter } from './measures/wire-meter.ts';
 import { simulatedElection } from './records.ts';
@@ -145,7 +145,7 @@ export class Stage {
     this.agreement = new Agreement(simulation);
     simulation.observers.push(
       new HeldRecordsCheck(simulation, this.etcd),
-      new RenewalsCheck(simulation),
+      ...(simulation.clockSkew <= renewalsSkewMax ? [new RenewalsCheck(simulation)] : []),
       new BoundsCheck(options.tuning),
       ...[this.spread, this.agreement, new MemberStatesCheck(simulation), this.wire],
     );

@@ -8,6 +8,8 @@
  * sooner, and never extends the time for which a record is valid. So in an overload, if over 60 % of a renewal's
  * validity seems to have passed when it arrives, it can expire before the next one comes. An elector with
  * many elections costs each repair one more round trip, and a quarter of a second for each hop that waits for one (P14.7).
+ * The rule allows each clock a drift of 0.05 %, five times the tolerance of quartz. A link is measured once a minute,
+ * and until then drift looks like delay: up to 60 ms for each hop at that limit, but over a second at 1 %.
  *
  * Rule P14.5: Late renewals do not multiply the traffic. A member that is itself far behind asks only one link per
  * round for them, and a digest never makes a peer repeat a renewal.

@@ -3,9 +3,10 @@ import { test } from 'node:test';
 import type { ElectionName } from '@herald/core';
 import { simulatedLeaseMs } from '../records.ts';
 import { Stage } from '../stage.ts';
+import { renewalsSkewMax } from './renewals-check.ts';
 
 function formed(): Stage {
-  const stage = new Stage({ nodes: 5, seed: 1 });
+  const stage = new Stage({ nodes: 5, seed: 1, clockSkew: renewalsSkewMax });
   stage.form();
   return stage;
 }

@@ -12,6 +12,9 @@ import type { Simulation } from '../simulation.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
+/** The drift that P3.5 allows each clock. */
+export const renewalsSkewMax = 0.0005;
+
 /** A live leader renews every third of its lease. */
 const renewsWithinMs = simulatedLeaseMs / 3 + 50;
 

@@ -10,9 +10,9 @@ import { duration } from '../wording.ts';
  */
 const manyDetectedMs = 10_000;
 
-function killThirdAndLead(stage: Stage, what: 'process' | 'machine'): void {
+/** Changes the leader at the instant at which these members were killed, and brings them back later. */
+function recoverFrom(stage: Stage, killed: readonly number[], what: 'process' | 'machine'): void {
   const startMs = stage.nowMs;
-  const killed = stage.killThird(what);
   const how = what === 'process' ? 'die' : 'lose power silently';
   stage.log(`${counted(killed.length, 'node')} ${how}; at this instant the leader changes`);
   stage.change({ atOnce: true });
@@ -26,14 +26,26 @@ function killThirdAndLead(stage: Stage, what: 'process' | 'machine'): void {
 export const crashThird: Scenario = {
   summary: '30 % of the nodes die at the instant of a change; their machines refuse',
   play: (stage) => {
-    killThirdAndLead(stage, 'process');
+    recoverFrom(stage, stage.killThird('process'), 'process');
   },
 };
 
 export const powerLossThird: Scenario = {
   summary: '30 % of the nodes vanish at the instant of a change; their links stay open',
   play: (stage) => {
-    killThirdAndLead(stage, 'machine');
+    recoverFrom(stage, stage.killThird('machine'), 'machine');
+  },
+};
+
+const rackSize = 50;
+
+export const rack: Scenario = {
+  summary: `${rackSize} machines, but at most a tenth, vanish at the instant of a change, and come back`,
+  play: (stage) => {
+    stage.measureIdle();
+    const lost = stage.someNodes(Math.min(rackSize, Math.ceil(stage.expected / 10)));
+    for (const member of lost) stage.simulation.kill(member, 'machine');
+    recoverFrom(stage, lost, 'machine');
   },
 };
 

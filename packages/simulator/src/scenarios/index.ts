@@ -1,7 +1,7 @@
 /** The faults that the gossip simulator can play, such as crashes, partitions and lying members, by name. */
 import { churn } from './churn.ts';
 import { calm, pauses, services } from './conditions.ts';
-import { crashThird, crowdedCrash, powerLossThird } from './deaths.ts';
+import { crashThird, crowdedCrash, powerLossThird, rack } from './deaths.ts';
 import { liars } from './liars.ts';
 import { random } from './mixture.ts';
 import { overload, overloadServices } from './overload.ts';
@@ -14,6 +14,7 @@ export const scenarios = {
   services,
   partition,
   zones,
+  rack,
   'crash-third': crashThird,
   'power-loss-third': powerLossThird,
   'crowded-crash': crowdedCrash,

@@ -3,6 +3,7 @@
  */
 import type { Random } from '@herald/core';
 import { counted } from '@herald/core';
+import { renewalsSkewMax } from '../checks/renewals-check.ts';
 import { corruptor } from '../corruption.ts';
 import { lan, wan } from '../latency.ts';
 import { home } from '../network.ts';
@@ -16,7 +17,7 @@ const mixtureMs = 120_000;
 const faultEveryMsMin = 2000;
 const faultEveryMsMax = 12_000;
 
-/** A clock with this much skew is broken, but Herald must still tolerate it. */
+/** A clock with this much skew is broken, but the rules of safety must still hold. */
 const clockSkewMax = 0.01;
 const frameLossMax = 0.02;
 const corruptionMax = 0.001;
@@ -55,7 +56,7 @@ export const random: Scenario = {
   conditions: (draw) => ({
     latency: draw() < 0.3 ? wan : lan,
     frameLoss: draw() < 0.5 ? 0 : frameLossMax * draw(),
-    clockSkew: clockSkewMax * draw(),
+    clockSkew: skewOf(draw()),
   }),
   play: (stage) => {
     const { simulation } = stage;
@@ -76,6 +77,11 @@ export const random: Scenario = {
     stage.recover(recoversWithinMs);
   },
 };
+
+/** Half of the seeds stay within the drift of P3.5, so that they check that rule too. */
+function skewOf(drawn: number): number {
+  return drawn * (drawn < 0.5 ? 2 * renewalsSkewMax : clockSkewMax);
+}
 
 /** Repairs every fault that can be repaired, and restarts about half of the dead. */
 function endFaults(stage: Stage): void {

@@ -24,6 +24,11 @@ describe('scenarios', () => {
       assert.ok(outcome.broken === undefined, verdictOf(outcome));
     });
   }
+
+  it('P3: a fleet that starts formed recovers from the loss of a rack', () => {
+    const outcome = play({ scenario: 'rack', nodes: 200, seed: 1, formed: true });
+    assert.ok(outcome.broken === undefined, verdictOf(outcome));
+  });
 });
 
 describe('scenarios beside twelve more services, whose renewals are gathered', () => {
