@@ -2,16 +2,20 @@
  * Compares how fast a change of leader spreads through Herald and through direct watches of etcd,
  * with the same number of processes.
  */
+import { realpathSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { formatMs, labDefaults, spreadOf } from '@herald/lab';
 import type { Spread } from '@herald/lab';
+import { parsedBy } from '@herald/program';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, openEtcd, startEtcd, temporaryFolder, TestbedError } from '@herald/testbed';
 import type { EtcdCluster, TlsFiles } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import type { BenchContext } from './benchmark.ts';
 import { leaderWriter } from './etcd-ways.ts';
-import { grouped, median, tableOf } from './figures.ts';
+import { grouped, median, tableOf, withRange } from './figures.ts';
 import { Followers } from './followers.ts';
 import { makeEtcdKeys } from './keys.ts';
 
@@ -22,17 +26,19 @@ const paceMs = 2_000;
  * twenty changes to compile the code.
  */
 const warmUps = 20;
+const warmUpPaceMs = 750;
 /** No process is asked about a change while it may still be spreading. */
 const quietMs = 300;
 
 interface Measured {
   readonly changes: readonly Spread[];
   readonly connections: number | undefined;
-  /** This side's p99 as a multiple of the direct watch's, with the same TLS setting. */
-  readonly timesDirect?: number;
+  /** For each run, this side's p99 as a multiple of the direct watch's, with the same TLS setting. */
+  readonly timesDirect?: readonly number[];
 }
 
-type Plan = BenchContext<{ readonly nodes: number; readonly changes: number }>;
+type Plan = BenchContext<Readonly<Record<'changes' | 'nodes' | 'runs', number>>>;
+type StartLab = BenchContext['startLab'];
 
 export const changes = defineBenchmark({
   name: 'changes',
@@ -41,18 +47,26 @@ export const changes = defineBenchmark({
   options: {
     nodes: countOption('nodes', 500, 'Gossip nodes, and direct watchers', { min: 2, max: 2_000 }),
     changes: countOption('changes', 7, `Changes that count, after ${warmUps} to warm up`),
+    runs: countOption('runs', 1, 'How often each side is measured'),
+    beside: {
+      flag: '--beside <checkouts>',
+      schema: parsedBy((list) => list.split(',').map((folder) => realpathSync(folder))),
+      optional: true,
+      description: 'Also measure these built checkouts of other versions, in turns',
+    },
   },
   run: async (bench) => {
     await using etcd = await openEtcd(bench);
     await using folder = await temporaryFolder('herald-bench');
     const tls = await makeEtcdKeys(folder.path);
     await using secureEtcd = await startEtcd({ tls, signal: bench.signal });
-    const secure = await measurePair(bench, 'TLS', {
-      herald: () => measureHerald(bench, etcd, false),
+    const builds = await buildsOf(bench, bench.options.beside);
+    const secure = await measureInTurns(bench, 'TLS', builds, {
+      herald: (startLab) => measureHerald(bench, startLab, etcd, false),
       direct: () => measureWatchers(bench, secureEtcd, tls.client),
     });
-    const plain = await measurePair(bench, 'plain text', {
-      herald: () => measureHerald(bench, etcd, true),
+    const plain = await measureInTurns(bench, 'plain text', builds, {
+      herald: (startLab) => measureHerald(bench, startLab, etcd, true),
       direct: () => measureWatchers(bench, etcd),
     });
     const at = (share: keyof Spread) => (side: Measured) => formatMs(medianMs(side, share));
@@ -61,7 +75,7 @@ export const changes = defineBenchmark({
       {
         'half of them know': at('p50Ms'),
         '99 % know (p99)': at('p99Ms'),
-        'p99, times the direct watch': ({ timesDirect }) => timesDirect?.toFixed(2) ?? '–',
+        'p99, times the direct watch': ({ timesDirect }) => withRange(timesDirect),
         'the last one knows': at('maxMs'),
         'connections to etcd': ({ connections }) => grouped(connections),
       },
@@ -69,31 +83,62 @@ export const changes = defineBenchmark({
   },
 });
 
-/** Direct watchers are measured before and after Herald, in case the machine's speed changes. */
-async function measurePair(
-  { log }: Plan,
+async function buildsOf(
+  bench: Plan,
+  checkouts: readonly string[] = [],
+): Promise<ReadonlyMap<string, StartLab>> {
+  const builds = new Map<string, StartLab>([['Herald', (options) => bench.startLab(options)]]);
+  for (const folder of checkouts) {
+    const { href } = pathToFileURL(join(folder, 'packages/lab/dist/index.js'));
+    builds.set(basename(folder), ((await import(href)) as { startLab: StartLab }).startLab);
+  }
+  return builds;
+}
+
+/** Direct watchers are measured before and after each run, in case the machine's speed changes. */
+async function measureInTurns(
+  { log, options }: Plan,
   form: string,
-  measure: Readonly<Record<'herald' | 'direct', () => Promise<Measured>>>,
+  builds: ReadonlyMap<string, StartLab>,
+  measure: { herald(startLab: StartLab): Promise<Measured>; direct(): Promise<Measured> },
 ): Promise<Readonly<Record<string, Measured>>> {
-  log(`direct watch, ${form}`);
-  const before = await measure.direct();
-  log(`Herald, ${form}`);
-  const herald = await measure.herald();
-  log(`direct watch, ${form}, again`);
-  const after = await measure.direct();
-  const direct = { ...after, changes: [...before.changes, ...after.changes] };
-  const timesDirect = medianMs(herald, 'p99Ms') / medianMs(direct, 'p99Ms');
-  return { [`Herald, ${form}`]: { ...herald, timesDirect }, [`direct watch, ${form}`]: direct };
+  const logged = (name: string, measured: Measured): Measured => {
+    log(`${name}, ${form}: p99 ${formatMs(medianMs(measured, 'p99Ms'))}`);
+    return measured;
+  };
+  const sides = [...builds].map(([name, startLab]) => ({ name, startLab, runs: [] as Measured[] }));
+  const direct = [logged('direct watch', await measure.direct())];
+  for (let run = 0; run < options.runs; run++) {
+    for (const { name, runs, startLab } of run % 2 === 0 ? sides : sides.toReversed())
+      runs.push(logged(name, await measure.herald(startLab)));
+    direct.push(logged('direct watch', await measure.direct()));
+  }
+  const ratioOf = (measured: Measured, run: number): number =>
+    medianMs(measured, 'p99Ms') / medianMs(pooled(direct.slice(run, run + 2)), 'p99Ms');
+  const columns = sides.map(({ name, runs }): [string, Measured] => [
+    `${name}, ${form}`,
+    { ...pooled(runs), timesDirect: runs.map(ratioOf) },
+  ]);
+  return { ...Object.fromEntries(columns), [`direct watch, ${form}`]: pooled(direct) };
+}
+
+function pooled(runs: readonly Measured[]): Measured {
+  return { changes: runs.flatMap((run) => run.changes), connections: runs.at(-1)?.connections };
 }
 
 function medianMs({ changes }: Measured, share: keyof Spread): number {
   return median(changes.map((spread) => spread[share]));
 }
 
-async function measureHerald(bench: Plan, etcd: EtcdCluster, insecure: boolean): Promise<Measured> {
-  const { limits, options } = bench;
+async function measureHerald(
+  bench: Plan,
+  startLab: StartLab,
+  etcd: EtcdCluster,
+  insecure: boolean,
+): Promise<Measured> {
+  const { limits, options, signal } = bench;
   const { nodes } = options;
-  await using lab = await bench.startLab({ etcd, nodes, insecure });
+  await using lab = await startLab({ etcd, nodes, insecure, signal });
   await lab.settle(limits);
   const measured = await atPace(bench, async () => {
     const { epoch } = await lab.stepDown('the bench');
@@ -140,7 +185,8 @@ async function atPace(
 ): Promise<readonly Spread[]> {
   const made: Spread[] = [];
   while (made.length < warmUps + options.changes) {
-    const [spread] = await Promise.all([makeChange(), delay(paceMs, undefined, { signal })]);
+    const pauseMs = made.length + 1 < warmUps ? warmUpPaceMs : paceMs;
+    const [spread] = await Promise.all([makeChange(), delay(pauseMs, undefined, { signal })]);
     if (spread === undefined) throw new TestbedError('failed', 'a change reached nobody');
     made.push(spread);
   }

@@ -77,6 +77,13 @@ export function median(values: readonly number[]): number {
   return ((sorted[Math.floor(middle)] ?? NaN) + (sorted[Math.ceil(middle)] ?? NaN)) / 2;
 }
 
+/** `1.50 (1.20–1.90)`: the median of several ratios, and their range. */
+export function withRange(ratios: readonly number[] = []): string {
+  if (ratios.length < 2) return ratios[0]?.toFixed(2) ?? unknown;
+  const range = [Math.min(...ratios), Math.max(...ratios)].map((each) => each.toFixed(2));
+  return `${median(ratios).toFixed(2)} (${range.join('–')})`;
+}
+
 /** Formats the time by which `share` of the observers knew. */
 export function timeAt(share: number, times: readonly number[]): string {
   const timeMs = quantile(times, share);

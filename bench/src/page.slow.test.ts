@@ -42,6 +42,12 @@ test('P14: in the overload benchmark, the fleet recovers from a stall', async ()
   assert.match(written, /handshakes that the busiest member accepted +\| \d/);
 });
 
+test('in the simulated fleets, a change takes at least half a round trip to another region', async () => {
+  const written = await measured('large-fleet --members 100');
+  const [, ms] = /40 in two regions +\| (\d+) ms .*\| \d\d\.\d %/.exec(written) ?? [];
+  assert.ok(Number(ms) >= 40, written);
+});
+
 test('the hop benchmark compares a node with a bare relay', async () => {
   const written = await measured('hop --messages 4');
   assert.match(written, /a change, times the bare relay +\| – +\| \d+\.\d\d/);

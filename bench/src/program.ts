@@ -9,6 +9,7 @@ import { deployment } from './deployment/deployment.ts';
 import { elections } from './elections/elections.ts';
 import { services } from './elections/services.ts';
 import { hop } from './hop/hop.ts';
+import { largeFleet } from './large-fleet.ts';
 import { members } from './members.ts';
 import { overload } from './overload/overload.ts';
 import { page } from './page.ts';
@@ -39,6 +40,7 @@ export const program: ProgramDefinition = {
       client,
       start,
       coldStart,
+      largeFleet,
     ],
     page,
   ],

@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs } from '@herald/lab';
+import { oneOf } from '@herald/program';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
@@ -17,6 +18,8 @@ import { costsAtRest, electionNames, ElectionsCluster, ttlSeconds, warmUp } from
 
 const contenderCount = 3;
 const pollMs = 20;
+/** The lease that docs/PLAN.md advises for this many elections. */
+const limitedTtlSeconds = 10;
 
 interface Contender {
   readonly program: Program;
@@ -43,10 +46,17 @@ export const elections = defineBenchmark({
       max: 999,
     }),
     runs: countOption('runs', 1, 'How often each side is measured'),
+    part: {
+      flag: '--part <name>',
+      schema: oneOf(['limited', 'unlimited']),
+      optional: true,
+      description: 'Only these sides: limited or unlimited',
+    },
   },
   run: async (bench) => {
     await using folder = await temporaryFolder('herald-bench');
-    const concurrency = buildGoProgram('.', `${folder.path}/concurrency`);
+    const { part } = bench.options;
+    const concurrency = part !== 'limited' && buildGoProgram('.', `${folder.path}/concurrency`);
     await makeKeys(`${folder.path}/keys`);
     const sides: Sides = { keys: [], limited: [], plain: [], direct: [] };
     const { keys, limited, plain, direct } = sides;
@@ -62,8 +72,10 @@ export const elections = defineBenchmark({
     };
     const cores = bench.options.millicores / 1_000;
     for (let run = 0; run < bench.options.runs; run++) {
+      if (part !== 'unlimited')
+        note('limited', limited, await measureHerald(bench, `${folder.path}/keys`, cores));
+      if (part === 'limited') continue;
       note('with keys', keys, await measureHerald(bench, `${folder.path}/keys`));
-      note('limited', limited, await measureHerald(bench, `${folder.path}/keys`, cores));
       note('plain text', plain, await measureHerald(bench, undefined));
       if (concurrency) note('concurrency', direct, await measureConcurrency(bench, concurrency));
     }
@@ -84,36 +96,35 @@ function report({ keys, limited, plain, direct }: Sides, millicores: number): Ta
   const mebibytes = (value: number): string => withUnit(value, 0, 'MiB');
   const ratio: Figure = ({ takeoverMs }, index) =>
     direct[index] && takeoverMs / direct[index].takeoverMs;
-  return tableOf(
-    {
-      'Herald, keys': keys,
-      [`keys, ${millicores}m of CPU`]: limited,
-      'plain text': plain,
-      ...(direct.length > 0 && { '`concurrency`': direct }),
-    },
-    {
-      'from its start, the first leads all': row(({ allLeadMs }) => allLeadMs, formatMs),
-      'requests to etcd, each second': row(
-        ({ requests }) => requests,
-        (value) => value.toFixed(1),
-      ),
-      'CPU of etcd at rest': row(({ etcd }) => etcd?.cpu, percent),
-      'CPU of the leader': cpuOf('leader'),
-      'CPU of a standby': cpuOf('standby'),
-      'CPU of the busier standby': row(({ standby }) => standby?.most?.cpu, percent),
-      'CPU of a node': cpuOf('node'),
-      'CPU of the busiest node': row(({ node }) => node?.most?.cpu, percent),
-      'memory of a node': row(({ node }) => node?.rssMiB, mebibytes),
-      'memory of the largest node': row(({ node }) => node?.most?.rssMiB, mebibytes),
-      'all taken over, after `kill -9`': row(({ takeoverMs }) => takeoverMs, formatMs),
-      'the same, times `concurrency`': row(ratio, (value) => value.toFixed(2)),
-      'all nodes know it': row(({ knownMs }) => knownMs, formatMs),
-      'records vouched for, in all runs': (side) =>
-        side === direct ? unknown : grouped(sum(side.map((run) => run?.vouched ?? 0))),
-      'runs with an earlier change': (side) =>
-        `${side.filter((run) => run === undefined).length} of ${side.length}`,
-    },
-  );
+  const columns = Object.entries({
+    'Herald, keys': keys,
+    'plain text': plain,
+    '`concurrency`': direct,
+    [`keys, ${millicores}m of CPU, lease of ${limitedTtlSeconds} s`]: limited,
+  });
+  return tableOf(Object.fromEntries(columns.filter(([, runs]) => runs.length > 0)), {
+    'from its start, the first leads all': row(({ allLeadMs }) => allLeadMs, formatMs),
+    'requests to etcd, each second': row(
+      ({ requests }) => requests,
+      (value) => value.toFixed(1),
+    ),
+    'CPU of etcd at rest': row(({ etcd }) => etcd?.cpu, percent),
+    'CPU of the leader': cpuOf('leader'),
+    'CPU of a standby': cpuOf('standby'),
+    'CPU of the busier standby': row(({ standby }) => standby?.most?.cpu, percent),
+    'CPU of a node': cpuOf('node'),
+    'CPU of the busiest node': row(({ node }) => node?.most?.cpu, percent),
+    'memory of a node': row(({ node }) => node?.rssMiB, mebibytes),
+    'memory of the largest node': row(({ node }) => node?.most?.rssMiB, mebibytes),
+    'all taken over, after `kill -9`': row(({ takeoverMs }) => takeoverMs, formatMs),
+    'the same, times `concurrency`': (side) =>
+      side === limited ? unknown : row(ratio, (value) => value.toFixed(2))(side),
+    'all nodes know it': row(({ knownMs }) => knownMs, formatMs),
+    'records vouched for, in all runs': (side) =>
+      side === direct ? unknown : grouped(sum(side.map((run) => run?.vouched ?? 0))),
+    'runs with an earlier change': (side) =>
+      `${side.filter((run) => run === undefined).length} of ${side.length}`,
+  });
 }
 
 /** The median of the runs; undefined if none has that figure. */
@@ -129,7 +140,8 @@ async function measureHerald(
   cores?: number,
 ): Promise<Measured> {
   await using etcd = await startEtcd({ signal: bench.signal });
-  await using fleet = new ElectionsCluster(etcd.endpoint, keys);
+  const leaseSeconds = cores === undefined ? ttlSeconds : limitedTtlSeconds;
+  await using fleet = new ElectionsCluster(etcd.endpoint, keys, leaseSeconds);
   const elections = electionNames(bench.options.elections);
   const start = async (id: string): Promise<Contender> => {
     const program = fleet.startWorker(id);
@@ -212,7 +224,7 @@ async function measure(
     untilNodesHeardOf(2 * wanted, killedMs),
   ]);
   // The first records have to be renewed in time, too.
-  await delay(ttlSeconds * 1_000, undefined, { signal });
+  await delay((fleet?.ttlSeconds ?? ttlSeconds) * 1_000, undefined, { signal });
   const vouched = (await countVouched()) - vouchedBefore;
   return { allLeadMs, takeoverMs, knownMs, vouched, requests, leader, standby, node, etcd };
 }

@@ -19,6 +19,7 @@ export function electionNames(count: number): readonly string[] {
 
 export class ElectionsCluster implements AsyncDisposable {
   readonly nodes: Program[] = [];
+  readonly ttlSeconds: number;
   readonly #workers: Program[] = [];
   readonly #limits: AsyncDisposable[] = [];
   readonly #seeds: string[] = [];
@@ -26,7 +27,8 @@ export class ElectionsCluster implements AsyncDisposable {
   readonly #keys: string | undefined;
 
   /** @param keys What `makeKeys` wrote; undefined for plain text. */
-  constructor(etcd: string, keys: string | undefined) {
+  constructor(etcd: string, keys: string | undefined, leaseSeconds = ttlSeconds) {
+    this.ttlSeconds = leaseSeconds;
     this.#etcd = etcd;
     this.#keys = keys;
   }
@@ -48,7 +50,13 @@ export class ElectionsCluster implements AsyncDisposable {
     const keys = this.#keys && `${this.#keys}/elector`;
     const seeds = this.#seeds.slice(0, nodeCount);
     this.#seeds.push(
-      await worker.call('start', { ...plan, etcd: this.#etcd, keys, seeds, ttlSeconds }),
+      await worker.call('start', {
+        ...plan,
+        etcd: this.#etcd,
+        keys,
+        seeds,
+        ttlSeconds: this.ttlSeconds,
+      }),
     );
   }
 
