@@ -64,6 +64,20 @@ test('a port that the standard blocks stays a TypeError', async () => {
   assert.match(error.message, /^fetch failed; .*bad port/);
 });
 
+test('the error of a mock or a bad argument is not changed', async (t) => {
+  const tier = createTestTier({ election: 'payments' });
+  tier.elect({ address: `127.0.0.1:${await closedPort()}` });
+  await using client = tier.createClient({ timeoutMs: patienceMs });
+  const isUnchanged = ({ code, message }: Failure): boolean =>
+    code === undefined && message === 'fetch failed';
+  await assert.rejects(client.fetch('/', { headers: { expect: '100-continue' } }), isUnchanged);
+  const cause = new Error('reset');
+  t.mock.method(globalThis, 'fetch', () =>
+    Promise.reject(new TypeError('fetch failed', { cause })),
+  );
+  await assert.rejects(client.fetch('/'), isUnchanged);
+});
+
 test('a failed handshake is named', async () => {
   using server = await startServer(() => undefined);
   assert.match((await failureAt(server.address, {}, 'https://payments/')).message, /SSL/);

@@ -37,14 +37,16 @@ export function addLeader(error: Error, { failure, leader, watch }: LastTries): 
   if (slowName !== undefined) addTo(error, slowName);
 }
 
+/** The standard blocks the leader's port, or undici's proxy agent was asked to sign in. */
+const refusals = /^(?:bad port|Proxy Authentication Required \(407\))$/;
+
 /**
- * Completes an error with which `fetch` itself refused, for example because the standard blocks the leader's port. It
- * stays a `TypeError`. Other errors come from the caller's arguments or mocks, and are not changed.
+ * Completes a `TypeError` with which `fetch` refused a request or a redirect. Other errors come from the caller's arguments
+ * or mocks. They are not changed, because libraries recognise "fetch failed" by its exact text.
  */
 export function explainRefusal(thrown: unknown, tries: LastTries): void {
-  const { cause, code, message } = fieldsOf(thrown);
-  if (message !== 'fetch failed' || cause === undefined || code !== undefined) return;
-  if (Reflect.set(thrown as Error, 'code', 'REJECTED')) addLeader(thrown as Error, tries);
+  if (refusals.test(innermostMessage(thrown))) Reflect.set(fieldsOf(thrown), 'code', 'REJECTED');
+  if (fieldsOf(thrown)['code'] === 'REJECTED') addLeader(thrown as Error, tries);
 }
 
 /** Node prints the stack of an uncaught error, which has its own copy of the message. */
