@@ -2,49 +2,53 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
+import type { Role } from '@herald/core';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
 import { claim, fixture } from '../test-support/fixture.ts';
 import type { OwnTransport } from '../transport.ts';
 
-/** The epoch that a new client finds, and whether it asks the name's other address. */
-async function searchFrom(first: {
-  readonly knowsLeader: boolean;
-  readonly listsElector: boolean;
-}) {
+interface First {
+  readonly role: Role;
+  /** It has a record, which expires 3 s later. */
+  readonly knowsLeader?: true;
+  readonly listsElector?: true;
+}
+
+/** Whether a new client finds epoch 8, which only the member at the name's other address knows. */
+async function triesOther({ knowsLeader, listsElector, role }: First): Promise<boolean> {
   const clock = new VirtualClock();
   const network = new MemoryNetwork(clock);
-  const [seed, other] = [network.at('nodes:1'), network.at('10.0.0.2:1')];
-  const record = claim(7, { validityMs: 60_000 });
-  other.hold(record);
-  if (first.knowsLeader) seed.hold(record);
-  if (first.listsElector) network.electors = [parseAddress('elector:1')];
+  const [first, other] = [network.at('nodes:1'), network.at('10.0.0.2:1')];
+  other.hold(claim(8, { validityMs: 60_000 }));
+  if (knowsLeader) first.hold(claim(7));
+  const { cluster, members } = first.list();
+  const own = members
+    .filter(({ self }) => self)
+    .map((each) => ({ ...each, contact: { ...each.contact, role } }));
   const transport: OwnTransport = Object.assign(network.transport(), {
+    members: () => Promise.resolve({ cluster, members: listsElector ? members : own }),
     addressesBehind: () => Promise.resolve([parseAddress('10.0.0.2:1')]),
   });
   await using f = fixture({ seeds: ['nodes:1'], clock, transport });
-  const found = f.client.getLeader().catch(() => undefined);
-  await clock.advance(20_000);
-  const triedOther = network.questions.some(({ endpoint }) => endpoint === other.address);
-  return { epoch: (await found)?.epoch, triedOther };
+  const lookUp = async (): Promise<bigint | undefined> => {
+    const found = f.client.getLeader().catch(() => undefined);
+    await clock.advance(6_000);
+    return (await found)?.epoch;
+  };
+  if (knowsLeader) assert.equal(await lookUp(), 7n);
+  return (await lookUp()) === 8n;
 }
 
 test('if the first member is cut off, the client finds the leader at another address', async () => {
-  assert.deepEqual(await searchFrom({ knowsLeader: false, listsElector: false }), {
-    epoch: 7n,
-    triedOther: true,
-  });
+  assert.equal(await triesOther({ role: 'node' }), true);
+  assert.equal(await triesOther({ role: 'node', knowsLeader: true }), true);
+  assert.equal(await triesOther({ role: 'elector' }), true);
 });
 
 test('a balancer stays one endpoint while nobody leads', async () => {
-  assert.deepEqual(await searchFrom({ knowsLeader: false, listsElector: true }), {
-    epoch: undefined,
-    triedOther: false,
-  });
+  assert.equal(await triesOther({ role: 'node', listsElector: true }), false);
 });
 
-test('a lone elector stays one endpoint', async () => {
-  assert.deepEqual(await searchFrom({ knowsLeader: true, listsElector: false }), {
-    epoch: 7n,
-    triedOther: false,
-  });
+test('a lone elector stays one endpoint when its record expires', async () => {
+  assert.equal(await triesOther({ role: 'elector', knowsLeader: true }), false);
 });
