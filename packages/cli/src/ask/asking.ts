@@ -224,6 +224,10 @@ export interface ClientChoice extends SecurityChoice {
  */
 const pagingMsMax = 30_000;
 
+export function pagingMsOf({ isTimeoutDefault }: ClientChoice): number {
+  return isTimeoutDefault === true ? pagingMsMax : 0;
+}
+
 /**
  * Returns the default addresses. If no member answers there, but an elector answers on another port
  * of this machine, returns that elector's address instead.
@@ -256,7 +260,7 @@ export async function openClient(
   const { election = 'any', join: named } = options;
   const seeds = named.length > 0 ? named : await localMembers(asking, options, connection);
   const { addressMap, transport, trustedKeys } = connection;
-  const pagingMs = options.isTimeoutDefault === true ? pagingMsMax : 0;
+  const pagingMs = pagingMsOf(options);
   const given = { seeds, election, addressMap, transport, trustedKeys, optionNames, pagingMs };
   return createClient(given);
 }

@@ -51,6 +51,19 @@ for (const [what, pagesMs, ...flags] of [
   });
 }
 
+test('doctor follows the same rule for each member', async (t) => {
+  for (const [expected, pagesMs, ...flags] of [
+    [/^ok +member/m, pages(43)],
+    [/^WRONG +member .* within 3/m, pages(7), '--timeout', '3s'],
+    [/^WRONG +member .* within 3/m, [500, 3_500]],
+    [/^WRONG +member .* within 3/m, pages(70)],
+  ] as const) {
+    const { stdout } = await run(paging(t, pagesMs), ['doctor', ...at, ...flags]);
+    assert.match(stdout, expected);
+    t.mock.reset();
+  }
+});
+
 test("P5.7: pages do not extend the library's timeoutMs", async (t) => {
   const { network, operator } = paging(t, pages(5));
   const transport = { ...network.transport(), ...operator };

@@ -25,6 +25,7 @@ import {
   json,
   localMembers,
   openClient,
+  pagingMsOf,
   security,
   timeout,
   usualMembers,
@@ -168,7 +169,13 @@ async function members(context: CheckContext): Promise<readonly Finding[]> {
   const { asking, connection, options, signal } = context;
   if (connection === undefined) return [];
   const { timeoutMs } = options;
-  const questions = { ...connection, findStalledStage: asking.findStalledStage, signal, timeoutMs };
+  const questions = {
+    ...connection,
+    findStalledStage: asking.findStalledStage,
+    pagingMs: pagingMsOf(options),
+    signal,
+    timeoutMs,
+  };
   const ask: AskMembers = (addresses) =>
     Promise.all(
       addresses.map(async (address) => ({
@@ -300,8 +307,7 @@ function unreadablePassword({ etcdPasswordFile: file }: DoctorOptions): readonly
 function ports({ connection, options, signal }: CheckContext): Promise<readonly Finding[]> {
   const isMember = async (address: string): Promise<boolean> => {
     using limit = timeLimit(options.timeoutMs, signal);
-    const call = { signal: limit.signal };
-    const asked = connection?.transport.members(parseAddress(address), call);
+    const asked = connection?.transport.members(parseAddress(address), limit, { sampleSize: 1 });
     return (await asked?.then(Boolean, () => false)) ?? false;
   };
   return Promise.all(options.listen.map((address) => checkPort(address, isMember, options.join)));

@@ -1,9 +1,11 @@
 /** Checks that members can be reached, and that their clocks run at the same rate as this machine's. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '@herald/client';
 import { counted, hostOf, messageOf, parseElectionName } from '@herald/core';
 import type { Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
+import type { Timeout } from '@herald/program/clock';
 import { connectionFailureOf } from '@herald/wire';
 import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { Asking, Connection } from '../ask/asking.ts';
@@ -16,6 +18,8 @@ export interface Questions extends Pick<Connection, 'tls' | 'transport'> {
   readonly signal: AbortSignal;
   /** The time limit of each call. */
   readonly timeoutMs: number;
+  /** For this long, each page of a list of members restarts that limit. */
+  readonly pagingMs: number;
 }
 
 /** Any election name will do, because every answer to a lookup carries the member's clock. */
@@ -23,11 +27,10 @@ const anyElection = parseElectionName('any');
 
 export async function checkMember(address: Address, questions: Questions): Promise<Finding[]> {
   const { signal, timeoutMs, transport } = questions;
-  using limit = timeLimit(timeoutMs, signal);
+  using limit = pagedLimit(questions);
   try {
     const startedAtMs = monotonicNowMs();
-    const call = { signal: limit.signal };
-    const { cluster, members } = await transport.members(address, call);
+    const { cluster, members } = await transport.members(address, limit);
     const tookMs = monotonicNowMs() - startedAtMs;
     const own = members.find(({ self }) => self)?.contact.nodeId ?? 'a member';
     const found = `${own} of cluster ${cluster} answers in ${formatSpan(tookMs)}, and knows ${counted(members.length, 'member')}`;
@@ -45,6 +48,27 @@ export async function checkMember(address: Address, questions: Questions): Promi
     signal.throwIfAborted();
     return [failedMember(address, found, failure ?? 'connection')];
   }
+}
+
+function pagedLimit({
+  pagingMs,
+  signal,
+  timeoutMs,
+}: Questions): Timeout & { readonly onPage: () => void } {
+  const pagingEndsAtMs = systemClock.nowMs() + pagingMs;
+  let restart: (() => void) | undefined;
+  const limit = timeLimit(timeoutMs, signal, (delayMs, expire) => {
+    let cancel = systemClock.startTimer(delayMs, expire);
+    restart = (): void => {
+      cancel();
+      cancel = systemClock.startTimer(delayMs, expire);
+    };
+    return () => cancel();
+  });
+  const onPage = (): void => {
+    if (!limit.signal.aborted && systemClock.nowMs() < pagingEndsAtMs) restart?.();
+  };
+  return { ...limit, onPage };
 }
 
 /** The time between two readings. It is long enough to detect a difference of 1 % on a quiet network. */
