@@ -19,12 +19,13 @@ import { socketLookup } from '@herald/wire/look-up-host';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
 
-/** The remedy for each file whose certificate expires. */
+/** The remedy for each file whose certificate expires. The certificates of `herald certs` do not outlast their CA. */
 const renewals = {
-  ca: 'run "herald certs" again with the same options, and copy ca.pem to every machine before the old CA expires',
+  ca: 'run "herald certs" again with the same options, and copy the new folders to all machines before the old CA expires',
   cert: 'run "herald certs" again with the same options, and copy the new folder here; running programs read it automatically',
   etcdCa:
-    "renew the CA of etcd's certificates, copy it here and to etcd, and restart etcd's members one after the other",
+    "renew the CA of etcd's certificates, and those certificates too, for example with herald certs. " +
+    "Copy the files to all electors and to etcd, and restart etcd's members one after the other",
   etcdCert:
     'run "herald certs" again with the same options, or ask the operator of etcd for a new certificate',
 } as const;

@@ -24,7 +24,10 @@ export function corruptionIn({ ids, members, status }: Inspection): Corruption |
 }
 
 export function judgeCorruption(corrupt: Corruption | undefined): [found: string, remedy: string] {
-  const guide = "see etcd's guide to data corruption";
+  // The alarm outlives the member that it names.
+  const guide =
+    "see etcd's guide to data corruption. " +
+    'When "etcdctl endpoint hashkv --cluster" shows the same hash for all members, end the alarm: etcdctl alarm disarm';
   if (corrupt === undefined) {
     return [
       'has the alarm CORRUPT, which does not name the damaged member',

@@ -49,7 +49,7 @@ test('only the member that the alarm CORRUPT names is to be replaced', () => {
       members: ['1', '2'].map((ID) => ({ ID, name: `etcd-${ID}` })),
       metrics: readMetrics(''),
     })[0]?.remedy;
-  assert.match(remedyAt('2', '2') ?? '', /^replace this member/);
+  assert.match(remedyAt('2', '2') ?? '', /^replace this member.*alarm disarm$/);
   assert.match(remedyAt('1', '2') ?? '', /^keep this one, and replace etcd-2/);
   for (const stranger of ['0', '9'])
     assert.match(remedyAt('1', stranger) ?? '', /^compare the data .* before you replace any/);

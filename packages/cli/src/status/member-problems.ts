@@ -40,7 +40,9 @@ export function sharedAddresses(state: ClusterState): readonly Problem[] {
     }));
 }
 
-const leaveOutLost = 'herald status --lost-for 1s';
+/** `doctor` has no `--lost-for`, so only the removal helps there. */
+const removeLost =
+  'see "Remove a lost member" in docs/OPERATIONS.md, or leave lost members out: herald status --lost-for 1s';
 
 export function silentElectors(state: ClusterState): readonly Problem[] {
   const shared = new Set(state.members.sharedAddresses.map(({ address }) => address));
@@ -63,7 +65,7 @@ function remedyOfSilence(
   const isLost = members.unreachable.includes(electorId);
   if (answeredBy !== undefined) {
     return isLost
-      ? `if ${answeredBy} has replaced it for good, the old elector is still reported for a day. To leave lost members out: ${leaveOutLost}`
+      ? `if ${answeredBy} has replaced it for good, the old elector is still reported for a day. To end that, ${removeLost}`
       : `start ${electorId} with an --advertise at which it can be reached`;
   }
   const first = isLost
@@ -73,7 +75,7 @@ function remedyOfSilence(
   const last = leads
     ? `. It still leads. If ${unreachableLeaderAdvice}`
     : isLost
-      ? `. If it is gone for good, leave lost members out: ${leaveOutLost}`
+      ? `. If it is gone for good, ${removeLost}`
       : '';
   return `${first}. To find the cause: herald doctor --join ${address}${last}`;
 }
@@ -89,7 +91,7 @@ export function unreachableMembers({ electors, members }: ClusterState): readonl
       problem: `${counted(gone.length, 'member')} cannot be reached: ${listNames(gone)}`,
       remedy:
         'start them again, or repair their network ("herald members" has the addresses). ' +
-        `Members that are gone for good are reported for a day. To leave them out: ${leaveOutLost}`,
+        `Members that are gone for good are reported for a day. To end that, ${removeLost}`,
     },
   ];
 }
