@@ -304,7 +304,8 @@ export function askCommand<const Table extends OptionTable & typeof security>(
     variables: (env, argv) => withRemembered(command.variables?.(env, argv) ?? env, argv),
     check: (options) => [...keyProblems(options), ...(command.check?.(options) ?? [])],
     run: async (context: CommandContext<Table>) => {
-      const options = { ...context.options, isTimeoutDefault: !context.flags.has('--timeout') };
+      const options = { ...context.options, isTimeoutDefault: true };
+      if (context.flags.has('--timeout')) options.isTimeoutDefault = false;
       try {
         return (await command.run({ ...context, options })) ?? exitCodes.ok;
       } catch (error) {
