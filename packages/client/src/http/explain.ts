@@ -45,8 +45,10 @@ const refusals = /^(?:bad port|Proxy Authentication Required \(407\))$/;
  * or mocks. They are not changed, because libraries recognise "fetch failed" by its exact text.
  */
 export function explainRefusal(thrown: unknown, tries: LastTries): void {
-  if (refusals.test(innermostMessage(thrown))) Reflect.set(fieldsOf(thrown), 'code', 'REJECTED');
-  if (fieldsOf(thrown)['code'] === 'REJECTED') addLeader(thrown as Error, tries);
+  const error = fieldsOf(thrown);
+  const isOwn = error['mayHaveRun'] === true || refusals.test(innermostMessage(thrown));
+  if (isOwn && error['name'] === 'TypeError' && Reflect.set(error, 'code', 'REJECTED'))
+    addLeader(thrown as Error, tries);
 }
 
 /** Node prints the stack of an uncaught error, which has its own copy of the message. */

@@ -317,7 +317,7 @@ function locationOf(response: Response): URL | undefined {
 function badRedirect(response: Response, reason: string): TypeError {
   discard(response);
   const message = `the redirect of ${response.url} (HTTP ${response.status}) is not followed: ${reason}`;
-  return Object.assign(new TypeError(message), { code: 'REJECTED', mayHaveRun: true });
+  return Object.assign(new TypeError(message), { mayHaveRun: true });
 }
 
 function isMistake(thrown: unknown): boolean {
