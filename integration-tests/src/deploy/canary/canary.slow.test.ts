@@ -31,10 +31,10 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
   const replicas = new Map<string, Program>();
   /** The calls of `replace.sh` in the last deployment. */
   let replaced: { readonly host: string; readonly release: string }[] = [];
-  let beforeRollback: (() => Promise<void>) | undefined;
+  let beforeSecond: (() => Promise<void>) | undefined;
 
   const replace = async (host: string, release: string): Promise<void> => {
-    if (release === 'v1') await beforeRollback?.();
+    if (replaced.length === 1) await beforeSecond?.();
     replaced.push({ host, release });
     await replicas.get(host)?.stop({ graceMs: 30_000 });
     const variables = { HERALD_ETCD: etcd.endpoint, HERALD_KEYS: 'keys/elector' };
@@ -114,10 +114,10 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
     'K9: a release that never passes its check shuts the gate, and is rolled back',
     async (step) => {
       let gateExit: ProgramExit | undefined;
-      beforeRollback = async () => {
+      beforeSecond = async () => {
         gateExit = await gate();
       };
-      step.after(() => (beforeRollback = undefined));
+      step.after(() => (beforeSecond = undefined));
       assert.deepEqual((await isRolledBack('never-passes', 2)).failed, []);
       assert.equal(gateExit, 5);
     },
@@ -139,5 +139,12 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
       ({ host }) => replicas.get(host)?.stderr.match(/leadership started/g)?.length ?? 0,
     );
     assert.deepEqual(leaderships, [1, 0, 0]);
+  });
+
+  await t.test('if the canary ends later, the last replica keeps the former release', async () => {
+    beforeSecond = async () => void (await replicas.get(replaced[0]?.host ?? '')?.stop());
+    const { output } = await deploy('v3', 1, { START_SECONDS: '40', HOLD_SECONDS: '1' });
+    assert.match(output, /no longer leads/);
+    assert.equal(replaced.length, 2);
   });
 });
