@@ -61,4 +61,16 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'member.ts',
+    tests: ['integration-tests/src/wiring/large-fleet'],
+    edits: [
+      [
+        'P13.7',
+        'one member is looked up in the list of all',
+        'this.#lists.standing(nodeId, this.nowMs())',
+        'this.members().members.find(({ contact }) => contact.nodeId === nodeId)?.facts',
+      ],
+    ],
+  },
 ];

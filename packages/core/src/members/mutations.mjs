@@ -96,4 +96,16 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'comparison.ts',
+    tests: ['./membership'],
+    edits: [
+      [
+        'P3',
+        'a digest lists a member by the hash of its id alone',
+        'listed.has(`${state.idHash} ${state.hash}`)',
+        'liveness.some(({ idHash }) => idHash === state.idHash)',
+      ],
+    ],
+  },
 ];
