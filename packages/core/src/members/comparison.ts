@@ -2,6 +2,8 @@
  * Reconciles two member tables that differ. The member that notices the difference sends a hash per
  * bucket, and then the two exchange the buckets that differ. They exchange about 256 members at a
  * time, so that leader records never wait behind a flood.
+ *
+ * Rule P3.8: A comparison also finds a missing member whose id has the same hash as another's.
  */
 import type { Liveness, MembersFrame } from '../frames.ts';
 import type { LinkId } from '../ids.ts';

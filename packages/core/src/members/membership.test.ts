@@ -160,7 +160,7 @@ describe('a member whose id shares its hash with another', () => {
   ] as const;
 
   for (const lacking of ['dialler', 'acceptor']) {
-    it(`P3: reaches the ${lacking} of a link, and the comparisons end`, () => {
+    it(`P3.8: reaches the ${lacking} of a link, and the comparisons end`, () => {
       assert.equal(pair[0].state.idHash, pair[1].state.idHash);
       const benches = ['acceptor', 'dialler'].map(
         (name, fanout) =>

@@ -101,7 +101,7 @@ export const lists = [
     tests: ['./membership'],
     edits: [
       [
-        'P3',
+        'P3.8',
         'a digest lists a member by the hash of its id alone',
         'listed.has(`${state.idHash} ${state.hash}`)',
         'liveness.some(({ idHash }) => idHash === state.idHash)',
