@@ -142,7 +142,9 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
   });
 
   await t.test('if the canary ends later, the last replica keeps the former release', async () => {
-    beforeSecond = async () => void (await replicas.get(replaced[0]?.host ?? '')?.stop());
+    beforeSecond = async () => {
+      await replicas.get(replaced[0]?.host ?? '')?.stop();
+    };
     const { output } = await deploy('v3', 1, { START_SECONDS: '40', HOLD_SECONDS: '1' });
     assert.match(output, /no longer leads/);
     assert.equal(replaced.length, 2);

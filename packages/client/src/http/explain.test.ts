@@ -41,7 +41,8 @@ test('a web proxy that refuses the tunnel is named', async (t) => {
     socket.on('error', () => undefined).end('HTTP/1.1 403 Forbidden\r\n\r\n');
   });
   const dispatcher = new ProxyAgent(`http://127.0.0.1:${await listenOnLoopback(proxy)}`);
-  t.after(() => Promise.all([proxy.close(), dispatcher.destroy()]));
+  t.after(() => proxy.close());
+  t.after(() => dispatcher.destroy());
   const { message } = await failureAt(`127.0.0.1:${await closedPort()}`, { dispatcher });
   assert.match(message, /Proxy response \(403\)/);
 });
