@@ -32,7 +32,7 @@ import { TestSummary } from './test-summary.mjs';
  * How many files run at a time. Most files are idle half of the time or more. Slow ones start whole clusters and
  * compilers.
  */
-const CONCURRENCY = { fast: 11, slow: 4 };
+const CONCURRENCY = { fast: 7, slow: 4 };
 
 /**
  * The fast tests that share a process, because loading and compiling the same modules again takes longer than most tests
