@@ -219,19 +219,27 @@ async function crowd(target: AttackedMember): Promise<void> {
     insecure: true,
   });
   const before = await client.getLeader({ timeoutMs: patienceMs });
-  const beyond = 100;
+  const [beyond, burst] = [100, 128];
   {
     using attacker = new Attacker(target);
     let cutOff = 0;
-    for (let count = 0; count < limits.connectionsPerAddressMax + beyond; count++)
-      attacker.socket('grpc').once('close', () => cutOff++);
+    // Each waits for the member's greeting or refusal. A burst can overflow the kernel's queue of the port, and the member
+    // then never sees some connections that look open from here.
+    for (let count = 0; count < limits.connectionsPerAddressMax + beyond; count += burst) {
+      const sockets = Array.from({ length: burst }, () =>
+        attacker.socket('grpc').once('close', () => cutOff++),
+      );
+      await Promise.all(
+        sockets.map((each) => new Promise((done) => each.once('data', done).once('close', done))),
+      );
+    }
     await eventually('the ones beyond its share to be cut off', () => cutOff >= beyond, {
       timeoutMs: patienceMs,
     });
     assertUnmoved(before, await client.getLeader({ timeoutMs: patienceMs }));
     const metrics = await (await fetch(`http://${target.http}/metrics`)).text();
     const limited = /peers_limited_total\{what="connections"\} (\d+)/.exec(metrics)?.[1];
-    assert.ok(Number(limited) >= beyond);
+    assert.ok(Number(limited) >= beyond, `the member counts ${String(limited)} refusals`);
   }
   // A new client is accepted once those connections are gone.
   assertUnmoved(before, await leaderAt(target));
