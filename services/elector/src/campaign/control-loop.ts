@@ -1,6 +1,7 @@
 /**
- * The single loop that runs all elections of an elector. Events only trigger its next *pass*, and
- * after any failure it starts over. The lease is renewed beside the loop (`renewer.ts`).
+ * The single loop that runs all elections of an elector. Events only trigger its next *pass*
+ * (`pass-timer.ts`), and after any failure it starts over. Beside the loop, the elector renews its
+ * lease (`renewer.ts`), and publishes the records of silent leaders (`vouching.ts`).
  *
  * One lease carries all keys, and one read covers all elections. So a thousand elections need no
  * more calls to etcd than one, but they are all lost with the lease. A pass has three steps:
@@ -10,7 +11,7 @@
  *   3. stand: create the missing keys. The next read shows these keys, and whether they lead.
  */
 import { Backoff } from '@herald/core';
-import type { ElectionName, NodeId } from '@herald/core';
+import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
@@ -21,29 +22,26 @@ import type { LoopHandle } from './campaign.ts';
 import type { Profile } from './candidate.ts';
 import type { LoopContext } from './context.ts';
 import { isUrgent } from './decide.ts';
-import type { CandidateKey } from './election-cache.ts';
 import { ElectionReader } from './election-reader.ts';
 import type { ElectionsRead } from './election-reader.ts';
 import { ElectorSeeds } from './elector-seeds.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import type { Lease } from '../term/lease.ts';
 import { MembershipCheck } from './membership-check.ts';
+import { earliest, PassTimer } from './pass-timer.ts';
 import { Reconciler } from './reconciler.ts';
 import { Renewer } from './renewer.ts';
 import type { RenewerParts } from './renewer.ts';
 import { Strangers } from './strangers.ts';
 import { takeOver } from './takeover.ts';
+import { Vouching } from './vouching.ts';
+import type { SilentLeader } from './vouching.ts';
 
 export interface Refusals {
   /** Why etcd refuses the keys of one election. */
   readonly byEtcd?: string | undefined;
   /** Why the cluster refuses this elector, or another candidate. */
   readonly byCluster?: string | undefined;
-}
-
-interface SilentLeader {
-  readonly leader: CandidateKey;
-  readonly reconciler: Reconciler;
 }
 
 export class ControlLoop implements LoopHandle {
@@ -57,17 +55,14 @@ export class ControlLoop implements LoopHandle {
   readonly #strangers: Strangers;
   readonly #seeds: ElectorSeeds;
   readonly #trouble: Trouble;
+  readonly #timer: PassTimer;
+  readonly #vouching: Vouching;
   readonly #reads = new Changes();
   readonly #closing = new AbortController();
   readonly #background = new Set<Promise<void>>();
   /** Elections that the next pass must reconcile even if their keys are unchanged. */
   readonly #due: Set<ElectionName>;
-  /** See `planVouch`. */
-  readonly #heardUntilMs = new Map<NodeId, number>();
   #signingKeyId = '';
-  /** When the next pass begins, at the latest. */
-  #passAtMs = 0;
-  readonly #passAtChanges = new Changes();
   #renewer: Renewer | undefined;
   #acting: Promise<void> | undefined;
   /** Since when the reads of the passes have been failing. */
@@ -81,6 +76,9 @@ export class ControlLoop implements LoopHandle {
   constructor(profiles: ReadonlyMap<ElectionName, Profile>, context: LoopContext) {
     const { clock, conditions, lineageTracker, logger, gossip } = context;
     this.#context = context;
+    this.#timer = new PassTimer(context, () =>
+      earliest(this.#reconcilers.values(), ({ vouchAtMs }) => vouchAtMs),
+    );
     this.#due = new Set(profiles.keys());
     this.#reader = new ElectionReader([...profiles.keys()], context, (election) => {
       this.#setAside(election);
@@ -98,14 +96,11 @@ export class ControlLoop implements LoopHandle {
       ([election, profile]) => new Campaign(election, profile, cache, context, this),
     );
     this.campaigns = new Map(this.#all.map((each) => [each.election, each]));
-    // How long this elector waits before it publishes a record for a silent leader. The wait is
-    // random, so that usually only one elector publishes. It is the same in all elections, so that
-    // one pass covers them all.
-    const patience = pace.vouchAfterShare + pace.vouchSpreadShare * context.random();
+    this.#vouching = new Vouching(profiles.size, this.#reader, context);
     this.#reconcilers = new Map(
       this.#all.map((each) => [
         each.election,
-        new Reconciler(each, this.#reader, context, this, patience),
+        new Reconciler(each, this.#reader, context, this.#vouching),
       ]),
     );
     this.#keeper = new LeaseKeeper(this.#all, cache, context, (lease) => {
@@ -119,12 +114,10 @@ export class ControlLoop implements LoopHandle {
       for (const campaign of this.#all) campaign.reconsider();
     });
     gossip.observers.add({
-      applied: ({ sealed: { record } }, isChange) => {
-        const reconciler = this.#reconcilers.get(record.election);
+      applied: (held, isChange) => {
+        const reconciler = this.#reconcilers.get(held.sealed.record.election);
         if (reconciler === undefined) return;
-        if (record.kind === 'leader' && record.leader.id === record.issuer) {
-          this.#heardUntilMs.set(record.issuer, clock.nowMs() + pace.recordPauseMs(profiles.size));
-        }
+        this.#vouching.hear(held);
         if (!isChange) return;
         reconciler.endIfSucceeded();
         // The next read of etcd has to confirm the change that this record reports.
@@ -170,13 +163,9 @@ export class ControlLoop implements LoopHandle {
     return this.#acting?.catch(() => undefined);
   }
 
-  heardUntilMs(leaderId: NodeId): number {
-    return this.#heardUntilMs.get(leaderId) ?? 0;
-  }
-
   start(): void {
     const probing = this.#reader.keepProbing(this.#closing.signal, () => {
-      this.#passSoon();
+      this.#timer.request();
     });
     this.#running = Promise.all([this.#run(), this.#keepWatching(), probing]);
   }
@@ -188,13 +177,13 @@ export class ControlLoop implements LoopHandle {
   async close(): Promise<void> {
     this.#closing.abort();
     const closed = this.#all.map((campaign) => campaign.close());
-    this.#passSoon();
+    this.#timer.request();
     await Promise.all([this.#running, ...closed]);
   }
 
   wake(election: ElectionName): void {
     this.#due.add(election);
-    this.#passSoon();
+    this.#timer.request();
   }
 
   inBackground(work: Promise<void>): void {
@@ -207,31 +196,19 @@ export class ControlLoop implements LoopHandle {
   }
 
   async #run(): Promise<void> {
-    const { clock, random } = this.#context;
-    const backoff = new Backoff({ ...pace.retryBackoff, random });
+    const { signal } = this.#closing;
     for (let isLast = false; !isLast;) {
-      isLast = this.#closing.signal.aborted;
-      // Events during a pass can bring the next pass forward.
-      this.#passAtMs = Infinity;
-      let nextAtMs: number;
-      let hasFailed = false;
+      isLast = signal.aborted;
+      this.#timer.clear();
       try {
         await this.#pass();
-        backoff.reset();
         if (!this.#keeper.isStuck && this.#renewer?.isFailing !== true) this.#trouble.clear();
-        nextAtMs = this.#nextPassMs();
-        const { releaseInMs } = this.#keeper;
-        if (releaseInMs !== undefined) this.#passSoon(releaseInMs);
+        this.#timer.afterSuccess(this.#keeper.lease, this.#workAtMs());
       } catch (error) {
-        hasFailed = true;
         this.#recordFailure(error);
-        const { lease } = this.#keeper;
-        // Retry sooner while a lease is held, because this elector may be the next to lead.
-        const delayMsMax = lease?.isHeld() === true ? pace.retryMsMax(lease.ttlMs) : Infinity;
-        nextAtMs = clock.nowMs() + Math.min(backoff.nextMs(), delayMsMax);
+        this.#timer.afterFailure(this.#keeper.lease);
       }
-      this.#passAtMs = Math.min(this.#passAtMs, nextAtMs);
-      if (!isLast) await this.#untilDue(hasFailed);
+      if (!isLast) await this.#timer.untilDue(signal);
     }
     // P1.7: this is the last chance to repeat a failed release, because no pass follows.
     if (this.#keeper.isStuck) await this.#release();
@@ -261,7 +238,7 @@ export class ControlLoop implements LoopHandle {
     const isCreated = await this.#keeper.stand(() =>
       this.#mayStand ? this.#all.filter((each) => this.#standAtMs(each) <= nowMs) : [],
     );
-    if (isCreated) this.#passSoon();
+    if (isCreated) this.#timer.request();
   }
 
   /** @returns false if etcd did not release the keys or leases */
@@ -274,35 +251,6 @@ export class ControlLoop implements LoopHandle {
       this.#keeper.giveUpIfStuck();
       return false;
     }
-  }
-
-  #keepRenewing(lease: Lease): void {
-    const parts: RenewerParts = {
-      campaigns: this.#all,
-      reader: this.#reader,
-      onRenewed: (keys) => {
-        if (this.#hasWork || !this.#reader.cache.agreesWith(keys)) this.#passSoon();
-        else for (const { twins } of this.#all) twins.confirm(lease.renewedAtMs, lease.ttlMs);
-      },
-      onFailure: (error) => {
-        this.#recordFailure(error);
-        for (const { twins } of this.#all) twins.interrupt();
-        // A pass finds the elections that etcd refuses, or that contradict the gossip.
-        if (isRefusedForKeys(error) || this.#due.size > 0) this.#passSoon();
-      },
-    };
-    this.#renewer = new Renewer(lease, parts, this.#context);
-    this.inBackground(this.#renewer.run());
-  }
-
-  /** Whether there is work for a pass that no event will trigger. */
-  get #hasWork(): boolean {
-    return (
-      this.#due.size > 0 ||
-      this.#trouble.text !== '' ||
-      this.#membership.refusal !== undefined ||
-      this.#context.gossip.signingKeyId !== this.#signingKeyId
-    );
   }
 
   async #readAndAct(): Promise<void> {
@@ -324,27 +272,15 @@ export class ControlLoop implements LoopHandle {
   async #act(due: readonly Reconciler[]): Promise<void> {
     const { clock, gossip } = this.#context;
     await takeOver(due, clock, gossip);
-    const silent = new Map<bigint, SilentLeader[]>();
+    const silent: SilentLeader[] = [];
     await clock.inSlices(due, (reconciler) => {
       const leader = reconciler.act();
-      if (leader !== undefined) {
-        const ofLease = silent.get(leader.leaseId) ?? [];
-        silent.set(leader.leaseId, ofLease);
-        ofLease.push({ leader, reconciler });
-      }
+      if (leader !== undefined) silent.push({ leader, reconciler });
       const { election } = reconciler;
       const own = this.campaigns.get(election)?.profile.electorAddress;
       this.#seeds.update(election, this.#reader.cache.of(election).candidates, own);
     });
-    for (const [leaseId, ofLease] of silent) this.inBackground(this.#vouch(leaseId, ofLease));
-  }
-
-  /** P15: signing a thousand records in one turn can cost a slow standby its own lease. */
-  async #vouch(leaseId: bigint, silent: readonly SilentLeader[]): Promise<void> {
-    const life = await this.#reader.lifeOf(leaseId);
-    await this.#context.clock.inSlices(silent, ({ leader, reconciler }) => {
-      reconciler.vouch(leader, life);
-    });
+    for (const work of this.#vouching.vouchFor(silent)) this.inBackground(work);
   }
 
   /** @returns the read, and the elections that need a decision */
@@ -356,13 +292,12 @@ export class ControlLoop implements LoopHandle {
       const read = await this.#reader.read();
       this.#unreadSinceMs = undefined;
       // This read covers all changes that triggered the pass.
-      if (this.#reader.cache.isUpToDate && this.#due.size === 0) this.#passAtMs = Infinity;
+      if (this.#reader.cache.isUpToDate && this.#due.size === 0) this.#timer.clear();
       this.#reads.notify();
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
       this.#signingKeyId = gossip.signingKeyId;
       const nowMs = clock.nowMs();
-      for (const [id, untilMs] of this.#heardUntilMs)
-        if (untilMs < nowMs) this.#heardUntilMs.delete(id);
+      this.#vouching.forgetBefore(nowMs);
       const isDue = ({ election, vouchAtMs }: Reconciler): boolean =>
         hasNewSigningKey || due.has(election) || read.changed.has(election) || vouchAtMs <= nowMs;
       // Elections that are left out of the reads stay due until a read includes them again.
@@ -420,47 +355,41 @@ export class ControlLoop implements LoopHandle {
     return isOut ? Infinity : this.#keeper.standAtMs(campaign);
   }
 
-  /** When the next pass is due if no event triggers it earlier. */
-  #nextPassMs(): number {
-    const { clock, ttlSeconds } = this.#context;
-    const nowMs = clock.nowMs();
+  /** When the next key has to be released or created. */
+  #workAtMs(): number {
+    const nowMs = this.#context.clock.nowMs();
     if (this.#all.some(({ isLeaving }) => isLeaving)) return nowMs;
-    const { lease } = this.#keeper;
-    const lookAtMs =
-      lease?.isHeld() === true ? Infinity : nowMs + pace.rereadIntervalMs(ttlSeconds * 1_000);
-    if (!this.#mayStand) return lookAtMs;
-    return this.#all.reduce(
-      (soonestMs, each) => Math.min(soonestMs, this.#standAtMs(each)),
-      lookAtMs,
+    const standAtMs = earliest(this.#mayStand ? this.#all : [], (each) => this.#standAtMs(each));
+    return Math.min(standAtMs, nowMs + (this.#keeper.releaseInMs ?? Infinity));
+  }
+
+  #keepRenewing(lease: Lease): void {
+    const parts: RenewerParts = {
+      campaigns: this.#all,
+      reader: this.#reader,
+      onRenewed: (keys) => {
+        if (this.#hasWork || !this.#reader.cache.agreesWith(keys)) this.#timer.request();
+        else for (const { twins } of this.#all) twins.confirm(lease.renewedAtMs, lease.ttlMs);
+      },
+      onFailure: (error) => {
+        this.#recordFailure(error);
+        for (const { twins } of this.#all) twins.interrupt();
+        // A pass finds the elections that etcd refuses, or that contradict the gossip.
+        if (isRefusedForKeys(error) || this.#due.size > 0) this.#timer.request();
+      },
+    };
+    this.#renewer = new Renewer(lease, parts, this.#context);
+    this.inBackground(this.#renewer.run());
+  }
+
+  /** Whether there is work for a pass that no event will trigger. */
+  get #hasWork(): boolean {
+    return (
+      this.#due.size > 0 ||
+      this.#trouble.text !== '' ||
+      this.#membership.refusal !== undefined ||
+      this.#context.gossip.signingKeyId !== this.#signingKeyId
     );
-  }
-
-  /**
-   * @param hasFailed After a failed pass, a silent leader triggers no pass. The leader counts as
-   *   silent until a read succeeds, so it would trigger pass after pass and defeat the back-off.
-   */
-  async #untilDue(hasFailed: boolean): Promise<void> {
-    while (!this.#closing.signal.aborted) {
-      // Recompute the due time after each sleep. If the leader's records have kept arriving, the
-      // time has moved on and no pass begins.
-      let dueAtMs = this.#passAtMs;
-      for (const each of hasFailed ? [] : this.#reconcilers.values()) {
-        dueAtMs = Math.min(dueAtMs, each.vouchAtMs);
-      }
-      const waitMs = dueAtMs - this.#context.clock.nowMs();
-      if (waitMs <= 0) return;
-      // A record can also bring the time forward, so no sleep outlasts the interval between records.
-      const { clock, ttlSeconds } = this.#context;
-      const stepMs = Math.min(waitMs, pace.publishIntervalMs(ttlSeconds * 1_000));
-      await clock.sleep(stepMs, undefined, this.#passAtChanges);
-    }
-  }
-
-  #passSoon(delayMs = 0): void {
-    const atMs = this.#context.clock.nowMs() + delayMs;
-    if (atMs >= this.#passAtMs) return;
-    this.#passAtMs = atMs;
-    this.#passAtChanges.notify();
   }
 
   async #keepWatching(): Promise<void> {
@@ -468,14 +397,14 @@ export class ControlLoop implements LoopHandle {
     const backoff = new Backoff({ ...pace.retryBackoff, random: this.#context.random });
     while (!signal.aborted) {
       const read = this.#reads.next(signal);
-      this.#passSoon();
+      this.#timer.request();
       await read;
       try {
         for await (const changes of this.#reader.watch(signal)) {
           backoff.reset();
           for (const { after, before, election } of changes) {
             const ticket = this.campaigns.get(election)?.ticket;
-            this.#passSoon(isUrgent(before, after, ticket) ? 0 : pace.bystanderDelayMs);
+            this.#timer.request(isUrgent(before, after, ticket) ? 0 : pace.bystanderDelayMs);
           }
         }
       } catch (error) {

@@ -2,26 +2,21 @@
  * Brings one election in line with what a read of etcd shows: this elector leads or resigns, and
  * the cluster learns who leads. `decide.ts` decides, and this class carries out the steps.
  */
-import type { ElectionName, HeldRecord, NodeId } from '@herald/core';
+import type { ElectionName, HeldRecord } from '@herald/core';
 import type { Campaign } from './campaign.ts';
 import type { LoopContext } from './context.ts';
 import { decide, hasSuccessor, planVouch, silentInMs, versionOf, vouchedForMs } from './decide.ts';
 import type { ElectionView, LeaderRead, Situation, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 import type { DatedLife, ElectionReader, ElectionsRead } from './election-reader.ts';
-
-interface Loop {
-  /** See `planVouch`. */
-  heardUntilMs(leaderId: NodeId): number;
-}
+import type { Vouching } from './vouching.ts';
 
 export class Reconciler {
   readonly election: ElectionName;
   readonly #campaign: Campaign;
   readonly #reader: ElectionReader;
   readonly #context: LoopContext;
-  readonly #loop: Loop;
-  readonly #patience: number;
+  readonly #vouching: Vouching;
   #view: ElectionView | undefined;
   #steps: readonly Step[] = [];
   #read: LeaderRead | undefined;
@@ -31,23 +26,17 @@ export class Reconciler {
    */
   #silence: { readonly held: HeldRecord | undefined; readonly atMs: number } | undefined;
 
-  /**
-   * @param patience The fraction of a record's validity after which this elector publishes a record
-   *   on the leader's behalf.
-   */
   constructor(
     campaign: Campaign,
     reader: ElectionReader,
     context: LoopContext,
-    loop: Loop,
-    patience: number,
+    vouching: Vouching,
   ) {
     this.election = campaign.election;
     this.#campaign = campaign;
     this.#reader = reader;
     this.#context = context;
-    this.#loop = loop;
-    this.#patience = patience;
+    this.#vouching = vouching;
   }
 
   /**
@@ -133,7 +122,7 @@ export class Reconciler {
     if (this.#silence === undefined || this.#silence.held !== held) {
       this.#silence = { held, atMs: silentInMs(this.#situation(view)) + clock.nowMs() };
     }
-    const heardUntilMs = this.#loop.heardUntilMs(read.leader.proposal.leader.id);
+    const heardUntilMs = this.#vouching.heardUntilMs(read.leader.proposal.leader.id);
     return planVouch(read, this.#silence.atMs, heardUntilMs);
   }
 
@@ -183,7 +172,7 @@ export class Reconciler {
       self: { election: this.election, id, electorAddress, allowForeign, signingKeyId },
       view,
       own: ticket,
-      patience: this.#patience,
+      patience: this.#vouching.patience,
       gossip: gossip.held(this.election),
       nowMs: gossip.nowMs(),
     };
