@@ -73,7 +73,7 @@ const arrows = layers.flatMap((layer, level) =>
 );
 
 /** Optional features: folders that all other code of their package enters through `index.ts`. */
-const rooms = {
+const modules = {
   'packages/client': ['grpc-native', 'memory'],
   'packages/member': ['metrics', 'tls'],
   'services/gossip-node': ['dns', 'http', 'page', 'xds'],
@@ -95,7 +95,7 @@ const rooms = {
  * may import only itself and the entries of earlier lines, so it cannot import an entry of its own line, or anything
  * that is not listed. `test-support` is not shipped, and may import every entry.
  */
-const floors = {
+const innerLayers = {
   'packages/client': [
     ['base', 'transport.ts'],
     ['errors.ts'],
@@ -130,34 +130,34 @@ const floors = {
   ],
 };
 
-const roomZones = (folder) =>
-  (rooms[folder] ?? []).map((name) => ({
+const moduleZones = (folder) =>
+  (modules[folder] ?? []).map((name) => ({
     target: [`./${folder}/src/*.ts`, `./${folder}/src/!(${name})/**`],
     from: `./${folder}/src/${name}/!(index).ts`,
     message: `Import ${name}/index.ts.`,
   }));
 
-const floorZones = (folder) =>
-  (floors[folder] ?? []).flatMap((floor, level, all) =>
-    floor.map((name) => ({
+const layerZones = (folder) =>
+  (innerLayers[folder] ?? []).flatMap((layer, level, all) =>
+    layer.map((name) => ({
       target: `./${folder}/src/${name}`,
       from: `./${folder}/src`,
       except: [name, ...all.slice(0, level).flat()],
-      message: `${name} may import only from earlier lines of "floors" in eslint.config.js.`,
+      message: `${name} may import only from earlier lines of "innerLayers" in eslint.config.js.`,
     })),
   );
 
 /**
- * Enforces `rooms` and `floors`, except in tests. A package has one block for both, because a second block would
+ * Enforces `modules` and `innerLayers`, except in tests. A package has one block for both, because a second block would
  * replace the zones of the first.
  */
-const innerImports = Object.keys({ ...rooms, ...floors }).map((folder) => ({
+const innerImports = Object.keys({ ...modules, ...innerLayers }).map((folder) => ({
   files: [`${folder}/src/**/*.ts`],
   ignores: ['**/*.test.ts', '**/test-support/**'],
   rules: {
     'import-x/no-restricted-paths': [
       'error',
-      { zones: [...roomZones(folder), ...floorZones(folder)] },
+      { zones: [...moduleZones(folder), ...layerZones(folder)] },
     ],
   },
 }));

@@ -95,16 +95,16 @@ export class Cluster {
   /** Its elections stay without a leader. The first seed's address never drops packets, because it is used again. */
   stop(member: Member, end: DeadEnd): void {
     member.stoppedAtMs = this.time.nowMs;
-    member.suffer(end === 'drops' && member.address !== this.seeds[0] ? 'silent' : 'unreachable');
+    member.inject(end === 'drops' && member.address !== this.seeds[0] ? 'silent' : 'unreachable');
     for (const election of this.elections) {
       if ((election.leader ?? election.leaving) === member) election.fallSilent();
     }
     this.changed(`${member.id} stops, and ${end}`);
   }
 
-  afflict(members: readonly Member[], trouble: Trouble | undefined): void {
+  inject(members: readonly Member[], trouble: Trouble | undefined): void {
     const running = members.filter(({ isRunning }) => isRunning);
-    for (const member of running) member.suffer(trouble);
+    for (const member of running) member.inject(trouble);
     this.changed(`${trouble ?? 'sound'}: ${running.map(({ id }) => id).join(' ')}`);
   }
 

@@ -30,13 +30,13 @@ async function troubledMembers(stage: Stage): Promise<void> {
   troubles.push('silent', 'behind', 'withholding', 'replaying');
   // Without keys, a client cannot tell a forged record from a true one.
   if (setting.hasKeys) troubles.push('forging');
-  do cluster.afflict(victims(stage), pick(random, troubles));
+  do cluster.inject(victims(stage), pick(random, troubles));
   while (random() < 0.3);
   await stage.pass(pick(random, [100, 3_000]) * random());
   await pick(random, [stepDown, stepDown, crash, () => Promise.resolve()])(stage);
   await stage.pass(pick(random, [4_000, 25_000]) * random());
   if (random() < 0.5) await stage.untilRecovered();
-  cluster.afflict(cluster.running(), undefined);
+  cluster.inject(cluster.running(), undefined);
 }
 
 function victims({ cluster, network }: Stage): readonly Member[] {
@@ -118,17 +118,17 @@ async function seedsAway(stage: Stage): Promise<void> {
   const atSeeds = seeds.flatMap((seed) => cluster.behind(seed));
   const others = cluster.running().filter((each) => !atSeeds.includes(each));
   const absence = (): Trouble => pick(random, ['silent', 'unreachable']);
-  cluster.afflict(others, absence());
+  cluster.inject(others, absence());
   if (setting.seeds === 'balancer' && setting.others !== 'answer') {
     cluster.isBalancerUp = false;
     cluster.changed('the balancer is away');
-  } else cluster.afflict(atSeeds, absence());
+  } else cluster.inject(atSeeds, absence());
   await stage.pass(pick(random, [2_000, 15_000, 60_000]) * (0.5 + random()));
   if (random() < 0.5) await stepDown(stage);
   cluster.isBalancerUp = true;
-  cluster.afflict(atSeeds, undefined);
+  cluster.inject(atSeeds, undefined);
   await stage.pass(4_000);
-  cluster.afflict(others, undefined);
+  cluster.inject(others, undefined);
 }
 
 /** P13.1: all members are sound, but nobody leads. */

@@ -89,7 +89,7 @@ export class Member {
   }
 
   /** @param trouble `undefined` ends the trouble. */
-  suffer(trouble: Trouble | undefined): void {
+  inject(trouble: Trouble | undefined): void {
     const { random, time } = this.#around;
     this.trouble = trouble;
     this.#troubledAtMs = time.nowMs;
