@@ -97,17 +97,17 @@ export function listCommands(given?: Asking): readonly ListedCommand[] {
       {
         name: 'step-down',
         summary: 'hand the leadership to a standby',
-        load: async () => (await import('./ask/elector.ts')).stepDownCommand(await asking()),
+        load: async () => (await import('./ask/step-down.ts')).stepDownCommand(await asking()),
       },
       {
         name: 'pause',
         summary: 'keep an elector out of all elections, for maintenance',
-        load: async () => (await import('./ask/elector.ts')).pauseCommand(await asking()),
+        load: async () => (await import('./ask/pause.ts')).pauseCommand(await asking()),
       },
       {
         name: 'resume',
         summary: 'let a paused elector take part again',
-        load: async () => (await import('./ask/elector.ts')).resumeCommand(await asking()),
+        load: async () => (await import('./ask/pause.ts')).resumeCommand(await asking()),
       },
       {
         name: 'lineage raise',

@@ -1,0 +1,28 @@
+/** What `herald step-down` and `herald pause` share: both order a leader to hand over. */
+import { HeraldClientError } from '@herald/client';
+import { ProcessError } from '@herald/program';
+import type { StatusResponse } from '@herald/wire';
+import { describeClientError, timeout } from './asking.ts';
+import { unreachableLeaderAdvice } from './unreachable-leader.ts';
+
+export const handOverTimeout = (defaultMs: number) =>
+  ({
+    flag: '--timeout <duration>',
+    schema: timeout('').schema,
+    optional: true,
+    description: `Time limit, such as 500ms or 10s; default: as long as the leader waits for its work, and ${defaultMs / 1_000}s more`,
+  }) as const;
+
+/** An order cannot move the leadership away from an elector that it does not reach. */
+export function failWithWayOut(error: unknown): never {
+  const isSilent =
+    error instanceof HeraldClientError &&
+    (error.code === 'DEADLINE_EXCEEDED' || error.code === 'UNREACHABLE');
+  if (!isSilent) throw error;
+  const message = `${describeClientError(error)}. If it leads and ${unreachableLeaderAdvice}`;
+  throw new ProcessError('DEPENDENCY_UNAVAILABLE', message);
+}
+
+export function isLeading({ elections }: StatusResponse): boolean {
+  return elections.some(({ state }) => state === 'leading');
+}

@@ -1,0 +1,137 @@
+/** `herald pause` and `herald resume`: an operator takes an elector out of all elections, and lets it back in. */
+import type { Client } from '@herald/client';
+import { exitCodes, ProcessError } from '@herald/program';
+import type { StatusResponse } from '@herald/wire';
+import { jobJson } from '../json-fields.ts';
+import { toLine } from '../output.ts';
+import { ownIdRemedy } from '../own-id.ts';
+import { electionState, electorState } from '../status/cluster-state.ts';
+import { electorJson, leaderText } from '../status/status.ts';
+import { askCommand, connect, join, json, openClient, security, timeout } from './asking.ts';
+import type { Asking } from './asking.ts';
+import { awaitHandOver } from './await-hand-over.ts';
+import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
+import { findMember } from './members.ts';
+import { reachElector, seedsOf } from './reach.ts';
+import type { Addressee } from './reach.ts';
+import { formatRoute, routeTo } from './route.ts';
+import type { Route } from './route.ts';
+
+/**
+ * The time limit of each request if `--timeout` is not given. It is longer than that of `step-down`,
+ * because `pause` also waits until the successors lead.
+ */
+const silenceMs = 10_000;
+
+export const pauseCommand = (asking: Asking) =>
+  askCommand({
+    name: 'pause',
+    description:
+      'Keeps an elector out of all elections until "herald resume", even if it is restarted. If that elector leads, it ' +
+      'finishes its work, and then the first standby takes over. Needs the certificate of an operator.',
+    options: { join, timeoutMs: handOverTimeout(silenceMs), json, ...security },
+    operands: '<elector>',
+    examples: ['herald pause elector-2 --keys keys/operator --join 10.0.0.1:7400'],
+    run: async ({ note, operands, options, print, signal }) => {
+      const id = oneId(operands, 'pause');
+      const { timeoutMs = silenceMs } = options;
+      const call = { signal, timeoutMs };
+      const connection = connect(asking, options);
+      await using client = await openClient(asking, { ...options, timeoutMs }, connection);
+      const addressee = await findElector(id, client, call);
+      await using reached = await reachElector(addressee, connection, call).catch(failWithWayOut);
+      const { address: elector, operator } = reached;
+      const route = await routeTo(addressee, reached, connection, call);
+      const status = await awaitHandOver((limits) => operator.pause(limits), {
+        operator,
+        elector,
+        timeoutMs: options.timeoutMs,
+        silenceMs,
+        signal,
+        report: (line) => note(`herald pause: ${line}\n`),
+      });
+      if (!options.json) note(formatRoute(route));
+      print(options.json ? electorLine(route, status) : formatPaused(status));
+      return isLeading(status) || twinsIn(status).length > 0 ? exitCodes.failed : exitCodes.ok;
+    },
+  });
+
+export const resumeCommand = (asking: Asking) =>
+  askCommand({
+    name: 'resume',
+    description:
+      'Ends the pause of an elector, which is then the last standby. Needs the certificate of an operator.',
+    options: { join, timeoutMs: timeout('10s'), json, ...security },
+    operands: '<elector>',
+    examples: ['herald resume elector-2 --keys keys/operator --join 10.0.0.1:7400'],
+    run: async ({ note, operands, options, print, signal }) => {
+      const id = oneId(operands, 'resume');
+      const call = { signal, timeoutMs: options.timeoutMs };
+      const connection = connect(asking, options);
+      await using client = await openClient(asking, options, connection);
+      const addressee = await findElector(id, client, call);
+      await using reached = await reachElector(addressee, connection, call);
+      const route = await routeTo(addressee, reached, connection, call);
+      const status = await reached.operator.resume(call);
+      if (!options.json) note(formatRoute(route));
+      print(
+        options.json
+          ? electorLine(route, status)
+          : `${status.electorId} is not paused: it stands for election\n`,
+      );
+    },
+  });
+
+function oneId([id, ...more]: readonly string[], command: string): string {
+  if (id !== undefined && more.length === 0) return id;
+  const fix = `name one elector by its id, as in "herald ${command} elector-2"; "herald members" lists them`;
+  throw new ProcessError('BAD_CONFIGURATION', fix);
+}
+
+async function findElector(
+  id: string,
+  client: Client,
+  call: { readonly signal: AbortSignal; readonly timeoutMs: number },
+): Promise<Addressee> {
+  const list = await client.listMembers(call);
+  const { address } = findMember(id, list, 'elector').contact;
+  return { address, cluster: list.cluster, id, seeds: seedsOf(client) };
+}
+
+/** Formats an elector's status with the same fields as `herald status --json`. */
+function electorLine(route: Route, status: StatusResponse): string {
+  const elections = status.elections.map(({ election }) => {
+    const state = electionState(election, [status]);
+    return state && { ...state, job: state.job && jobJson(state.job) };
+  });
+  const electors = [electorJson(electorState(route.via.address, status))];
+  return toLine({ electors, elections, ...route });
+}
+
+/** Reports the result of `herald pause`, and the current leader of each election. */
+function formatPaused(status: StatusResponse): string {
+  const { electorId } = status;
+  if (isLeading(status))
+    return `${electorId} was resumed before it had handed over, and still leads\n`;
+  const twins = twinsIn(status);
+  const lines = status.elections.map(({ election }) => {
+    const state = electionState(election, [status]);
+    const leader = state === undefined ? 'unknown' : leaderText(state);
+    const isOther = twins.includes(election);
+    return `  ${election}: ${isOther ? `another elector with the id ${electorId}` : leader} leads\n`;
+  });
+  const advice = `${ownIdRemedy}: "herald status" says where they are\n`;
+  return (
+    `${electorId} is paused, until "herald resume ${electorId}"\n${lines.join('')}` +
+    (twins.length === 0 ? '' : advice)
+  );
+}
+
+/** The elections whose leader has the id of the answering elector, but is another process. */
+function twinsIn({ electorId, elections }: StatusResponse): readonly string[] {
+  return elections.flatMap(({ best, election, state }) => {
+    const record = best.status === 'current' ? best.carried?.sealed.record : undefined;
+    const isNamed = record?.kind === 'leader' && record.leader.id === electorId;
+    return isNamed && state !== 'leading' ? [election] : [];
+  });
+}

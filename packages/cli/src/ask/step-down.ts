@@ -1,0 +1,166 @@
+/** `herald step-down`: an operator moves one leadership to a standby. */
+import { parseNodeId } from '@herald/core';
+import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program';
+import type { ParsedOptions } from '@herald/program';
+import type { StatusResponse } from '@herald/wire';
+import { toLine } from '../output.ts';
+import {
+  askCommand,
+  connect,
+  election,
+  elector,
+  join,
+  joinOverrides,
+  json,
+  openClient,
+  security,
+} from './asking.ts';
+import type { Asking, Connection } from './asking.ts';
+import { awaitHandOver } from './await-hand-over.ts';
+import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
+import { failWithKnown } from './known-elections.ts';
+import { reachElector, seedsOf } from './reach.ts';
+import type { Addressee } from './reach.ts';
+import { clusterAt, formatRoute, routeTo } from './route.ts';
+import { awaitSuccessor } from './successor.ts';
+
+/** The time limit of each request if `--timeout` is not given. */
+const silenceMs = 5_000;
+
+const stepDownOptions = {
+  election,
+  elector: {
+    ...elector,
+    optional: true,
+    description: 'Elector to step down; default: the leader',
+  },
+  to: {
+    flag: '--to <elector>',
+    schema: parsedBy(parseNodeId),
+    optional: true,
+    description: 'Id of the elector to lead next; default: the first standby',
+  },
+  requireStandby: {
+    flag: '--require-standby',
+    schema: onOff(),
+    description: 'Change nothing if there is no standby',
+  },
+  join,
+  reason: {
+    flag: '--reason <text>',
+    schema: text(),
+    default: 'asked by an operator',
+    description: "Reason to write to the elector's log",
+  },
+  timeoutMs: handOverTimeout(silenceMs),
+  json,
+  ...security,
+} as const;
+
+export const stepDownCommand = (asking: Asking) =>
+  askCommand({
+    name: 'step-down',
+    description:
+      'Asks the leader of an election to step down. The first standby, or the elector in --to, takes over as soon as ' +
+      "the leader's work has ended. Needs the certificate of an operator.",
+    options: stepDownOptions,
+    variables: joinOverrides('--elector', elector.env),
+    argument: '--election',
+    examples: ['herald step-down payments --to elector-2 --keys keys/operator'],
+    run: async ({ note, options, print, signal }) => {
+      const { election, reason, requireStandby, timeoutMs = silenceMs, to } = options;
+      const connection = connect(asking, options);
+      const addressee =
+        options.elector === undefined
+          ? await leadingElector(asking, options, connection, signal)
+          : { address: options.elector };
+      await using reached = await reachElector(addressee, connection, {
+        election,
+        signal,
+        timeoutMs,
+      }).catch(failWithWayOut);
+      const { address: asked, operator, status } = reached;
+      const route = await routeTo(addressee, reached, connection, { signal, timeoutMs });
+      const standbys = standbysIn(status);
+      // Only a leader is checked here. An elector that does not lead reports that itself, in its
+      // answer to the step-down request.
+      if (requireStandby && isLeading(status) && standbys !== 'some') {
+        const why =
+          standbys === 'none'
+            ? `nobody is on standby for ${election}`
+            : `the elector at ${asked} runs an earlier version, and cannot tell whether there is a standby`;
+        throw new ProcessError('FAILED', `${why}: nothing was changed`);
+      }
+      const response = await awaitHandOver(
+        (call) => operator.stepDown({ election, reason, ...call, ...(to && { to }) }),
+        {
+          operator,
+          elector: asked,
+          election,
+          timeoutMs: options.timeoutMs,
+          silenceMs,
+          signal,
+          report: (line) => note(`herald step-down: ${line}\n`),
+        },
+      );
+      const { epoch, steppedDown } = response;
+      const hasStandby = standbys === 'unknown' ? undefined : standbys === 'some';
+      const successor =
+        steppedDown && to === undefined && hasStandby !== false
+          ? await awaitSuccessor(operator, { election, epoch }, { signal, timeoutMs })
+          : response.successor;
+      const outcome = steppedDown
+        ? `stepped down from ${election}: epoch ${epoch} ended${describeNext(to, successor, hasStandby)}`
+        : `does not lead ${election}: nothing was changed`;
+      if (!options.json) note(formatRoute(route));
+      print(
+        options.json
+          ? toLine({ election, steppedDown, epoch, successor, hasStandby, ...route })
+          : `the elector at ${asked} ${outcome}\n`,
+      );
+      if (!steppedDown) return exitCodes.noLeader;
+      return to === undefined || successor === to ? exitCodes.ok : exitCodes.failed;
+    },
+  });
+
+/** Whether the election has a standby. An elector of an earlier build does not report the number of candidates. */
+function standbysIn({ elections: [asked] }: StatusResponse): 'some' | 'none' | 'unknown' {
+  if (asked?.candidates === undefined) return 'unknown';
+  return asked.candidates > 1 ? 'some' : 'none';
+}
+
+function describeNext(
+  to: string | undefined,
+  successor: string | undefined,
+  hasStandby: boolean | undefined,
+): string {
+  if (to !== undefined && successor !== to) {
+    const leads = successor === undefined ? 'the first standby will lead' : `${successor} leads`;
+    return `, but ${to} did not take over: ${leads}`;
+  }
+  if (successor !== undefined) return `, ${successor} leads`;
+  return hasStandby === false
+    ? '. Nobody was on standby, so the same one will lead again'
+    : '. No successor is known yet: see "herald status"';
+}
+
+async function leadingElector(
+  asking: Asking,
+  options: ParsedOptions<typeof stepDownOptions>,
+  connection: Connection,
+  signal: AbortSignal,
+): Promise<Addressee> {
+  await using client = await openClient(asking, options, connection);
+  const { timeoutMs = silenceMs } = options;
+  const { electorAddress, leaderId, source } = await client
+    .getLeader({ signal, timeoutMs })
+    .catch((error: unknown) =>
+      failWithKnown(error, options.election, { client, connection, signal, timeoutMs }),
+    );
+  if (electorAddress !== undefined) {
+    const cluster = await clusterAt(source.endpoint, connection, { signal, timeoutMs });
+    return { address: electorAddress, id: leaderId, cluster, seeds: seedsOf(client) };
+  }
+  const message = `${leaderId} leads, but is not a Herald elector: it cannot be asked to step down`;
+  throw new ProcessError('FAILED', message);
+}
