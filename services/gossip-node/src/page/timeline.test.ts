@@ -4,8 +4,8 @@ import { describe, test } from 'node:test';
 import { memberState, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { HeldRecord, LeaderRecord, MemberStatus, MemberView } from '@herald/core';
 import { claim, vacancy } from '@herald/member/test-support';
+import type { PastEvent } from '@herald/page/contract';
 import { Timeline } from './timeline.ts';
-import type { TimelineEvent } from './timeline.ts';
 
 const election = parseElectionName('payments');
 const issuer = parseNodeId('elector-1');
@@ -51,7 +51,7 @@ function view(
 }
 
 /** Leaves out the fields that all events of this election share. */
-function eventsOf(timeline: Timeline, nowMs: number): readonly Partial<TimelineEvent>[] {
+function eventsOf(timeline: Timeline, nowMs: number): readonly Partial<PastEvent>[] {
   return timeline.events(nowMs).map(({ at, election: _, ...rest }) => ({
     at: String(Date.parse(at)),
     ...rest,

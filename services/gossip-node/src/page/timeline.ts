@@ -7,6 +7,7 @@ import type { ElectionName, HeldRecord, MemberView, Version } from '@herald/core
 import { limits } from '@herald/core';
 import { dropOldest } from '@herald/member';
 import { LeaderSilence } from '@herald/member/metrics';
+import type { PastEvent } from '@herald/page/contract';
 
 const entriesMax = 200;
 /** Members named in a shared event. Further ones are only counted. */
@@ -25,34 +26,7 @@ const causeGapMsMax = 20_000;
 /** A leader that appears within this time of its predecessor's expiry has only just begun. */
 const takeoverMsMax = 2_000;
 
-type LeaderKind = 'leader' | 'vacant' | 'expired';
-type MemberKind = 'unreachable' | 'back' | 'joined' | 'left';
-
-/** The form in which the page receives it. */
-export interface TimelineEvent {
-  /** ISO 8601. */
-  readonly at: string;
-  readonly kind: LeaderKind | MemberKind;
-  readonly election?: string;
-  readonly epoch?: string;
-  readonly leaderId?: string;
-  readonly cause?: string;
-  readonly members?: readonly string[];
-  readonly count?: number;
-  /** How long this member knew no leader. */
-  readonly withoutLeaderMs?: number;
-  /** The time since the former leader's last own record. */
-  readonly unheardMs?: number;
-  /** Set if the former leader retracted its record, or was succeeded, before it fell silent. */
-  readonly endedInTime?: true;
-  /** Set if this state began earlier, and `at` is only when this member learnt of it. */
-  readonly beganEarlier?: true;
-  /**
-   * Set if this leadership was under way before the node heard of it again. The times above then show how long the node
-   * had no news, and no outage.
-   */
-  readonly wasMissed?: true;
-}
+type MemberKind = Exclude<PastEvent['kind'], 'leader' | 'vacant' | 'expired'>;
 
 interface TimelineEntry {
   readonly atMs: number;
@@ -60,7 +34,7 @@ interface TimelineEntry {
   lastMs: number;
   /** The leader whose leadership ended with this event. */
   readonly endedLeaderId?: string | undefined;
-  event: TimelineEvent;
+  event: PastEvent;
 }
 
 /** The last leader of an election. */
@@ -92,7 +66,7 @@ export class Timeline {
   }
 
   /** Newest last. */
-  events(nowMs: number): readonly TimelineEvent[] {
+  events(nowMs: number): readonly PastEvent[] {
     for (const election of this.#leaderships.keys()) this.#addExpiry(election, nowMs);
     return this.#entries.map(({ event }) => event);
   }
@@ -270,7 +244,7 @@ export class Timeline {
     dropOldest(this.#leaderships, limits.electionsMax);
   }
 
-  #facts(election: ElectionName): Undefinable<Pick<TimelineEvent, LeaderFact>> {
+  #facts(election: ElectionName): Undefinable<Pick<PastEvent, LeaderFact>> {
     const { leaderId, version } = this.#leaderships.get(election) ?? {};
     return { election, epoch: version?.epoch.toString(), leaderId };
   }
@@ -282,13 +256,13 @@ export class Timeline {
   #add(
     atMs: number,
     endedLeaderId: string | undefined,
-    event: Undefinable<Omit<TimelineEvent, 'at' | 'cause'>>,
+    event: Undefinable<Omit<PastEvent, 'at' | 'cause'>>,
     cause = endedLeaderId === undefined ? undefined : this.#causesByMember.get(endedLeaderId),
   ): void {
     const at = this.#toDate(atMs).toISOString();
     const given = Object.entries({ ...event, cause }).filter(([, value]) => value !== undefined);
     const index = this.#entries.findLastIndex((entry) => entry.atMs <= atMs) + 1;
-    const dated = { at, ...Object.fromEntries(given) } as TimelineEvent;
+    const dated = { at, ...Object.fromEntries(given) } as PastEvent;
     this.#entries.splice(index, 0, { atMs, lastMs: atMs, endedLeaderId, event: dated });
     if (this.#entries.length > entriesMax) this.#entries.shift();
   }
