@@ -12,6 +12,7 @@ const names = ['HERALD_JOIN', 'HERALD_KEYS'] as const;
 export type Remembered = Partial<Record<(typeof names)[number], string>>;
 
 const assignment = /^\s*(?:export\s+)?(\w+)=(.*)$/;
+const quoted = /^(["'])(.*)\1\s*$/;
 
 /** If any of these flags or variables is given, the remembered keys are ignored. */
 const security = /^--(insecure|keys|trusted-keys|tls-[a-z]+)\b/;
@@ -53,7 +54,7 @@ export function readRemembered(file: string | undefined): Remembered {
       const rule = `line ${index + 1} must be ${names.join('=… or ')}=…, got ${JSON.stringify(line)}`;
       throw new ProcessError('BAD_CONFIGURATION', `${file}: ${rule}`);
     }
-    remembered[known] = value;
+    remembered[known] = quoted.exec(value)?.[2] ?? value;
   }
   return remembered;
 }

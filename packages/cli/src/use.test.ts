@@ -77,6 +77,19 @@ describe('the cluster that commands ask', () => {
     }
   });
 
+  test('quotes around a value are removed, and those within it stay', () => {
+    for (const [written, read] of [
+      ['"/our keys"', '/our keys'],
+      ["'/our keys' ", '/our keys'],
+      [`"/o'neill"`, "/o'neill"],
+      ['/our "keys"', '/our "keys"'],
+    ] as const) {
+      const file = { HERALD_CONFIG: join(folder, 'file') };
+      writeFileSync(file.HERALD_CONFIG, `export HERALD_KEYS=${written}\r\n`);
+      assert.equal(withRemembered(file, [])['HERALD_KEYS'], read);
+    }
+  });
+
   test('a line with an unknown variable is rejected, with its line number', async () => {
     await use('--join', 'a:1');
     writeFileSync(env.HERALD_CONFIG, `${readFileSync(env.HERALD_CONFIG, 'utf8')}HERALD_JION=a:1\n`);
