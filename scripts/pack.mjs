@@ -43,10 +43,14 @@ const writeJson = (path, value) => writeFileSync(path, `${JSON.stringify(value, 
 /** `published` has folders, and the names that they are published under. */
 const { dependencies, homepage, peerDependencies, published } = readManifest('.');
 
+export function packageFolder(source, out = OUT) {
+  return resolve(out, basename(readManifest(source).name));
+}
+
 /** Writes a package as it is published, and returns its folder in `out`. */
 export async function assemblePackage(source, out = OUT, name = published[source]) {
   const manifest = readManifest(source);
-  const folder = resolve(out, basename(manifest.name));
+  const folder = packageFolder(source, out);
   rmSync(folder, { recursive: true, force: true });
   const placeOf = (file) => placeIn(source, file);
   cpSync(PROTO_FILES, join(folder, placeOf(PROTO_FILES)), { recursive: true });

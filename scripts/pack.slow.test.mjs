@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { Client, credentials } from '@grpc/grpc-js';
 import { startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
+import { billOfMaterials } from './bill-of-materials.mjs';
 
 const folder = 'dist/herald';
 const readJson = (...path) => JSON.parse(readFileSync(join(...path, 'package.json'), 'utf8'));
@@ -32,6 +33,28 @@ describe('this repository as a package', () => {
         assert.equal(dependencies[library] ?? range, range, `${library} in ${name}`);
       }
     }
+  });
+});
+
+describe('a bill of materials', () => {
+  const namesIn = (path) => billOfMaterials(path).components.map(({ name }) => name);
+
+  it('has each library whose code is in a bundle, and those of the web UI', () => {
+    const inCode = readdirSync(folder, { recursive: true })
+      .filter((name) => name.endsWith('.js'))
+      .map((name) => readFileSync(join(folder, name), 'utf8'))
+      .flatMap((code) => [...code.matchAll(/^\/\/#region .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)])
+      .map(([, name]) => name);
+    assert.ok(inCode.includes('etcd3'));
+    const listed = namesIn(folder);
+    for (const name of [...inCode, 'preact']) assert.ok(listed.includes(name), name);
+  });
+
+  it('has the dependencies and theirs, and nothing that the package does not need', () => {
+    const listed = namesIn('dist/client');
+    for (const name of [...Object.keys(root.dependencies), 'long', 'yargs-parser'])
+      assert.ok(listed.includes(name), name);
+    for (const name of ['etcd3', 'eslint']) assert.ok(!listed.includes(name), name);
   });
 });
 

@@ -8,6 +8,8 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readFlags } from '@herald/testbed';
 import { ownNode, writeArchive } from './archive.mjs';
+import { billOfMaterials, withNode } from './bill-of-materials.mjs';
+import { packageFolder } from './pack.mjs';
 
 const OUT = 'dist-packages';
 const { published, version } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -27,7 +29,7 @@ for (const [folder, name] of Object.entries(published)) {
 }
 for (const arch of Object.keys(ownNode.integrity)) {
   await writeArchive(arch, OUT);
-  writeParts(`herald-${version}-linux-${arch}`, withNode(partsOf('packages/cli'), arch));
+  writeParts(`herald-${version}-linux-${arch}`, withNode(partsOf('packages/cli'), ownNode, arch));
 }
 if (values.image) saveImage();
 
@@ -41,35 +43,8 @@ const sums = files.map(({ name }) => {
 writeFileSync(join(OUT, 'SHA256SUMS'), sums.join(''));
 console.log(`${OUT}:\n${sums.join('')}`);
 
-/** A package's bill of materials: its libraries, in the versions that it was tested with. */
-function partsOf(folder) {
-  const name = published[folder];
-  const format = ['--sbom-format=cyclonedx', '--omit=dev', '--package-lock-only'];
-  const list = JSON.parse(run('npm', 'sbom', '--workspace', folder, ...format).toString());
-  // npm names the component after the folder of this clone.
-  const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
-  Object.assign(list.metadata.component, { name, version, purl });
-  return list;
-}
-
-function withNode(list, arch) {
-  const ref = `node@${ownNode.version}`;
-  const hash = Buffer.from(ownNode.integrity[arch].replace('sha512-', ''), 'base64');
-  list.components.push({
-    'bom-ref': ref,
-    type: 'application',
-    name: 'node',
-    version: ownNode.version,
-    purl: `pkg:npm/node-linux-${arch}@${ownNode.version}`,
-    // Scanners know the advisories of Node by this name.
-    cpe: `cpe:2.3:a:nodejs:node.js:${ownNode.version}:*:*:*:*:*:*:*`,
-    hashes: [{ alg: 'SHA-512', content: hash.toString('hex') }],
-    licenses: [{ license: { id: 'MIT' } }],
-  });
-  list.dependencies
-    .find((each) => each.ref === list.metadata.component['bom-ref'])
-    .dependsOn.push(ref);
-  return list;
+function partsOf(source) {
+  return billOfMaterials(packageFolder(source));
 }
 
 function writeParts(stem, list) {
