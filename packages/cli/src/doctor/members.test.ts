@@ -1,5 +1,6 @@
 /** How `herald doctor` finds a member, and what it reports of one that does not answer. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { createServer as createHttp2Server } from 'node:http2';
 import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -40,6 +41,25 @@ test('a member that listens but fails is reported with its stage, and is not to 
     assert.match(stdout, expected);
     assert.doesNotMatch(stdout, /start one/);
   }
+});
+
+test('a silent member is probed while its request is still open', async () => {
+  const c = cluster();
+  let request: AbortSignal | undefined;
+  const members = async (_: string, { signal }: { signal: AbortSignal }): Promise<never> => {
+    request = signal;
+    await once(signal, 'abort');
+    throw new Error('silence');
+  };
+  const findStalledStage = () =>
+    Promise.resolve(request?.aborted === false ? ('handshake' as const) : ('answer' as const));
+  const silent = {
+    ...c,
+    operator: { ...c.operator, members },
+    probes: { openPorts, findStalledStage },
+  };
+  const { stdout } = await run(silent, ['doctor', '--join', own, '--timeout', '400ms']);
+  assert.match(stdout, /did not answer within .*handshake failed/);
 });
 
 test('a closed port, a silent process and a server that greets stall at different stages', async (t) => {

@@ -9,6 +9,7 @@ import type { Timeout } from '@herald/program/clock';
 import { connectionFailureOf } from '@herald/wire';
 import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { Asking, Connection } from '../ask/asking.ts';
+import type { StalledStage } from '../ask/stalled-stage.ts';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { failedMember } from './member-failures.ts';
@@ -28,9 +29,11 @@ const anyElection = parseElectionName('any');
 export async function checkMember(address: Address, questions: Questions): Promise<Finding[]> {
   const { signal, timeoutMs, transport } = questions;
   using limit = pagedLimit(questions);
+  using probe = stageProbe(address, questions, limit.signal);
   try {
     const startedAtMs = monotonicNowMs();
     const { cluster, members } = await transport.members(address, limit);
+    probe.answered();
     const tookMs = monotonicNowMs() - startedAtMs;
     const own = members.find(({ self }) => self)?.contact.nodeId ?? 'a member';
     const found = `${own} of cluster ${cluster} answers in ${formatSpan(tookMs)}, and knows ${counted(members.length, 'member')}`;
@@ -41,13 +44,38 @@ export async function checkMember(address: Address, questions: Questions): Promi
     if (cause !== undefined) return [failedMember(address, cause, 'slow-name')];
     const reason = messageOf(error);
     const found = limit.signal.aborted ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
-    using again = timeLimit(timeoutMs, signal);
-    const failure =
-      connectionFailureOf(error) ??
-      (await questions.findStalledStage?.(address, questions.tls?.material, again.signal));
+    const failure = connectionFailureOf(error) ?? (await probe.stage());
     signal.throwIfAborted();
     return [failedMember(address, found, failure ?? 'connection')];
   }
+}
+
+interface StageProbe extends Disposable {
+  answered(): void;
+  stage(): Promise<StalledStage> | undefined;
+}
+
+/**
+ * Probes beside a request that is slow, and within its time limit, so that a silent member is awaited only once. A member
+ * that answers quickly gets no second connection.
+ */
+function stageProbe(address: Address, questions: Questions, limit: AbortSignal): StageProbe {
+  const ended = new AbortController();
+  const signal = AbortSignal.any([limit, ended.signal]);
+  let found: Promise<StalledStage> | undefined;
+  const stage = (): typeof found =>
+    (found ??= questions.findStalledStage?.(address, questions.tls?.material, signal));
+  const cancel = systemClock.startTimer(questions.timeoutMs / 4, () => void stage());
+  return {
+    stage,
+    answered: () => {
+      found = Promise.resolve('answer');
+    },
+    [Symbol.dispose]: () => {
+      cancel();
+      ended.abort();
+    },
+  };
 }
 
 function pagedLimit({
