@@ -1,0 +1,26 @@
+/** A seed's name stands for the addresses of a balancer that routes by name. */
+import assert from 'node:assert/strict';
+import { promises as dns } from 'node:dns';
+import { createServer } from 'node:http2';
+import { test } from 'node:test';
+import { parseAddress } from '@herald/core';
+import { listenOnLoopback } from '@herald/testbed';
+import type { OwnTransport } from '../transport.ts';
+import { createGrpcTransport } from './grpc-transport.ts';
+
+test("a request to an address behind a seed carries the seed's name", async (t) => {
+  const names: string[] = [];
+  const balancer = createServer(({ authority }, response) => {
+    names.push(authority);
+    response.writeHead(404).end();
+  });
+  const seed = parseAddress(`balancer.test:${await listenOnLoopback(balancer)}`);
+  t.after(() => balancer.close());
+  t.mock.method(dns, 'lookup', () =>
+    Promise.resolve(['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))),
+  );
+  await using transport: OwnTransport = createGrpcTransport({ insecure: true });
+  const [first] = await transport.addressesBehind!(seed);
+  await assert.rejects(transport.members(first!, { signal: t.signal }));
+  assert.deepEqual(names, [seed]);
+});
