@@ -59,10 +59,15 @@ test('if all addresses of a name fail, each is named', async () => {
   assert.match(message, /connect E\w+ 127\.0\.0\.1:\d+, connect E\w+ ::1/);
 });
 
-test('a port that the standard blocks stays a TypeError', async () => {
-  const error = await failureAt('127.0.0.1:6000');
-  assert.ok(error instanceof TypeError);
-  assert.match(error.message, /^fetch failed; .*bad port/);
+test('a port that the standard blocks stays a TypeError with the exact text of fetch', async () => {
+  const tier = createTestTier({ election: 'payments' });
+  tier.elect({ address: '127.0.0.1:6000' });
+  await using client = tier.createClient({ timeoutMs: patienceMs });
+  await assert.rejects(client.fetch('/', { method: 'POST' }), {
+    name: 'TypeError',
+    message: 'fetch failed',
+    code: 'REJECTED',
+  });
 });
 
 test('the error of a mock or a bad argument is not changed', async (t) => {

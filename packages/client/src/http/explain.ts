@@ -42,13 +42,14 @@ const refusals = /^(?:bad port|Proxy Authentication Required \(407\))$/;
 
 /**
  * Completes a `TypeError` with which `fetch` refused a request or a redirect. Other errors come from the caller's arguments
- * or mocks. They are not changed, because libraries recognise "fetch failed" by its exact text.
+ * or mocks, and are not changed.
  */
 export function explainRefusal(thrown: unknown, tries: LastTries): void {
   const error = fieldsOf(thrown);
   const isOwn = error['mayHaveRun'] === true || refusals.test(innermostMessage(thrown));
-  if (isOwn && error['name'] === 'TypeError' && Reflect.set(error, 'code', 'REJECTED'))
-    addLeader(thrown as Error, tries);
+  if (!isOwn || error['name'] !== 'TypeError' || !Reflect.set(error, 'code', 'REJECTED')) return;
+  // Libraries recognise this one by its exact text.
+  if (error['message'] !== 'fetch failed') addLeader(thrown as Error, tries);
 }
 
 /** Node prints the stack of an uncaught error, which has its own copy of the message. */
