@@ -53,11 +53,6 @@ export function isData(given: unknown): boolean {
     : typeof given === 'string' && given !== '';
 }
 
-/** Whether a bare `end` is sending the headers of this response of HTTP/1. */
-export function isEndingEmpty(response: object): boolean {
-  return (response as { readonly _contentLength?: unknown })._contentLength === 0;
-}
-
 /** The connection of a request. A request that a test injects may have none. */
 export function socketOf(request: AnyRequest, response: ServerResponse): Socket | null {
   return request.socket ?? response.socket;

@@ -263,14 +263,20 @@ describe('P12.9: a cut event stream', { timeout: patienceMs }, () => {
     assert.deepEqual([outcome, opened.serverHeard], ['success', []]);
   });
 
-  test('that begins within its last call finishes only if that has no data', async () => {
-    for (const [protocol, expected, wait] of [
-      ['HTTP/1', 'success', (stream) => event(stream.end(), 'finish')],
-      ['HTTP/2', 'success', (stream) => event(stream.end(), 'finish')],
-      ['HTTP/1', 'silence', (stream) => event(stream.end('data'), 'finish')],
-    ] satisfies [Protocol, Outcome, Wait][]) {
-      await using opened = await open(protocol, { hasBegun: false });
-      assert.equal(await afterCut(opened, wait), expected, `${protocol}: ${String(wait)}`);
+  test('that begins within its last call finishes, because that call may be a goodbye', async () => {
+    for (const protocol of ['HTTP/1', 'HTTP/2'] as const) {
+      for (const wait of [
+        (stream) => event(stream.end(), 'finish'),
+        (stream) => event(stream.end('bye'), 'finish'),
+        (stream) => called((done) => stream.end('bye', done)),
+      ] satisfies Wait[]) {
+        await using opened = await open(protocol, { hasBegun: false });
+        assert.equal(
+          await atSignal('revoke')(opened, wait),
+          'success',
+          `${protocol}: ${String(wait)}`,
+        );
+      }
     }
   });
 

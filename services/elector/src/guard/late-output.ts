@@ -9,7 +9,7 @@
  */
 import type { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers';
-import { isData, isEndingEmpty, listenersOf } from './http-exchange.ts';
+import { isData, listenersOf } from './http-exchange.ts';
 
 /** A goodbye that goes on for ever is left waiting after this many waits, or it would occupy a core. */
 const waitsMax = 10_000;
@@ -137,10 +137,9 @@ export function guardLateOutput(
     if (backlog === 'queued') backlog = isQueueing() ? 'dropped' : 'sent';
     if (isHttp2) closeAgain ??= forLateListeners(stream, 'close');
     if (!isNew) expectGoodbye();
-    // A stream can begin within a call of `end`, which the method above does not see. HTTP/2 finishes in any case.
-    const mayFinish = isNew && (isHttp2 || isEndingEmpty(stream));
+    // A stream can begin within a call of `end`, which the method above does not see. That call may be a goodbye.
     afterClose(() => {
-      if (mayFinish && ending === undefined && stream.writableEnded) finish();
+      if (isNew && ending === undefined && stream.writableEnded) finish();
     });
   };
   return { mute, abandon };

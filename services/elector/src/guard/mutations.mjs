@@ -78,9 +78,9 @@ export const lists = [
       ],
       [
         'P12.9',
-        'the data that begins a cut stream counts as sent',
-        'isEndingEmpty(stream)',
-        'true',
+        'a goodbye that begins a cut stream never returns',
+        'isNew && ending === undefined',
+        'false',
       ],
       ['P12.9', 'a lingering response accepts writes', ' && stream.writableLength === queued', ''],
       [
