@@ -84,7 +84,7 @@ interface ServeElectorOptions
     Pick<ElectorExtras, 'changeLevel' | 'checker' | 'checksPortOnly'> {
   readonly elections: readonly ElectionOptions[];
   /** Default: a leader is ready at once. */
-  readonly isReady?: IsReady | undefined;
+  readonly readiness?: { readonly isReadyIn: IsReady; readonly answerProxy: IsReady } | undefined;
   /** Whether to use another port if the default port is in use. Default: false. */
   readonly takesAnyPort?: boolean;
 }
@@ -95,7 +95,7 @@ export async function serveElector(
   { changeLevel = 'info', checksPortOnly = false, elections, ...campaign }: ServeElectorOptions,
 ): Promise<Elector> {
   const { logger, options, own, signal } = context;
-  const { checker, isReady, lastWill, stopTimeoutMs, takesAnyPort = false } = campaign;
+  const { checker, lastWill, readiness, stopTimeoutMs, takesAnyPort = false } = campaign;
   const { connectionsPerAddressMax } = options;
   const registry = new Registry();
   const { keys } = openSecurity(context, etcdPathsOf(options));
@@ -133,12 +133,12 @@ export async function serveElector(
     throw asProcessError(error, options);
   });
   own('elector', elector);
-  for (const candidacy of elector.elections) candidacy.isReadyIn = isReady;
+  for (const candidacy of elector.elections) candidacy.isReadyIn = readiness?.isReadyIn;
   await serveHttp(context, registry, {
     title: 'Herald elector',
     checks: { elections: () => describeReadiness(elector) },
     register: (routes) => {
-      addLeaderRoute(routes, elector, isReady);
+      addLeaderRoute(routes, elector, readiness?.answerProxy);
       addNodeRoutes(routes, elector.member, { askElector: createAskElector(keys.tls) });
     },
   });

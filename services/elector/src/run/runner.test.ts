@@ -204,6 +204,22 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     await steppedDown;
   });
 
+  test('after its start timeout, a command gets extra checks for a proxy, but not for a status', async (t) => {
+    const counts = { isReadyIn: 0, answerProxy: 0 };
+    for (const asker of ['isReadyIn', 'answerProxy'] as const) {
+      const { candidacy, start } = await newLeader(t);
+      const ask = () => {
+        counts[asker]++;
+        check[asker](candidacy.currentLeadership()!);
+        return Promise.resolve(failedCheck('not-started', 'cannot be started'));
+      };
+      const check: CommandCheck = new CommandCheck({ intervalMs: 600_000, ask }, 0, silentLogger);
+      await start(stubborn, { check });
+    }
+    await eventually('extra checks', () => counts.answerProxy >= 3);
+    assert.equal(counts.isReadyIn, 1);
+  });
+
   for (const [startTimeoutMs, isReady] of [
     [600_000, false],
     [0, true],
