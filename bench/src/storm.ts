@@ -4,13 +4,14 @@
  * uses plain text.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { quantile } from '@herald/core';
 import { labNames } from '@herald/lab';
 import type { Lab } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, startEtcd, TestbedError, totalUsage } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import type { BenchContext } from './benchmark.ts';
-import { grouped, timeAt, unknown, withUnit } from './figures.ts';
+import { grouped, median, timeAt, withRange, withUnit } from './figures.ts';
 import { Followers } from './followers.ts';
 import type { Way } from './ways.ts';
 
@@ -45,29 +46,48 @@ export const storm = defineBenchmark({
       min: 10,
       max: 5_000,
     }),
+    runs: countOption('runs', 1, 'Runs of each side, whose medians are shown', {
+      min: 1,
+      max: 100,
+    }),
   },
   run: (bench) => {
-    const { clients } = bench.options;
+    const { clients, runs } = bench.options;
     const count = grouped(clients);
-    const at = (share: number) => (side: StormFigures) => timeAt(share, side.knownMs);
-    return bench.compare<StormFigures>(
+    const repeat = async (way: Way): Promise<Runs> => {
+      const all: StormFigures[] = [];
+      while (all.length < runs) all.push(await play(bench, way, clients));
+      return all;
+    };
+    const at = (share: number) => (all: Runs) =>
+      timeAt(
+        0.5,
+        all.flatMap(({ knownMs }) => quantile(knownMs, share) ?? []),
+      );
+    return bench.compare<Runs>(
       {
-        [`${count} watchers`]: () => play(bench, 'plain-watch', clients),
-        [`${count} of Herald`]: () => play(bench, 'herald-watch-leader', clients),
+        [`${count} watchers`]: () => repeat('plain-watch'),
+        [`${count} of Herald`]: () => repeat('herald-watch-leader'),
       },
       {
         'half know the next leader': at(0.5),
         '99 %': at(0.99),
         all: at(1),
-        'CPU of etcd meanwhile': ({ cpuSeconds }) => withUnit(cpuSeconds, 2, 's'),
-        'memory of etcd': ({ rssMiB }) => withUnit(rssMiB, 0, 'MiB'),
-        'connections to etcd': ({ connections }) => grouped(connections),
-        'all nodes restart: peak load to normal load': ({ peak }) =>
-          peak === undefined ? unknown : `${peak.toFixed(2)} to 1`,
+        'CPU of etcd meanwhile': (all) =>
+          withUnit(quantile(valuesOf(all, 'cpuSeconds'), 0.5), 2, 's'),
+        'memory of etcd': (all) => withUnit(median(valuesOf(all, 'rssMiB')), 0, 'MiB'),
+        'connections to etcd': (all) => grouped(median(valuesOf(all, 'connections'))),
+        'all nodes restart: peak load to normal load': (all) => withRange(valuesOf(all, 'peak')),
       },
     );
   },
 });
+
+type Runs = readonly StormFigures[];
+
+function valuesOf(runs: Runs, name: Exclude<keyof StormFigures, 'knownMs'>): readonly number[] {
+  return runs.flatMap((run) => run[name] ?? []);
+}
 
 async function play(bench: BenchContext, way: Way, clients: number): Promise<StormFigures> {
   await using etcd = await startEtcd(bench);

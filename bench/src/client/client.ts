@@ -8,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { oneOf, text } from '@herald/program';
 import { temporaryFolder, TestbedError } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
+import { median } from '../figures.ts';
 import { allThreadsUs } from '../hop/thread-cpu.ts';
 import { makeKeys } from '../keys.ts';
 import { Stage } from './stage.ts';
@@ -76,6 +77,10 @@ export const client = defineBenchmark({
       min: callsPerSlice,
       max: 1_000_000,
     }),
+    runs: countOption('runs', 1, 'Runs in new processes, whose medians are shown', {
+      min: 1,
+      max: 100,
+    }),
     profiles: {
       flag: '--profiles <folder>',
       schema: text(),
@@ -83,25 +88,35 @@ export const client = defineBenchmark({
       description: 'With --row: write a CPU profile of each process there',
     },
   },
-  run: async ({ log, options: { calls, profiles, row }, signal }) => {
+  run: async ({ log, options: { calls, profiles, row, runs }, signal }) => {
     await using folder = await temporaryFolder('herald-bench');
     const keys = await makeKeys(folder.path);
     const table = [['', `Node ${Number.parseInt(process.versions.node)}`, 'cold', 'µs']];
     for (const name of row === undefined ? names : [row]) {
       const { shows, start }: Comparison = comparisons[name];
-      await using stage = new Stage(keys, profiles);
-      const sides = await start(stage);
-      const firstSides = sides.map((side) => ({ ...side, times: 1 }));
-      const cold = await takeTurns(firstSides, firstCalls, signal);
-      await takeTurns(sides, calls, signal);
-      const warm = await takeTurns(sides, calls, signal);
+      const cold: Costs[] = [];
+      const warm: Costs[] = [];
+      while (warm.length < runs) {
+        await using stage = new Stage(keys, profiles);
+        const sides = await start(stage);
+        const firstSides = sides.map((side) => ({ ...side, times: 1 }));
+        cold.push(await takeTurns(firstSides, firstCalls, signal));
+        await takeTurns(sides, calls, signal);
+        warm.push(await takeTurns(sides, calls, signal));
+      }
       for (const party of ['caller', 'server'] as const) {
-        const both = (costs: Costs): string => costs[party].map(figure).join(' against ');
+        const both = (all: readonly Costs[]): string =>
+          all.map((costs) => costs[party].map(figure).join(' against ')).join(', ');
         log(`${name}, ${party}: ${both(warm)} µs, cold ${both(cold)} µs`);
-        const ratio = ({ [party]: [own = 0, baseline = 0] }: Costs) => figure(own / baseline);
+        const ratio = ({ [party]: [own = 0, baseline = 0] }: Costs): number => own / baseline;
+        const columns = [
+          warm.map(ratio),
+          cold.map(ratio),
+          warm.map((costs) => costs[party][0] ?? 0),
+        ];
         const title = shows[party];
         if (title !== undefined)
-          table.push([title, ratio(warm), ratio(cold), figure(warm[party][0] ?? 0)]);
+          table.push([title, ...columns.map((values) => figure(median(values)))]);
       }
     }
     return table;
