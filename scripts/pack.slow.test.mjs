@@ -8,6 +8,7 @@ import { describe, it } from 'node:test';
 import { Client, credentials } from '@grpc/grpc-js';
 import { startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import { billOfMaterials } from './bill-of-materials.mjs';
+import { assemblePackage } from './pack.mjs';
 
 const folder = 'dist/herald';
 const readJson = (...path) => JSON.parse(readFileSync(join(...path, 'package.json'), 'utf8'));
@@ -39,19 +40,21 @@ describe('this repository as a package', () => {
 describe('a bill of materials', () => {
   const namesIn = (path) => billOfMaterials(path).components.map(({ name }) => name);
 
-  it('has each library whose code is in a bundle, and those of the web UI', () => {
-    const inCode = readdirSync(folder, { recursive: true })
-      .filter((name) => name.endsWith('.js'))
-      .map((name) => readFileSync(join(folder, name), 'utf8'))
-      .flatMap((code) => [...code.matchAll(/^\/\/#region .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)])
-      .map(([, name]) => name);
-    assert.ok(inCode.includes('etcd3'));
+  it('has each library that is built into the program, the library or the web UI', () => {
+    const builtIn = ['program', 'library']
+      .flatMap((part) =>
+        readFileSync(join(folder, part, 'LICENSES.txt'), 'utf8').split(`\n${'-'.repeat(80)}\n\n`),
+      )
+      .map((notice) => notice.split(' ')[0]);
     const listed = namesIn(folder);
-    for (const name of [...inCode, 'preact']) assert.ok(listed.includes(name), name);
+    for (const name of [...builtIn, 'etcd3', 'fastify', 'preact'])
+      assert.ok(listed.includes(name), name);
   });
 
-  it('has the dependencies and theirs, and nothing that the package does not need', () => {
-    const listed = namesIn('dist/client');
+  it('has the dependencies and theirs, and nothing that the package does not need', async (t) => {
+    const out = await temporaryFolder('herald-client');
+    t.after(() => out[Symbol.asyncDispose]());
+    const listed = namesIn(await assemblePackage('packages/client', out.path));
     for (const name of [...Object.keys(root.dependencies), 'long', 'yargs-parser'])
       assert.ok(listed.includes(name), name);
     for (const name of ['etcd3', 'eslint']) assert.ok(!listed.includes(name), name);
