@@ -12,7 +12,7 @@ const names = ['HERALD_JOIN', 'HERALD_KEYS'] as const;
 export type Remembered = Partial<Record<(typeof names)[number], string>>;
 
 const assignment = /^\s*(?:export\s+)?(\w+)=(.*)$/;
-const quoted = /^(["'])(.*)\1\s*$/;
+const quoted = /^(["'])(.*?)\1(?:\s+#.*|\s*)$/;
 
 /** If any of these flags or variables is given, the remembered keys are ignored. */
 const security = /^--(insecure|keys|trusted-keys|tls-[a-z]+)\b/;

@@ -82,6 +82,7 @@ describe('the cluster that commands ask', () => {
       ['"/our keys"', '/our keys'],
       ["'/our keys' ", '/our keys'],
       [`"/o'neill"`, "/o'neill"],
+      ['"/keys #2" # "ours"', '/keys #2'],
       ['/our "keys"', '/our "keys"'],
     ] as const) {
       const file = { HERALD_CONFIG: join(folder, 'file') };
