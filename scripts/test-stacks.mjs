@@ -18,10 +18,12 @@ function pointAtSource(test) {
   const errors = new Set([test.details.error]);
   for (const error of errors) {
     if (typeof error?.stack !== 'string') continue;
-    error.stack = error.stack.replace(/(file:\/\/\S+?\.js):(\d+):(\d+)/g, (text, ...place) => {
+    const value = error.stack.replace(/(file:\/\/\S+?\.js):(\d+):(\d+)/g, (text, ...place) => {
       const origin = originOf(...place);
       return origin ? `${origin.file}:${origin.line}:${origin.column}` : text;
     });
+    // Node 24 reports a stack as read-only.
+    Reflect.defineProperty(error, 'stack', { value });
     errors.add(error.cause);
   }
 }

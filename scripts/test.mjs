@@ -148,8 +148,9 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt
 // A run that does not reach its summary has failed.
 process.exitCode = 1;
 const fileCount = files.length * repeat;
+// `node:test` would swallow an uncaught error of the reporting.
 const shown = values.verbose ? results() : withoutPasses(results(), { fileCount });
-Readable.from(shown).compose(new spec()).pipe(process.stdout);
+Readable.from(shown).compose(new spec()).on('error', console.error).pipe(process.stdout);
 
 /** One file for each process to start. */
 function entriesOf(paths) {
