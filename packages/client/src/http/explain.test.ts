@@ -4,10 +4,13 @@ import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
 import { test } from 'node:test';
 import { listenOnLoopback, patienceMs } from '@herald/testbed';
-import { Agent, ProxyAgent } from 'undici';
 import { createTestTier } from '../memory/test-tier.ts';
 import { closedPort, startServer } from '../test-support/http-leaders.ts';
 import type { LeaderFetch } from './request.ts';
+
+// Node has to create its default dispatcher first. Otherwise the other tests of this process would run on undici's.
+new Headers();
+const { Agent, ProxyAgent } = await import('undici');
 
 type Failure = Error & { readonly code?: string };
 
