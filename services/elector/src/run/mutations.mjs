@@ -19,8 +19,8 @@ export const lists = [
       [
         'P9.9',
         'a pass counts for later leaderships',
-        '?.leadership === leadership',
-        ' !== undefined',
+        '?.leadership === leadership &&',
+        ' !== undefined &&',
       ],
     ],
   },
