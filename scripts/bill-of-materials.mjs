@@ -24,7 +24,8 @@ export function billOfMaterials(folder) {
   const direct = dependenciesOf(manifest);
   const installed = new Set(direct);
   for (const library of installed) for (const each of dependenciesOf(library)) installed.add(each);
-  const required = [...bundledIn(folder), ...installed];
+  const bundled = bundledIn(folder);
+  const required = [...bundled, ...installed];
   const peers = Object.keys(manifest.peerDependencies).map((name) => resolve(name, '.'));
   const shipped = new Map([...peers, ...required].map((each) => [refOf(each), each]));
   const libraries = [...shipped.keys()].sort().map((ref) => shipped.get(ref));
@@ -48,7 +49,7 @@ export function billOfMaterials(folder) {
       componentOf(each, required.includes(each) ? 'required' : 'optional'),
     ),
     dependencies: [
-      edges(manifest, [...direct, ...peers, ...bundledIn(folder)]),
+      edges(manifest, [...direct, ...peers, ...bundled]),
       ...libraries.map((each) => edges(each, dependenciesOf(each))),
     ],
   };
