@@ -31,7 +31,7 @@ const shutdownTimeoutMs = 15_000;
 const command = defineCommand({
   name: 'page',
   description:
-    'Runs the benchmarks that a page names, and writes their figures into it. All of docs/BENCHMARKS.md takes about an hour.',
+    'Runs the benchmarks that a page names, and writes their figures into it. All of docs/BENCHMARKS.md takes one to two hours.',
   operands: '[table…]',
   options: {
     page: {
