@@ -1,6 +1,6 @@
-/** The edits of `npm run mutate` cover the safety promises. That command checks that they still match the code. */
+/** The edits of `npm run mutate` match the code, and cover the safety promises. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { mutate, mutations } from './mutations.mjs';
 import { sourceFiles } from './test-files.mjs';
@@ -9,6 +9,20 @@ test('an edit is refused if its text is missing or ambiguous', () => {
   const mutation = { rule: 'P1.1', name: 'any', file: 'package.json', to: '' };
   assert.throws(() => mutate({ ...mutation, from: 'no such text' }), /occurs 0 times/);
   assert.throws(() => mutate({ ...mutation, from: '"' }), /occurs \d\d+ times/);
+});
+
+test('each edit matches its source, and its test files exist', () => {
+  const problems = new Set();
+  for (const mutation of mutations) {
+    try {
+      mutate(mutation);
+    } catch (error) {
+      problems.add(error.message);
+    }
+    for (const path of mutation.tests)
+      if (!existsSync(path)) problems.add(`the edits of ${mutation.file} name the missing ${path}`);
+  }
+  assert.deepEqual([...problems], []);
 });
 
 // P9.5 is left out, because an incomplete description of the routes changes no answer.
