@@ -12,7 +12,7 @@ import { createInterface } from 'node:readline';
 import { putEtcdOnPath, readFlags, temporaryFolder } from '@herald/testbed';
 import ts from 'typescript';
 import { mutate, mutations } from './mutations.mjs';
-import { built } from './test-files.mjs';
+import { built, matchesFilter } from './test-files.mjs';
 
 /** A test file that takes longer hangs. Tests that wait for a condition give up after a minute. */
 const TIMEOUT_MS = 5 * 60_000;
@@ -22,11 +22,12 @@ const CONCURRENCY = 4;
 
 const usage = 'npm run mutate -- [FILTER …]';
 const { positionals: filters } = readFlags(usage, { options: {}, allowPositionals: true });
+const allFiles = mutations.map(({ file }) => file);
 const isChosen = ({ rule, name, file }) =>
   filters.some((filter) =>
     /^[PK][\d.]+$/.test(filter)
       ? `${rule}.`.startsWith(`${filter}.`)
-      : `${name} ${file}`.includes(filter),
+      : name.includes(filter) || matchesFilter(file, filter, allFiles),
   );
 const chosen = filters.length === 0 ? mutations : mutations.filter(isChosen);
 if (chosen.length === 0) {

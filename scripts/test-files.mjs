@@ -100,6 +100,15 @@ export function built(path) {
     .replace(/\.ts$/, '.js');
 }
 
-export function hasAny(path, parts) {
+/**
+ * Whether a filter of the command line selects a path. The full path of a folder with some of `allPaths` selects only
+ * that folder, so `packages/cli` leaves `packages/client` out. Any other filter selects the paths that contain it.
+ */
+export function matchesFilter(path, filter, allPaths) {
+  const isInside = (each) => each.startsWith(`${filter}/`);
+  return path.includes(filter) && (isInside(path) || !allPaths.some(isInside));
+}
+
+function hasAny(path, parts) {
   return parts.some((part) => path.includes(part));
 }

@@ -1,7 +1,7 @@
 /**
- * Runs the tests: `npm test -- [FILTER …]`, where a filter is a part of a test file's path. `--except FILTER` leaves
- * files out, and `--verbose` also lists the tests that pass. The summary has the times of the slowest files, or of all
- * files with `--verbose` or `--ci`. What a file is called decides when it runs:
+ * Runs the tests: `npm test -- [FILTER …]`, where a filter is a folder, or a part of a test file's path.
+ * `--except FILTER` leaves files out, and `--verbose` also lists the tests that pass. The summary has the times of the
+ * slowest files, or of all files with `--verbose` or `--ci`. What a file is called decides when it runs:
  *
  *   *.test.ts          with `npm test`. The files of a group share a process, and several groups run at a time
  *   *.timing.test.ts   judges how long things take, so it has the machine to itself
@@ -23,7 +23,7 @@ import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import { buildIfOutdated, isUpToDate, packageStep } from './build-step.mjs';
-import { built, ciScriptOf, ciScripts, hasAny, testFiles } from './test-files.mjs';
+import { built, ciScriptOf, ciScripts, matchesFilter, testFiles } from './test-files.mjs';
 import { withoutPasses } from './test-progress.mjs';
 import { withSourceStacks } from './test-stacks.mjs';
 import { TestSummary } from './test-summary.mjs';
@@ -97,11 +97,13 @@ if (!/^[1-9]\d{0,3}$/.test(values.repeat)) {
 }
 const repeat = Number(values.repeat);
 
-const files = testFiles()
+const allFiles = testFiles();
+const matchesAny = (path, given) => given.some((filter) => matchesFilter(path, filter, allFiles));
+const files = allFiles
   .filter((path) => values.all || path.includes('.slow.') === (values.slow ?? false))
   .filter((path) => values.ci === undefined || ciScriptOf(path) === values.ci)
-  .filter((path) => filters.length === 0 || hasAny(path, filters))
-  .filter((path) => !hasAny(path, values.except));
+  .filter((path) => filters.length === 0 || matchesAny(path, filters))
+  .filter((path) => !matchesAny(path, values.except));
 
 if (files.length === 0) {
   console.error(`test: no test file matches ${filters.join(' or ') || 'the names above'}`);
