@@ -26,6 +26,12 @@ export type RefuseReason =
   | 'superseded'
   | 'invalid';
 
+/**
+ * Part of a refusal's detail if the refusing member has the dialler's node id. There is no reason code for that case,
+ * so released members match these words. Do not reword them.
+ */
+export const idTakenWording = 'is taken by';
+
 export type PushMode = 'eager' | 'lazy' | 'repair';
 
 /**

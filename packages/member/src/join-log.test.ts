@@ -96,6 +96,18 @@ it('P1.13: of the failures of TLS, only the certificate of another cluster makes
   }
 });
 
+it('a taken node id, in the wording of released members, does not count as a refusal by the cluster', () => {
+  const engine = { links: () => [], memberCounts: { live: 1, unreachable: 0, left: 0 } };
+  const refusalAfter = (detail: string): string | undefined => {
+    const address = parseAddress('a:1');
+    const log = new JoinLog(silentLogger, [address], engine, new AbortController().signal);
+    log.refused({ kind: 'refused', address, reason: 'invalid', detail });
+    return log.refusal;
+  };
+  assert.equal(refusalAfter('node id "a" is taken by a:1'), undefined);
+  assert.equal(refusalAfter('another cause'), 'a:1: refused (invalid): another cause');
+});
+
 it('an unknown host, a web server and a silent port have different explanations', async () => {
   const web = createHttpServer((_request, response) => response.end());
   const sockets: Socket[] = [];

@@ -3,7 +3,7 @@
  * once for an address. It is logged again only if a different cause occurred there in between, or a
  * link to that address came up.
  */
-import { limits, noGreeting } from '@herald/core';
+import { idTakenWording, limits, noGreeting } from '@herald/core';
 import type { Address, CloseCause, Effect, LinkId, MemberView } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import {
@@ -194,8 +194,7 @@ export class JoinLog {
         : `refused (${reason}): ${detail}`;
     if (reason === 'cluster-mismatch') this.acceptance.rejected(address, cause);
     // If only our node id is taken, the other member would accept us under a different one.
-    // Every release sends these words, and no code for them.
-    if (detail.includes('is taken by')) this.#isAccepted = true;
+    if (detail.includes(idTakenWording)) this.#isAccepted = true;
     else this.#addRefusal(address, cause);
     this.#logCause(address, cause);
   }

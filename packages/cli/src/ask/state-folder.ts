@@ -1,8 +1,9 @@
 /** Advice for an elector that refuses etcd only because of its state folder. */
+import { stateFolderWording } from '@herald/wire';
 
-/** The elector's `lineage/tracker.ts` ends the reason with these words. Releases up to 0.8 do not. */
+/** @param refusal The whole refusal, or its first sentence without the full stop. */
 export function restsOnStateFolder(refusal: string, electorId: string): boolean {
-  return `${refusal}. `.includes(`according to the state folder of ${electorId}. `);
+  return `${refusal}. `.includes(`${stateFolderWording(electorId)}. `);
 }
 
 /** Give this only while another elector leads. Otherwise the folder may be the last witness of a real loss. */

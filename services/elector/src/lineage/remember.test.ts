@@ -47,6 +47,19 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     assert.equal(revisionIn(state), held);
   });
 
+  test('is named as the only evidence of a loss, in the wording that released commands match', async () => {
+    await using folder = await temporaryFolder('herald-state');
+    const state = join(folder.path, 'state');
+    {
+      await using first = await Scene.start();
+      await first.join('a', { state });
+      await first.leader();
+    }
+    await using second = await Scene.start();
+    await second.join('a', { state });
+    await second.untilAllRefuse(/^[^.]+, according to the state folder of a\. /);
+  });
+
   test('does not stop an elector from leading if its disk hangs', async () => {
     await using folder = await temporaryFolder('herald-state');
     await using scene = await Scene.start();

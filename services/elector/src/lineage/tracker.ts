@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
 import type { ElectionName, NodeId, Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import { conditionKinds } from '@herald/wire';
+import { conditionKinds, stateFolderWording } from '@herald/wire';
 import type { Conditions } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { ElectorError } from '../errors.ts';
@@ -401,7 +401,7 @@ export class LineageTracker {
     if (this.#remembered === undefined || before.accepted !== this.#remembered) return loss;
     const isLost = (known: KnownBefore): boolean => judgeLineage(read, known).kind === 'lost';
     if (!isLost(before) || isLost({ ...before, accepted: undefined })) return loss;
-    const detail = `${loss.detail}, according to the state folder of ${this.#options.id}`;
+    const detail = `${loss.detail}, ${stateFolderWording(this.#options.id)}`;
     return { ...loss, detail };
   }
 
