@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { parseNodeId } from '@herald/core';
+import { parseAddress, parseNodeId } from '@herald/core';
 import type { NodeId } from '@herald/core';
 import { readCommandLine } from './command-line.ts';
 import type { Environment } from './command.ts';
@@ -285,6 +285,24 @@ describe('problems', () => {
     assert.deepEqual(refuse([...required, '--metadata', 'zone']), [
       '--metadata: must be key=value, got zone',
     ]);
+  });
+
+  test("show a value that the core's parsers reject once, or not at all if it is a secret", () => {
+    for (const [schema, given] of [
+      [wholeNumber(), 'hunter"2'],
+      [parsedBy(parseNodeId), 'hunter"2'],
+      [parsedBy(parseAddress), 'hunter"2'],
+      [parsedBy(parseAddress), 'hunter:99999'],
+    ] as const) {
+      for (const secret of [false, true]) {
+        const value = { flag: '--value <text>', schema, secret, description: 'Any value' } as const;
+        const outcome = readCommandLine({ options: { value } }, ['--value', given], {});
+        assert.ok(outcome.kind === 'refused');
+        const message = outcome.problems[0]?.message ?? '';
+        assert.match(message, /^must /);
+        assert.equal(message.split('hunter').length - 1, secret ? 0 : 1, message);
+      }
+    }
   });
 
   test('never repeat a secret, nor a password in a URL', () => {

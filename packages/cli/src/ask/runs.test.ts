@@ -95,6 +95,26 @@ describe('herald runs', () => {
     }
   });
 
+  test('herald once adds its etcd flags to each herald runs command that it suggests', async () => {
+    const there = ['--etcd', etcd.endpoint, '--cluster', 'blocked', '--insecure'];
+    const ahead = { ...(JSON.parse(record) as object), runs: [run('2999-01-02T03:00:00Z')] };
+    const jobs = { damaged: 'no record', ahead: JSON.stringify(ahead), held: record };
+    for (const [job, value] of Object.entries(jobs))
+      await etcd.ctl('put', `herald/blocked/.jobs/${job}`, value);
+    const hold = { by: 'alice', at: '2025-01-05T00:00:00Z' };
+    const orders = JSON.stringify({ herald: 1, lineage: 0, hold, runs: [] });
+    await etcd.ctl('put', 'herald/blocked/.jobs/.orders/held', orders);
+    for (const [job, remedy, ...flags] of [
+      ['damaged', '--forget'],
+      ['ahead', '--forget'],
+      ['held', '--release', '--now'],
+    ] as const) {
+      const words = ['once', job, '--schedule', '0 3 * * *', ...flags, ...there, '--', 'true'];
+      const { stderr } = await runHere(createProgram(), words);
+      assert.ok(stderr.endsWith(`herald runs ${job} ${remedy} ${there.join(' ')}`), stderr);
+    }
+  });
+
   test('--forget removes the runs, and counts due times from now on', async () => {
     const before = Date.now();
     const { exit, stdout } = await ask('nightly', '--etcd', etcd.endpoint, '--forget', '--json');

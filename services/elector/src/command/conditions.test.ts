@@ -49,7 +49,8 @@ const scenes: Readonly<Record<ConditionCode, readonly [text: RegExp, raise: Rais
     answering(async (send) => ({ ...(await send()), responses: [undefined] })),
   ],
   HISTORY_LOST: [
-    /history was lost/,
+    // Only the first sentence of the refusal, with its cause.
+    /^etcd's history was lost: ((?!campaigns|lineage raise).)+ -> /,
     async (scene) => {
       const elector = await leading(await scene.start());
       await etcd.ctl('del', '--prefix', scene.path);
