@@ -7,8 +7,9 @@ import { Application } from './application.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import type { Call } from './network.ts';
-import { election, join, reads, threeInLine, untilLeads } from './scene.ts';
+import { candidacyOf, election, join, reads, restore, threeInLine, untilLeads } from './scene.ts';
 import { World } from './world.ts';
+import { ElectorError } from '#src/errors';
 
 const leads = (machine: Machine): boolean => machine.candidacy(election)?.isLeader() === true;
 const recordAt = ({ life }: Machine) => life.gossip.held(election)?.sealed.record;
@@ -162,3 +163,36 @@ function isClaim({ method, request }: Call): boolean {
   const [operation] = method === 'txn' ? ((request as ITxnRequest).success ?? []) : [];
   return operation?.request_put?.value?.includes('"attempt"') === true;
 }
+
+test('P2.4: revisions from before a restore do not stop an elector from leading again after a step-down', async () => {
+  const { world, a } = await loneLeader();
+  const backup = world.etcd.model.snapshot();
+  const stepDown = async (): Promise<void> => {
+    const { epoch } = candidacyOf(a);
+    a.call(() => candidacyOf(a).stepDown());
+    await world.until('a leads again', () => leads(a) && candidacyOf(a).epoch > epoch);
+  };
+  // The lost history gets deletions at revisions that the restored one does not reach.
+  for (let count = 0; count < 10; count++) await stepDown();
+  await restore(world, backup, a);
+  await untilLeads(world, a);
+  await stepDown();
+  await never(world, 'a refuses etcd', () => refuses(a));
+});
+
+test('K1: an elector stays out of the election until every source of health has cleared its problem', async () => {
+  const { world, a } = await loneLeader();
+  const report = (source: string, problem?: ElectorError): void => {
+    a.call(() => {
+      candidacyOf(a).reportHealth(problem, source);
+      return Promise.resolve();
+    });
+  };
+  for (const source of ['check', 'crash-loop'])
+    report(source, new ElectorError('UNHEALTHY', source));
+  await world.until('a steps down', () => !leads(a));
+  report('crash-loop');
+  await never(world, 'a leads', () => leads(a));
+  report('check');
+  await untilLeads(world, a);
+});

@@ -106,4 +106,16 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'candidacy.ts',
+    tests: ['../simulation/rules'],
+    edits: [
+      [
+        'K1',
+        'one source of health clears the problems of all',
+        'this.#reportedProblems.delete(source)',
+        'this.#reportedProblems.clear()',
+      ],
+    ],
+  },
 ];

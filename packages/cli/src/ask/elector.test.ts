@@ -147,3 +147,19 @@ test('pause and resume: the elector is found by its id among the members', async
   assert.equal(unnamed.code, exitCodes.badConfiguration);
   assert.match(unnamed.stderr, /name one elector by its id/);
 });
+
+test('K10: pause fails if the elector still leads afterwards', async () => {
+  const c = cluster();
+  const status = await c.operator.status(parseAddress('elector-a:7400'), { election }, never);
+  const elections = status.elections.map((each) => ({ ...each, state: 'leading' as const }));
+  const contact = { nodeId: 'elector-a', role: 'elector', address: 'elector-a:1', generation: 1 };
+  const members = [{ contact } as MemberInfo];
+  const operator = {
+    ...c.operator,
+    members: () => Promise.resolve({ cluster: parseClusterName('prod'), members }),
+    setPaused: () => Promise.resolve({ ...status, elections }),
+  };
+  const { code, stdout } = await run({ ...c, operator }, ['pause', 'elector-a']);
+  assert.equal(stdout, 'elector-a was resumed before it had handed over, and still leads\n');
+  assert.equal(code, exitCodes.failed);
+});

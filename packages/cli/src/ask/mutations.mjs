@@ -12,4 +12,11 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'pause.ts',
+    tests: ['./elector'],
+    edits: [
+      ['K10', 'a pause succeeds although the elector still leads', 'isLeading(status) || ', ''],
+    ],
+  },
 ];

@@ -52,6 +52,7 @@ export const pauseCommand = (asking: Asking) =>
       });
       if (!options.json) note(formatRoute(route));
       print(options.json ? electorLine(route, status) : formatPaused(status));
+      // Rule K10: `herald pause` fails if an elector with that id still leads.
       return isLeading(status) || twinsIn(status).length > 0 ? exitCodes.failed : exitCodes.ok;
     },
   });

@@ -62,6 +62,18 @@ export const lists = [
   },
   {
     file: 'control-loop.ts',
+    tests: ['../../simulation/rules'],
+    edits: [
+      [
+        'P2.4',
+        'the cache keeps its revisions after a raise',
+        'if (isAccepted) cache.forgetRevisions();',
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'control-loop.ts',
     tests: ['../../simulation/steadiness'],
     edits: [
       ['P1.4', 'a slow read overrules a later renewal', 'this.#renewer?.endLostTickets();', ''],
