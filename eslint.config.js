@@ -96,6 +96,19 @@ const modules = {
  * that is not listed. `test-support` is not shipped, and may import every entry.
  */
 const innerLayers = {
+  'packages/core': [
+    ['base'],
+    ['model'],
+    ['state'],
+    ['leader'],
+    ['members'],
+    ['links'],
+    ['failure-detection'],
+    ['engine.ts'],
+    ['input'],
+    ['wording'],
+    ['index.ts'],
+  ],
   'packages/client': [
     ['base', 'transport.ts'],
     ['errors.ts'],

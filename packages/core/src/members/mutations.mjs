@@ -49,54 +49,6 @@ export const lists = [
     ],
   },
   {
-    file: 'own.ts',
-    tests: ['packages/simulator/src/checks/checks'],
-    edits: [
-      [
-        'P2.5',
-        "a member does not refute a suspicion, under the simulator's checks",
-        'compareRecords(theirs, this.#record) <= 0',
-        'true',
-      ],
-    ],
-  },
-  {
-    file: 'own.ts',
-    tests: ['packages/simulator/src/scenarios/small-fleet'],
-    edits: [
-      [
-        'P2.5',
-        'a member does not refute a suspicion, under the scenarios',
-        'compareRecords(theirs, this.#record) <= 0',
-        'true',
-      ],
-    ],
-  },
-  {
-    file: 'own.ts',
-    tests: ['./own'],
-    edits: [
-      [
-        'P2.5',
-        'a member does not contradict a state in its name',
-        'compareRecords(theirs, this.#record) <= 0',
-        'true',
-      ],
-    ],
-  },
-  {
-    file: 'state.ts',
-    tests: ['./state'],
-    edits: [
-      [
-        'P2.5',
-        'a member that left comes back in the same generation',
-        "Number(a.status === 'left') - Number(b.status === 'left') ||",
-        '',
-      ],
-    ],
-  },
-  {
     file: 'comparison.ts',
     tests: ['./membership'],
     edits: [

@@ -14,4 +14,16 @@ export const lists = [
       ['P2.1', 'the order of versions ignores the lineage', 'a.lineage !== b.lineage', 'false'],
     ],
   },
+  {
+    file: 'member-state.ts',
+    tests: ['./member-state'],
+    edits: [
+      [
+        'P2.5',
+        'a member that left comes back in the same generation',
+        "Number(a.status === 'left') - Number(b.status === 'left') ||",
+        '',
+      ],
+    ],
+  },
 ];
