@@ -127,7 +127,7 @@ const innerLayers = {
   ],
   'services/elector': [
     ['config.ts', 'errors.ts', 'gossip.ts', 'other-listeners', 'time'],
-    ['etcd', 'lone-gossip.ts'],
+    ['etcd', 'standalone-gossip.ts'],
     ['last-will', 'lineage', 'report', 'term'],
     ['campaign'],
     ['hand-over', 'jobs'],

@@ -51,7 +51,7 @@ for (const [file, commands] of [
   ['status/election-problems.ts', ['doctor', 'status', 'top']],
   ['status/member-problems.ts', ['doctor', 'status', 'top']],
   ['status/notes.ts', ['doctor', 'status', 'top']],
-  ['ask/asking.ts', ['leader', 'step-down', 'watch']],
+  ['ask/command-io.ts', ['leader', 'step-down', 'watch']],
 ] as const) {
   test(`${commands.join(', ')} share remedies, so a flag that only some have is named with its command`, () => {
     const has = (command: string, flag: string): boolean =>

@@ -10,7 +10,7 @@ import {
   readText,
   WireError,
 } from '@herald/wire';
-import { json } from './ask/asking.ts';
+import { json } from './ask/command-io.ts';
 import { toLine } from './output.ts';
 
 const signingFile = 'signing.key';

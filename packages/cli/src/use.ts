@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { defineCommand, listOf, onOff, ProcessError, text } from '@herald/program';
-import { address, join } from './ask/asking.ts';
+import { address, join } from './ask/command-io.ts';
 import { readRemembered, remember, rememberedIn } from './remembered.ts';
 import type { Remembered } from './remembered.ts';
 

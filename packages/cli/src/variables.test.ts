@@ -11,12 +11,12 @@ import { variables } from './variables.ts';
 
 const program = createProgram();
 const commands = await Promise.all(program.commands.map((listed) => listed.load()));
-const asking = commands.filter((command) => command.variables !== undefined);
+const io = commands.filter((command) => command.variables !== undefined);
 const needingOneElection = ['leader', 'watch', 'convergence', 'trace', 'step-down'];
 
 /** Parses a command's options without running it, and prints the election that it would ask about. */
 async function read(name: string, env: Environment, ...flags: string[]) {
-  const command = asking.find((each) => each.name === name);
+  const command = io.find((each) => each.name === name);
   assert.ok(command);
   const run: typeof command.run = ({ options, print }) => {
     print(`${JSON.stringify(options['election'] ?? null)}\n`);
@@ -46,8 +46,8 @@ test('every command that queries a cluster accepts the variables of a service wi
     HERALD_JOIN: 'herald-elector.default.svc:7400',
     HERALD_STATE: '/state',
   };
-  assert.ok(asking.length >= 13);
-  for (const { name, options } of asking) {
+  assert.ok(io.length >= 13);
+  for (const { name, options } of io) {
     const own = Object.values(options).map((option) => option.env as string);
     const unread = variables.filter((variable) => !own.includes(variable));
     const everything = Object.fromEntries(unread.map((variable) => [variable, 'any']));
@@ -62,7 +62,7 @@ test('every command that queries a cluster accepts the variables of a service wi
 
 test('if HERALD_ELECTION names several elections, a command shows all or requires --election', async () => {
   const env = { HERALD_INSECURE: 'true', HERALD_ELECTION: 'payments=[::1]:8080, reports' };
-  for (const { name } of asking) {
+  for (const { name } of io) {
     const ended = await read(name, env);
     if (!needingOneElection.includes(name)) {
       assert.deepEqual(ended, { stderr: '', stdout: 'null' });

@@ -1,4 +1,4 @@
-/** The client. It has one `Belief` and one `Monitor` for each election, and all of them share its connections. */
+/** The client. It has one `LeaderCache` and one `Monitor` for each election, and all of them share its connections. */
 import { ifAny, ifGiven, takeFunction, takeObject } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
@@ -18,12 +18,12 @@ import { EndpointPool } from './discovery/endpoints.ts';
 import type { EndpointInfo } from './discovery/endpoints.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { SecurityOptions } from './options/security-options.ts';
-import { harmlessHooks } from './hooks.ts';
+import { safeHooks } from './hooks.ts';
 import { readRequestFailure } from './http/fetch.ts';
 import { parseHttpOptions } from './options/http-options.ts';
 import { MemberLists } from './discovery/member-lists.ts';
 import { abort } from './base/on-abort.ts';
-import { Pace } from './discovery/pace.ts';
+import { AdaptiveDelays } from './discovery/adaptive-delays.ts';
 import { ClientCounters } from './discovery/parts.ts';
 import type { ClientParts } from './work/followed.ts';
 import { SecondOpinions } from './discovery/second-opinions.ts';
@@ -194,7 +194,7 @@ function createParts(
     optionNames: options.optionNames,
     pagingMs: options.pagingMs ?? 0,
     givenTimeoutMs: parseCall({ timeoutMs: options.timeoutMs } as CallOptions, undefined).timeoutMs,
-    pace: new Pace(delays, options, random, given.clock.nowMs()),
+    adaptiveDelays: new AdaptiveDelays(delays, options, random, given.clock.nowMs()),
     endpoints: new EndpointPool(seeds, random),
     targets: new Targets(
       seeds,
@@ -202,7 +202,7 @@ function createParts(
       parseAddressMap(options.addressMap),
     ),
     counters: new ClientCounters(),
-    hooks: harmlessHooks(options.hooks),
+    hooks: safeHooks(options.hooks),
     http: parseHttpOptions(unlessFalse(options.http)),
     readFailure: firstOf(
       tolerant(readRequestFailure),

@@ -4,8 +4,8 @@ import type { Address, ElectionName, Version } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { atLeader, failedCall } from './work/at-leader.ts';
 import type { TryEnd } from './call/retry-policy.ts';
-import { anyLeader, Belief, shortfall, transitMs } from './leader/belief.ts';
-import type { KnownRecord, Requirement } from './leader/belief.ts';
+import { anyLeader, LeaderCache, unmetRequirement, transitMs } from './leader/leader-cache.ts';
+import type { KnownRecord, Requirement } from './leader/leader-cache.ts';
 import { PendingCall } from './call/call.ts';
 import { askInTurn } from './discovery/ask-in-turn.ts';
 import type { Election } from './election.ts';
@@ -13,7 +13,7 @@ import {
   parseCall,
   parseLastAnswerMs,
   parseRequirement,
-  parseYesNo,
+  parseBoolean,
   unlessFalse,
 } from './options/client-options.ts';
 import type {
@@ -28,7 +28,7 @@ import { checked, HeraldClientError } from './errors.ts';
 import type { CallStart } from './hooks.ts';
 import { createFetch } from './http/fetch.ts';
 import type { LeaderFetch } from './http/request.ts';
-import { harmless } from './hooks.ts';
+import { safeHook } from './hooks.ts';
 import { LeaderWatch } from './leader/leader-watch.ts';
 import { successorDueInMs } from './leader/signs-of-life.ts';
 import { Monitor } from './discovery/monitor.ts';
@@ -53,7 +53,9 @@ export let setsTimeout: (election: Election) => boolean;
 export let awaitsSuccessorMs: (election: Election) => number;
 
 /** The part of an election that tells why it has refused a record. */
-export let refusalsOf: (election: Election) => Pick<Belief, 'refusal' | 'onRefusal'> | undefined;
+export let refusalsOf: (
+  election: Election,
+) => Pick<LeaderCache, 'refusal' | 'onRefusal'> | undefined;
 
 /** `election.leader?.version`, without the cost of building `leader`. */
 export let versionOf: (election: Election) => Version | undefined;
@@ -62,13 +64,13 @@ export class FollowedElection implements Election {
   static {
     versionOf = (election) =>
       #parts in election
-        ? election.#followed.belief.known?.sealed.record.version
+        ? election.#followed.cache.known?.sealed.record.version
         : election.leader?.version;
     setsTimeout = (election) => #parts in election && election.#parts.givenTimeoutMs !== undefined;
-    refusalsOf = (election) => (#parts in election ? election.#followed.belief : undefined);
+    refusalsOf = (election) => (#parts in election ? election.#followed.cache : undefined);
     awaitsSuccessorMs = (election) =>
       #parts in election
-        ? successorDueInMs(election.#followed.belief.signs, election.#parts.clock.nowMs())
+        ? successorDueInMs(election.#followed.cache.signs, election.#parts.clock.nowMs())
         : 0;
   }
 
@@ -80,19 +82,19 @@ export class FollowedElection implements Election {
   #isClosed = false;
 
   constructor(name: ElectionName, parts: ClientParts) {
-    const belief = new Belief(name, parts);
+    const cache = new LeaderCache(name, parts);
     this.#parts = parts;
-    this.#followed = { name, parts, belief, monitor: new Monitor(name, parts, belief), hints: {} };
+    this.#followed = { name, parts, cache, monitor: new Monitor(name, parts, cache), hints: {} };
     this.fetch = createFetch(
       (work, options, limit) => this.#work(work, options, limit),
       this.#followed,
     );
-    belief.onChange(changeReporter(belief, parts));
+    cache.onChange(changeReporter(cache, parts));
     onAbort(parts.closing, () => {
       this.#isClosed = true;
     });
     const stopReconsidering = parts.trust?.onReplaced(() => {
-      belief.recheckTrust();
+      cache.recheckTrust();
     });
     if (stopReconsidering !== undefined) onAbort(parts.closing, stopReconsidering);
   }
@@ -102,7 +104,7 @@ export class FollowedElection implements Election {
   }
 
   get leader(): LeaderUpdate | undefined {
-    const { known } = this.#followed.belief;
+    const { known } = this.#followed.cache;
     return known && leaderUpdate(known, this.#parts.clock.nowMs());
   }
 
@@ -126,7 +128,7 @@ export class FollowedElection implements Election {
     const options = given === noOptions ? given : checkNames.getLeader(given);
     try {
       const requirement = options === noOptions ? anyLeader : this.#requirementOf(options);
-      if (!parseYesNo(options.verify, 'verify') && options.signal?.aborted !== true) {
+      if (!parseBoolean(options.verify, 'verify') && options.signal?.aborted !== true) {
         const nowMs = clock.nowMs();
         const known = this.#fresh(requirement, nowMs);
         const cached = known && leaderResult(known, nowMs, fromCache);
@@ -150,14 +152,14 @@ export class FollowedElection implements Election {
 
   follow(listener: () => void): () => void {
     const { clock, closing } = this.#parts;
-    const { belief, monitor } = this.#followed;
-    const notify = harmless(
+    const { cache, monitor } = this.#followed;
+    const notify = safeHook(
       'listener',
       checked(() => takeFunction(listener, 'listener')),
     );
     let cancelExpiry: CancelTimer = () => undefined;
     const arm = (): void => {
-      const leftMs = belief.known === undefined ? 0 : validForMs(belief.known, clock.nowMs());
+      const leftMs = cache.known === undefined ? 0 : validForMs(cache.known, clock.nowMs());
       if (leftMs > 0 && !this.#isClosed) cancelExpiry = clock.startTimer(leftMs, tell);
     };
     const tell = (): void => {
@@ -168,7 +170,7 @@ export class FollowedElection implements Election {
       notify();
     };
     arm();
-    const cleanups = [monitor.follow(), belief.onChange(tell), onAbort(closing, tell)];
+    const cleanups = [monitor.follow(), cache.onChange(tell), onAbort(closing, tell)];
     return () => {
       cancelExpiry();
       for (const cleanUp of cleanups.splice(0)) cleanUp();
@@ -177,7 +179,7 @@ export class FollowedElection implements Election {
 
   watchLeader(given: WatchLeaderOptions = {}): AsyncIterableIterator<LeaderUpdate, undefined> {
     const options = checkNames.watchLeader(given);
-    const includeRenewals = parseYesNo(options.includeRenewals, 'includeRenewals');
+    const includeRenewals = parseBoolean(options.includeRenewals, 'includeRenewals');
     const { signal } = parseCall(options, defaults.timeoutMs);
     const onTrouble = checked(() => ifAny(options.onTrouble, 'onTrouble', takeFunction));
     const { watchesMax } = clientLimits;
@@ -212,7 +214,7 @@ export class FollowedElection implements Election {
   convergence(given: ConvergenceOptions = {}): Promise<ConvergenceAnswer> {
     const options = checkNames.convergence(given);
     const { timeoutMs = countTuning.timeoutMs } = options;
-    const details = parseYesNo(options.details, 'details');
+    const details = parseBoolean(options.details, 'details');
     const request = { election: this.electionName, details };
     return this.askAnyNode(
       { what: 'convergence', about: 'how far the change has spread' },
@@ -250,7 +252,7 @@ export class FollowedElection implements Election {
     const options = isLasting ? ({ ...given, timeoutMs: false } as never) : given;
     const rules = {
       isLasting,
-      idempotent: parseYesNo(options.idempotent, 'idempotent'),
+      idempotent: parseBoolean(options.idempotent, 'idempotent'),
       lastAnswerMs: parseLastAnswerMs(
         unlessFalse(options.lastAnswerMs) ?? this.#parts.delays.lastAnswerMs,
       ),
@@ -276,7 +278,7 @@ export class FollowedElection implements Election {
   ): Promise<T> {
     try {
       const asked = this.#requirementOf(options);
-      const verify = parseYesNo(options.verify, 'verify');
+      const verify = parseBoolean(options.verify, 'verify');
       // With `verify` an expired record is good enough, because the leader's elector is asked
       // anyway.
       using call = this.#begin(
@@ -328,22 +330,22 @@ export class FollowedElection implements Election {
     const requirement = parseRequirement(options);
     const { allowExpired, lineage, maxAgeMs, minEpoch } = requirement;
     if (minEpoch === 0n || lineage !== undefined) return requirement;
-    return { allowExpired, maxAgeMs, minEpoch, lineage: this.#followed.belief.lineageOf(minEpoch) };
+    return { allowExpired, maxAgeMs, minEpoch, lineage: this.#followed.cache.lineageOf(minEpoch) };
   }
 
   /** The known record, if it meets the requirement and a node has confirmed it within `cacheMs`. */
   #fresh(requirement: Requirement, nowMs: number): KnownRecord | undefined {
-    const { confirmedAtMs, known } = this.#followed.belief;
+    const { confirmedAtMs, known } = this.#followed.cache;
     if (nowMs - confirmedAtMs >= this.#parts.delays.cacheMs || this.#isClosed) return undefined;
-    return shortfall(known, requirement, nowMs) === undefined ? known : undefined;
+    return unmetRequirement(known, requirement, nowMs) === undefined ? known : undefined;
   }
 }
 
 /** Counts adopted records, and calls the `onChange` hook for those that are not renewals. */
-function changeReporter(belief: Belief, { clock, counters, hooks }: ClientParts): () => void {
+function changeReporter(cache: LeaderCache, { clock, counters, hooks }: ClientParts): () => void {
   let reported: Version | undefined;
   return () => {
-    const { known } = belief;
+    const { known } = cache;
     if (known === undefined) return;
     counters.adopted++;
     const { version } = known.sealed.record;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 import type { Attempt } from './base/attempts.ts';
-import { harmless } from './hooks.ts';
+import { safeHook } from './hooks.ts';
 import type { LeaderUpdate } from './leader/results.ts';
 import { claim, failureOf, fixture, vacancy } from './test-support/fixture.ts';
 
@@ -125,7 +125,7 @@ test('a hook that throws harms no call, and its error is not swallowed', async (
   process.removeAllListeners('uncaughtException');
   process.on('uncaughtException', (error) => uncaught.push(error));
   try {
-    harmless('hook', breaks)();
+    safeHook('hook', breaks)();
     await using f = fixture({ hooks: { onCall: breaks, onAttempt: breaks, onChange: breaks } });
     for (const seed of seeds) f.network.at(seed).hold(claim(7));
     assert.equal((await f.client.getLeader()).epoch, 7n);

@@ -4,7 +4,7 @@
  */
 import { takeFunction } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { harmless as withReport, warnOfFailure } from '@herald/wire';
+import { safeHook as withReport, warnOfFailure } from '@herald/wire';
 import type { Attempt } from './base/attempts.ts';
 import { checked } from './errors.ts';
 import type { LeaderResult, LeaderUpdate } from './leader/results.ts';
@@ -55,7 +55,7 @@ export interface ClientHooks {
 }
 
 /** Wraps `hook`, so that its errors are reported and do not reach the client. */
-export function harmless<Args extends readonly unknown[], Result>(
+export function safeHook<Args extends readonly unknown[], Result>(
   name: string,
   hook: (...args: Args) => Result,
 ): (...args: Args) => Result | undefined {
@@ -78,8 +78,8 @@ function reportFailure(name: string, thrown: unknown): void {
   });
 }
 
-/** Wraps each hook with `harmless`. Hooks are still called as methods, so an instance of a class works too. */
-export function harmlessHooks(given: ClientHooks | null | undefined): ClientHooks {
+/** Wraps each hook with `safeHook`. Hooks are still called as methods, so an instance of a class works too. */
+export function safeHooks(given: ClientHooks | null | undefined): ClientHooks {
   const hooks = given ?? {};
   for (const name of ['onCall', 'onAttempt', 'onChange'] as const) {
     checked(() => hooks[name] && takeFunction(hooks[name], `hooks.${name}`));
@@ -87,19 +87,19 @@ export function harmlessHooks(given: ClientHooks | null | undefined): ClientHook
   return {
     ...(hooks.onCall && { onCall: (start) => observerOf(hooks, start) }),
     ...(hooks.onAttempt && {
-      onAttempt: harmless('hooks.onAttempt', (attempt: Attempt) => hooks.onAttempt?.(attempt)),
+      onAttempt: safeHook('hooks.onAttempt', (attempt: Attempt) => hooks.onAttempt?.(attempt)),
     }),
     ...(hooks.onChange && {
-      onChange: harmless('hooks.onChange', (update: LeaderUpdate) => hooks.onChange?.(update)),
+      onChange: safeHook('hooks.onChange', (update: LeaderUpdate) => hooks.onChange?.(update)),
     }),
   };
 }
 
 function observerOf(hooks: ClientHooks, start: CallStart): CallObserver | undefined {
-  const observer = harmless('hooks.onCall', () => hooks.onCall?.(start))();
+  const observer = safeHook('hooks.onCall', () => hooks.onCall?.(start))();
   if (!observer) return undefined;
   return {
-    onEnd: harmless('onEnd', (end: CallEnd) => observer.onEnd?.(end)),
+    onEnd: safeHook('onEnd', (end: CallEnd) => observer.onEnd?.(end)),
     aroundWork: (leader, work) => runWithin(observer, leader, work),
   };
 }
@@ -108,7 +108,7 @@ function observerOf(hooks: ClientHooks, start: CallStart): CallObserver | undefi
 function runWithin<T>(observer: CallObserver, leader: LeaderResult, work: () => T): T {
   let ran: { readonly result: T } | undefined;
   const runOnce = (): T => (ran ??= { result: work() }).result;
-  harmless('aroundWork', () => {
+  safeHook('aroundWork', () => {
     const returned = observer.aroundWork?.(leader, runOnce);
     // If the work fails, an `async` hook rejects with the work's error. That is not a failure of
     // the hook, so the rejection is ignored here.

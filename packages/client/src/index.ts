@@ -30,7 +30,7 @@ export type { LeaderFacts, LeaderResult, LeaderUpdate, VacancyFacts } from './le
 export { createTrustSet, TlsKeeper, TrustSet } from '@herald/wire';
 export type { RecordCheck, RecordObjection, TlsMaterial, TrustSetOptions } from '@herald/wire';
 export type { SecurityOptions } from './options/security-options.ts';
-export type { Source } from './leader/belief.ts';
+export type { Source } from './leader/leader-cache.ts';
 export type { EndpointInfo } from './discovery/endpoints.ts';
 export { HeraldClientError } from './errors.ts';
 export type { ClientErrorCode } from './errors.ts';

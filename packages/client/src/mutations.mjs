@@ -3,6 +3,6 @@ export const lists = [
   {
     file: 'followed-election.ts',
     tests: ['./leader/trusted-keys'],
-    edits: [['P2.6', 'a client keeps the record of a removed key', 'belief.recheckTrust();', '']],
+    edits: [['P2.6', 'a client keeps the record of a removed key', 'cache.recheckTrust();', '']],
   },
 ];

@@ -29,7 +29,7 @@ import { AttemptLog } from './base/attempts.ts';
 import { ask } from './call/question.ts';
 import type { Question } from './call/question.ts';
 import type { Attempt } from './base/attempts.ts';
-import { parseCall, parseElection, parseYesNo } from './options/client-options.ts';
+import { parseCall, parseElection, parseBoolean } from './options/client-options.ts';
 import type { CallOptions } from './options/client-options.ts';
 import { sleep, systemClock } from './base/clock.ts';
 import type { Clock } from './base/clock.ts';
@@ -254,7 +254,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
       const lineage = (field: 'knownLineage' | 'atLeast'): number =>
         checked(() => parseLineage(call[field] ?? 0, field));
       const request = {
-        dryRun: parseYesNo(call.dryRun, 'dryRun'),
+        dryRun: parseBoolean(call.dryRun, 'dryRun'),
         knownLineage: lineage('knownLineage'),
         atLeast: lineage('atLeast'),
       };

@@ -10,7 +10,7 @@ import { parseAddress, splitAddress } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import {
   lookUpHost,
-  lookUpPatiently,
+  lookUpWithoutTimeout,
   rememberAddresses,
   slowLookUpMs,
 } from '@herald/wire/look-up-host';
@@ -92,7 +92,7 @@ test('only "no such name" removes the last addresses', async (t) => {
   const { answer } = holdLookUps(t);
   rememberAddresses('gone.test', ['127.0.0.1']);
   void answer('gone.test', failure('EAI_AGAIN'));
-  assert.deepEqual(await lookUpPatiently('gone.test'), ['127.0.0.1']);
+  assert.deepEqual(await lookUpWithoutTimeout('gone.test'), ['127.0.0.1']);
   for (const code of ['ENOTFOUND', 'EAI_AGAIN']) {
     void answer('gone.test', failure(code));
     await assert.rejects(lookUpHost('gone.test'), { code });

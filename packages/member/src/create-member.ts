@@ -3,7 +3,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { ServerCredentials } from '@grpc/grpc-js';
 import type { Server } from '@grpc/grpc-js';
 import { ownHost, parseAddress } from '@herald/core';
-import { channelOptions, harmlessLogger } from '@herald/wire';
+import { channelOptions, safeLogger } from '@herald/wire';
 import { Admission } from './admission.ts';
 import { AnsweringServer } from './answering-server.ts';
 import { nowMs } from './clock.ts';
@@ -31,7 +31,7 @@ export interface MemberOptions extends MemberSettings {
  */
 export async function createMember(options: MemberOptions): Promise<Member> {
   const { connectionsPerAddressMax: perAddressMax, listen, tls } = options;
-  const logger = options.logger ? harmlessLogger(options.logger) : silentLogger;
+  const logger = options.logger ? safeLogger(options.logger) : silentLogger;
   if (tls !== undefined) checkOwnIdentity(tls, options);
   const listener = await listenOn(listen);
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);

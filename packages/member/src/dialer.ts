@@ -12,11 +12,11 @@ import {
   channelOptions,
   gossipService,
   insecureChannel,
-  tlsTroubleIn,
+  tlsFailureOf,
   memberFactsIn,
 } from '@herald/wire';
-import type { ReceivedMessage, SentMessage, TlsTroubleCode } from '@herald/wire';
-import { lookUpPatiently, socketLookup, whyNoAddress } from '@herald/wire/look-up-host';
+import type { ReceivedMessage, SentMessage, TlsFailureCode } from '@herald/wire';
+import { lookUpWithoutTimeout, socketLookup, whyNoAddress } from '@herald/wire/look-up-host';
 import { dropOldest } from '@herald/wire';
 import { dialedStream } from './grpc-streams.ts';
 import type { FrameStream } from './link-stream.ts';
@@ -24,12 +24,12 @@ import type { FrameCounter } from './frame-counter.ts';
 import type { Gatekeeper } from './tls/index.ts';
 
 /** The code of a failure whose reason is in Herald's own words. */
-export type DialTrouble = TlsTroubleCode | 'slow-name';
+export type DialFailure = TlsFailureCode | 'slow-name';
 
 export interface DialerListener {
   /** @param certified With TLS: the identity in the peer's certificate. */
   dialed(link: LinkId, stream: FrameStream, certified: CertifiedIdentity | undefined): void;
-  failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialTrouble): void;
+  failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void;
 }
 
 /** How long a dial waits for the first address of a name. It must end before the core gives up. */
@@ -80,7 +80,7 @@ export class Dialer {
     for (const link of this.#pending.keys()) this.cancel(link);
   }
 
-  #fail(link: LinkId, reason: string, cause: CloseCause, trouble?: DialTrouble): void {
+  #fail(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void {
     if (!this.#pending.has(link)) return; // cancelled
     this.cancel(link);
     this.#listener.failed(link, reason, cause, trouble);
@@ -95,7 +95,7 @@ export class Dialer {
     setTimeout(() => {
       const cause = whyNoAddress(host);
       if (cause === undefined || this.#unknownHosts.has(host)) return;
-      lookUpPatiently(host).catch(() => {
+      lookUpWithoutTimeout(host).catch(() => {
         this.#unknownHosts.add(host);
         dropOldest(this.#unknownHosts, unknownHostsMax);
       });
@@ -158,7 +158,7 @@ export class Dialer {
   #findCause(link: LinkId, client: GossipClient): void {
     this.#open(client).on('error', ({ message }: Error) => {
       const cause = causeIn(message);
-      const trouble = cause === 'lost' ? this.#gate && tlsTroubleIn(message) : undefined;
+      const trouble = cause === 'lost' ? this.#gate && tlsFailureOf(message) : undefined;
       if (trouble === undefined) this.#fail(link, message, cause);
       else
         this.#fail(link, trouble.explanation, trouble.isAnswered ? 'ended' : 'lost', trouble.code);

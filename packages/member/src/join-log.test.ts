@@ -8,7 +8,7 @@ import { it } from 'node:test';
 import { parseAddress, parseClusterName } from '@herald/core';
 import type { LinkId } from '@herald/core';
 import { eventually, portOf } from '@herald/testbed';
-import { tlsTroubleIn } from '@herald/wire';
+import { tlsFailureOf } from '@herald/wire';
 import { JoinLog } from './join-log.ts';
 import { silentLogger } from './options.ts';
 import { startMember } from './test-support/members.ts';
@@ -91,7 +91,7 @@ it('P1.13: of the failures of TLS, only the certificate of another cluster makes
   ] as const) {
     const log = new JoinLog(silentLogger, [], engine, new AbortController().signal);
     log.dialled(link, parseAddress('127.0.0.1:1'));
-    log.failed(link, 'any words', 'ended', tlsTroubleIn(error)?.code ?? assert.fail(error));
+    log.failed(link, 'any words', 'ended', tlsFailureOf(error)?.code ?? assert.fail(error));
     assert.equal(log.acceptance.strangers.size, count, error);
   }
 });

@@ -17,7 +17,7 @@ import { slowLookUpAdvice } from '@herald/wire/look-up-host';
 import { Acceptance } from './acceptance.ts';
 import { nowMs } from './clock.ts';
 import { localFailure } from './dialer.ts';
-import type { DialTrouble } from './dialer.ts';
+import type { DialFailure } from './dialer.ts';
 import type { MemberLogger } from './options.ts';
 
 /** A new member learns of the others within this time after its first link. */
@@ -66,7 +66,7 @@ const explanations: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-interface Refusal {
+interface JoinRefusal {
   readonly cause: string;
   readonly atMs: number;
   /** The connection was merely ended, so the process at that address may not be a member. */
@@ -91,7 +91,7 @@ export class JoinLog {
   readonly #closing: AbortSignal;
   #hasJoined = false;
   /** Members that answered and refused this one. */
-  readonly #refusals = new Map<Address, Refusal>();
+  readonly #refusals = new Map<Address, JoinRefusal>();
   /** Whether any member that has answered would accept this member. */
   #isAccepted = false;
 
@@ -203,7 +203,7 @@ export class JoinLog {
    * A dial has failed. If a member answered, the cause is always logged. Otherwise it is logged
    * only for a join address, and only while there is no link.
    */
-  failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialTrouble): void {
+  failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void {
     const address = this.#dials.get(link);
     if (address === undefined) return;
     this.#dials.delete(link);

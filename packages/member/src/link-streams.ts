@@ -12,7 +12,7 @@ import { hostOf, peerLimits } from './admission.ts';
 import type { Admission } from './admission.ts';
 import { nowMs } from './clock.ts';
 import { Dialer } from './dialer.ts';
-import type { DialTrouble } from './dialer.ts';
+import type { DialFailure } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 import { acceptedStream } from './grpc-streams.ts';
 import type { JoinLog } from './join-log.ts';
@@ -182,7 +182,7 @@ export class LinkStreams {
     this.#remove(link, reason);
   }
 
-  #remove(link: LinkId, reason: string, cause: CloseCause = 'ended', trouble?: DialTrouble): void {
+  #remove(link: LinkId, reason: string, cause: CloseCause = 'ended', trouble?: DialFailure): void {
     const { admission, feed, joinLog } = this.#options;
     this.#streams.delete(link);
     admission.releaseLink(link);

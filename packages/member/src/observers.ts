@@ -1,9 +1,9 @@
 /** All observers of one member: the observer from the member's options, and those added later. */
 import type { ElectionName, HeldRecord, MemberView } from '@herald/core';
-import { harmless } from '@herald/wire';
+import { safeHook } from '@herald/wire';
 import type { MemberObserver } from './options.ts';
 
-const tell = harmless('observer', (call: () => unknown) => call());
+const tell = safeHook('observer', (call: () => unknown) => call());
 
 export class Observers implements Required<MemberObserver> {
   readonly #all = new Set<MemberObserver>();

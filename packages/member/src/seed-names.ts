@@ -21,7 +21,7 @@ import {
   splitAddress,
 } from '@herald/core';
 import type { Address } from '@herald/core';
-import { lookUpPatiently, ofOwnFamilies } from '@herald/wire/look-up-host';
+import { lookUpWithoutTimeout, ofOwnFamilies } from '@herald/wire/look-up-host';
 import type { Member } from './member.ts';
 
 /** Pause between two look-ups while the member has no link. */
@@ -78,7 +78,7 @@ export class SeedNames {
     const host = hostOf(name);
     const { port } = splitAddress(name);
     try {
-      const all = ofOwnFamilies(await lookUpPatiently(host));
+      const all = ofOwnFamilies(await lookUpWithoutTimeout(host));
       const four = all.filter((ip) => isIP(ip) === 4);
       const six = all.filter((ip) => isIP(ip) === 6);
       // A member has at most one address in each IP family, so the longer of the two lists names

@@ -15,7 +15,7 @@ export { takeEndpoint } from './endpoint.ts';
 export { flagsOf } from './help.ts';
 export { isLoopback, isWildcard, parseListenAddress } from './listen-address.ts';
 export { addressesFor, warnOfLoopbackNames } from './loopback-names.ts';
-export type { Asker } from './loopback-names.ts';
+export type { RequestAddresses } from './loopback-names.ts';
 export type { ListenAddress } from './listen-address.ts';
 export { runCommandLine, runOneCommand, runProgram } from './run-program.ts';
 export type { ListedCommand, ProgramDefinition, ProgramIo } from './run-program.ts';

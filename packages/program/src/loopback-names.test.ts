@@ -39,20 +39,22 @@ for (const [title, host, others, insecure, isWarned] of [
 }
 
 test('another machine gets the address at which it asked in place of a loopback address', () => {
-  const asker = { remoteAddress: '::ffff:10.0.0.9', localAddress: '::ffff:10.0.0.1' };
-  assert.deepEqual(addressesFor(asker, 'app-1', ['127.0.1.1', '::1']), ['10.0.0.1']);
-  assert.deepEqual(addressesFor(asker, 'app-1', ['127.0.1.1', '10.0.1.1']), ['10.0.1.1']);
-  assert.deepEqual(addressesFor(asker, 'app-2', ['10.0.0.2']), ['10.0.0.2']);
+  const requestAddresses = { remoteAddress: '::ffff:10.0.0.9', localAddress: '::ffff:10.0.0.1' };
+  assert.deepEqual(addressesFor(requestAddresses, 'app-1', ['127.0.1.1', '::1']), ['10.0.0.1']);
+  assert.deepEqual(addressesFor(requestAddresses, 'app-1', ['127.0.1.1', '10.0.1.1']), [
+    '10.0.1.1',
+  ]);
+  assert.deepEqual(addressesFor(requestAddresses, 'app-2', ['10.0.0.2']), ['10.0.0.2']);
   const onLink = { remoteAddress: 'fe80::9%eth0', localAddress: 'fe80::1%eth0' };
   assert.deepEqual(addressesFor(onLink, 'app-1', ['127.0.1.1']), []);
 });
 
 test('the name of a local proxy keeps its loopback address, unlike the name of the machine', () => {
-  const asker = { remoteAddress: '10.0.0.9', localAddress: '10.0.0.1' };
-  assert.deepEqual(addressesFor(asker, 'payments-1.mesh', ['127.0.0.5']), ['127.0.0.5']);
+  const requestAddresses = { remoteAddress: '10.0.0.9', localAddress: '10.0.0.1' };
+  assert.deepEqual(addressesFor(requestAddresses, 'payments-1.mesh', ['127.0.0.5']), ['127.0.0.5']);
   // A machine may be called localhost, which always means loopback.
   const expected = /localhost/i.test(hostname()) ? '127.0.0.1' : '10.0.0.1';
-  assert.deepEqual(addressesFor(asker, hostname(), ['127.0.0.1']), [expected]);
+  assert.deepEqual(addressesFor(requestAddresses, hostname(), ['127.0.0.1']), [expected]);
 });
 
 test('a loopback address stays for this machine, and if the leader has asked for one', () => {

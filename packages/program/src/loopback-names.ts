@@ -12,7 +12,7 @@ import type { ListenAddress } from './listen-address.ts';
 import type { NetworkOptions } from './reachable.ts';
 
 /** The IP addresses at the two ends of a question. */
-export interface Asker {
+export interface RequestAddresses {
   readonly remoteAddress?: string | undefined;
   readonly localAddress?: string | undefined;
 }
@@ -47,10 +47,14 @@ export async function warnOfLoopbackNames(
  *
  * @param addresses What the name means on this machine.
  */
-export function addressesFor(asker: Asker, host: string, addresses: Addresses): Addresses {
+export function addressesFor(
+  requestAddresses: RequestAddresses,
+  host: string,
+  addresses: Addresses,
+): Addresses {
   const [remote, local] = [
-    plainPeer(asker.remoteAddress ?? ''),
-    plainPeer(asker.localAddress ?? ''),
+    plainPeer(requestAddresses.remoteAddress ?? ''),
+    plainPeer(requestAddresses.localAddress ?? ''),
   ];
   const isHere = remote === local || hostKind(remote) === 'loopback';
   if (isHere || isExplicit(host) || !isOwnName(host, addresses)) return addresses;

@@ -7,10 +7,10 @@ import {
   InvalidValueError,
   messageOf,
   takeAddress,
-  takeFilledText,
+  takeNonEmptyText,
   takeOneOf,
   takeWholeNumber,
-  takeYesNo,
+  takeBoolean,
 } from '@herald/core';
 import type { NumberRange } from '@herald/core';
 import { z } from 'zod';
@@ -43,7 +43,7 @@ function messageFor(error: unknown): string {
 
 /** Any text that is not empty. */
 export function text(): z.ZodType<string, string> {
-  return parsedBy((given) => takeFilledText(given, 'text'));
+  return parsedBy((given) => takeNonEmptyText(given, 'text'));
 }
 
 const millisecondsByUnit = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
@@ -127,7 +127,7 @@ export function advertisedAddress(): z.ZodType<string, string> {
 
 /** Value of a switch: the flag alone, or a word in the environment. */
 export function onOff(): z.ZodType<boolean, string> {
-  return text().pipe(parsedBy((given) => takeYesNo(given, 'switch')));
+  return text().pipe(parsedBy((given) => takeBoolean(given, 'switch')));
 }
 
 /** The values of a repeatable option. */

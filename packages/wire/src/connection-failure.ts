@@ -4,8 +4,8 @@
  */
 import { messageOf } from '@herald/core';
 import { localFailures, systemErrorIn, wrongPort } from './plain-reason.ts';
-import { tlsTroubleIn } from './tls/tls-trouble.ts';
-import type { TlsTroubleCode } from './tls/tls-trouble.ts';
+import { tlsFailureOf } from './tls/tls-failure.ts';
+import type { TlsFailureCode } from './tls/tls-failure.ts';
 
 /** `local` is a fault of this machine. With `certificate-refused`, the other end has sent an alert about ours. */
 export type ConnectionFailure =
@@ -15,7 +15,7 @@ export type ConnectionFailure =
   | 'no-route'
   | 'wrong-port'
   | 'certificate-refused'
-  | TlsTroubleCode;
+  | TlsFailureCode;
 
 const patterns: readonly (readonly [ConnectionFailure, RegExp])[] = [
   ['unknown-host', /Name resolution failed|ENOTFOUND|EAI_AGAIN/],
@@ -39,7 +39,7 @@ function originalText(error: unknown, depth = 0): string {
 export function connectionFailureOf(error: unknown): ConnectionFailure | undefined {
   const text = originalText(error);
   if ((systemErrorIn(text) ?? '') in localFailures) return 'local';
-  return patterns.find(([, pattern]) => pattern.test(text))?.[0] ?? tlsTroubleIn(text)?.code;
+  return patterns.find(([, pattern]) => pattern.test(text))?.[0] ?? tlsFailureOf(text)?.code;
 }
 
 /** Whether the other end lacks the method. */

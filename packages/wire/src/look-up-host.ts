@@ -55,7 +55,7 @@ const slowListeners = new Set<(host: string) => void>();
 /** Finds the IP addresses of a host as this machine does. Rejects if there are none. */
 export const lookUpHost: FindAddresses = async (host, onMoved) => {
   if (isIP(host) !== 0) return [host];
-  const [before, answer] = [lastAddresses.get(host), lookUpPatiently(host)];
+  const [before, answer] = [lastAddresses.get(host), lookUpWithoutTimeout(host)];
   return before === undefined ? answer : unlessLate(host, answer, before, onMoved);
 };
 
@@ -89,7 +89,7 @@ async function unlessLate(
 }
 
 /** Like `lookUpHost`, but waits for the name server however long it takes. */
-export async function lookUpPatiently(host: string): Promise<Addresses> {
+export async function lookUpWithoutTimeout(host: string): Promise<Addresses> {
   try {
     return await lookUpAfresh(host);
   } catch (error) {

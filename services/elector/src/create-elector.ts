@@ -17,7 +17,7 @@ import type { MovableMember } from '@herald/program/embedding';
 import {
   addNodeService,
   Conditions,
-  harmlessLogger,
+  safeLogger,
   refuseMisnamed,
   watchKeyFiles,
 } from '@herald/wire';
@@ -85,7 +85,7 @@ export async function startElector(
   checked(() => refuseMisnamed(options, 'elections', 'election'));
   const { checksPortOnly = false, clock = processClock, warn = warnerOf(options) } = extras;
   const { logger } = options;
-  const reporting = logger ? { logger: harmlessLogger(logger) } : { warn };
+  const reporting = logger ? { logger: safeLogger(logger) } : { warn };
   const { conditions = new Conditions({ ...reporting, nowMs: () => clock.nowMs() }) } = extras;
   // If etcd is reached in plain text, its certificates are unused and need not be valid.
   const usesTls = endpoints.some((url) => url.startsWith('https:'));
@@ -207,7 +207,7 @@ function warnOfStateFolder({ state }: GivenOptions, conditions: Conditions): voi
 
 export function warnerOf({ logger }: GivenOptions): Warn {
   return (field, text) => {
-    if (logger) harmlessLogger(logger).warn(`${field}: ${text}`);
+    if (logger) safeLogger(logger).warn(`${field}: ${text}`);
     else process.emitWarning(`${field}: ${text}`, 'HeraldWarning');
   };
 }

@@ -88,6 +88,6 @@ export function checked<T>(read: () => T, field = 'options'): T {
 }
 
 /** The error's message on one line, for logs and `Status`. */
-export function describeTrouble(error: unknown): string {
+export function oneLineMessage(error: unknown): string {
   return inOneLine(messageOf(error));
 }

@@ -1,4 +1,4 @@
-/** The part of a gossip member that an elector uses. `Member` and `LoneGossip` implement it. */
+/** The part of a gossip member that an elector uses. `Member` and `StandaloneGossip` implement it. */
 import type { Acceptance, Member, MemberObserver } from '@herald/member';
 
 export interface Gossip extends Pick<

@@ -3,7 +3,7 @@ import { hostOf } from '@herald/core';
 import type { Leader, Warn } from '@herald/core';
 import { isLoopback } from '@herald/program/embedding';
 import { conditionKinds } from '@herald/wire';
-import type { ConditionCode, Conditions, Finding } from '@herald/wire';
+import type { ConditionCode, Conditions, ConditionReport } from '@herald/wire';
 import type { Candidacy } from './candidacy.ts';
 import type { Elector } from './elector.ts';
 import { remedyOfRefusal } from './etcd/etcd-errors.ts';
@@ -25,7 +25,11 @@ const ownAddress = 'start one of the two with an --advertise of its own (adverti
 
 export function watchElector(elector: Elector, conditions: Conditions, watching: Watching): void {
   const { elections, history, member } = elector;
-  const show = (code: ConditionCode, text: string | undefined, more: Partial<Finding>): void => {
+  const show = (
+    code: ConditionCode,
+    text: string | undefined,
+    more: Partial<ConditionReport>,
+  ): void => {
     if (text === undefined) conditions.clear(code, more.election);
     else conditions.set(code, { ...more, text });
   };

@@ -7,7 +7,7 @@ import { createMember, nodeServiceHandlers } from '@herald/member';
 import type { Member, MemberOptions, NodeServiceOptions } from '@herald/member';
 import { addReflection } from '@herald/member/reflection';
 import type { Address, NodeId } from '@herald/core';
-import { addNodeService, harmlessLogger } from '@herald/wire';
+import { addNodeService, safeLogger } from '@herald/wire';
 import { NodeHealth } from './health.ts';
 import { addDiscovery } from './xds/index.ts';
 import type { DiscoveryOptions } from './xds/index.ts';
@@ -54,7 +54,7 @@ export async function createGossipNode(options: GossipNodeOptions): Promise<Goss
     },
   });
   if (options.seeds.length === 0 && options.logger) {
-    harmlessLogger(options.logger).info(
+    safeLogger(options.logger).info(
       { address: member.address },
       'alone: waits for others to join it',
     );

@@ -20,8 +20,8 @@ import {
   openClient,
   security,
   timeout,
-} from './asking.ts';
-import type { Asking } from './asking.ts';
+} from './command-io.ts';
+import type { CommandIo } from './command-io.ts';
 import { chooseElection, formatUnheard, runningElections } from './known-elections.ts';
 
 /**
@@ -32,8 +32,8 @@ const indentMax = 32;
 
 type CountedMember = ConvergenceAnswer['entries'][number];
 
-export const convergenceCommand = (asking: Asking) =>
-  askCensus(asking, {
+export const convergenceCommand = (io: CommandIo) =>
+  askCensus(io, {
     name: 'convergence',
     description:
       'Asks all members how many of them hold the last change of an election, and who is behind.',
@@ -41,8 +41,8 @@ export const convergenceCommand = (asking: Asking) =>
     format: formatConvergence,
   });
 
-export const traceCommand = (asking: Asking) =>
-  askCensus(asking, {
+export const traceCommand = (io: CommandIo) =>
+  askCensus(io, {
     name: 'trace',
     description:
       'Shows how the last change of leader reached each member: from which member, over how many hops, and how old the update was when it arrived.',
@@ -57,7 +57,7 @@ interface CensusWording {
   readonly format: (answer: ConvergenceAnswer, screen: Screen) => string;
 }
 
-const askCensus = (asking: Asking, { name, description, details, format }: CensusWording) =>
+const askCensus = (io: CommandIo, { name, description, details, format }: CensusWording) =>
   askCommand({
     name,
     description,
@@ -65,12 +65,12 @@ const askCensus = (asking: Asking, { name, description, details, format }: Censu
     argument: '--election',
     examples: [`herald ${name} payments --insecure`],
     run: async ({ note, options, print, signal }) => {
-      const connection = connect(asking, options);
-      const election = await chooseElection(asking, { options, signal }, connection);
-      await using client = await openClient(asking, { ...options, election }, connection);
+      const connection = connect(io, options);
+      const election = await chooseElection(io, { options, signal }, connection);
+      await using client = await openClient(io, { ...options, election }, connection);
       const { timeoutMs } = options;
       const answer = await client.convergence({ details, signal, timeoutMs });
-      print(options.json ? toLine(convergenceJson(answer)) : format(answer, asking.screen));
+      print(options.json ? toLine(convergenceJson(answer)) : format(answer, io.screen));
       if (answer.newest !== undefined) return exitCodes.ok;
       const known = await runningElections({ client, connection, signal, timeoutMs });
       note(formatUnheard(election, known));

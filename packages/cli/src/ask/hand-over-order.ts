@@ -2,7 +2,7 @@
 import { HeraldClientError } from '@herald/client';
 import { ProcessError } from '@herald/program';
 import type { StatusResponse } from '@herald/wire';
-import { describeClientError, timeout } from './asking.ts';
+import { describeClientError, timeout } from './command-io.ts';
 import { unreachableLeaderAdvice } from './unreachable-leader.ts';
 
 export const handOverTimeout = (defaultMs: number) =>

@@ -8,12 +8,12 @@ import type { ListedLeadership } from '@herald/wire';
 import { leadershipJson } from '../json-fields.ts';
 import { formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
-import { askCommand, electionFilter, electionToRead } from './asking.ts';
-import type { Asking } from './asking.ts';
+import { askCommand, electionFilter, electionToRead } from './command-io.ts';
+import type { CommandIo } from './command-io.ts';
 import { onlyElection } from './known-elections.ts';
 import { askStored, hintFor, namesEtcd, storedOptions, storedVariables } from './stored.ts';
 
-export const historyCommand = (asking: Asking) =>
+export const historyCommand = (io: CommandIo) =>
   askCommand({
     name: 'history',
     description:
@@ -42,9 +42,9 @@ export const historyCommand = (asking: Asking) =>
       }
       const election =
         name === undefined
-          ? onlyElection((await askStored(asking, context, (stored) => stored.elections())).answer)
+          ? onlyElection((await askStored(io, context, (stored) => stored.elections())).answer)
           : parseElectionName(name);
-      const { answer, route } = await askStored(asking, context, async (stored) => {
+      const { answer, route } = await askStored(io, context, async (stored) => {
         const { leaderships } = await stored.history(election);
         if (leaderships.length > 0) return { leaderships, hint: '' };
         // `herald once` leaves no history, so the name of its job is no typo.
@@ -57,7 +57,7 @@ export const historyCommand = (asking: Asking) =>
       const { hint, leaderships } = answer;
       if (options.json)
         print(toLine({ election, leaderships: leaderships.map(leadershipJson), ...route }));
-      else if (leaderships.length > 0) print(formatHistory(leaderships, asking.screen));
+      else if (leaderships.length > 0) print(formatHistory(leaderships, io.screen));
       else
         print(
           `no leadership of ${election} is recorded in cluster ${route.cluster ?? 'unknown'}\n`,

@@ -6,8 +6,8 @@ import type { ElectionName } from '@herald/core';
 import { ProcessError } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import { listNames } from '../output.ts';
-import { openClient } from './asking.ts';
-import type { Asking, ClientChoice, Connection } from './asking.ts';
+import { openClient } from './command-io.ts';
+import type { CommandIo, ClientChoice, Connection } from './command-io.ts';
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 
@@ -35,12 +35,12 @@ export async function runningElections(search: Search): Promise<readonly string[
  * choose, because an order must never go to an election that nobody named.
  */
 export async function chooseElection(
-  asking: Asking,
+  io: CommandIo,
   { options, signal }: { readonly options: ReadChoice; readonly signal: AbortSignal },
   connection: Connection,
 ): Promise<ElectionName> {
   if (options.election !== undefined) return options.election;
-  await using client = await openClient(asking, options, connection);
+  await using client = await openClient(io, options, connection);
   const timeoutMs = options.timeoutMs ?? choiceMs;
   return onlyElection(await askElectors({ client, connection, signal, timeoutMs }));
 }

@@ -15,8 +15,8 @@ import {
   openClient,
   security,
   timeout,
-} from './asking.ts';
-import type { Asking } from './asking.ts';
+} from './command-io.ts';
+import type { CommandIo } from './command-io.ts';
 import {
   chooseElection,
   failWithKnown,
@@ -30,7 +30,7 @@ import {
  */
 const troubleEveryMs = 1_000;
 
-export const leaderCommand = (asking: Asking) =>
+export const leaderCommand = (io: CommandIo) =>
   askCommand({
     name: 'leader',
     description:
@@ -69,9 +69,9 @@ export const leaderCommand = (asking: Asking) =>
     examples: ['herald leader payments --insecure'],
     run: async ({ options, print, signal }) => {
       const { allowExpired, maxAgeMs, minEpoch, timeoutMs, verify } = options;
-      const connection = connect(asking, options);
-      const election = await chooseElection(asking, { options, signal }, connection);
-      await using client = await openClient(asking, { ...options, election }, connection);
+      const connection = connect(io, options);
+      const election = await chooseElection(io, { options, signal }, connection);
+      await using client = await openClient(io, { ...options, election }, connection);
       const search = { client, connection, signal, timeoutMs };
       const leader = await client
         .getLeader({
@@ -89,7 +89,7 @@ export const leaderCommand = (asking: Asking) =>
     },
   });
 
-export const watchCommand = (asking: Asking) =>
+export const watchCommand = (io: CommandIo) =>
   askCommand({
     name: 'watch',
     description: 'Shows who leads an election, and each change, until Ctrl-C.',
@@ -107,9 +107,9 @@ export const watchCommand = (asking: Asking) =>
     argument: '--election',
     examples: ['herald watch payments --insecure'],
     run: async ({ options, note, print, signal }) => {
-      const connection = connect(asking, options);
-      const election = await chooseElection(asking, { options, signal }, connection);
-      await using client = await openClient(asking, { ...options, election }, connection);
+      const connection = connect(io, options);
+      const election = await chooseElection(io, { options, signal }, connection);
+      await using client = await openClient(io, { ...options, election }, connection);
       // The lines of changes do not name their election.
       if (options.election === undefined) note(`herald watch: watching ${election}\n`);
       let hint: Promise<void> | undefined;
@@ -139,7 +139,7 @@ export const watchCommand = (asking: Asking) =>
           print(
             options.json
               ? toLine({ election, ...leaderJson(update) })
-              : formatUpdate(asking.timeOfDay(), update),
+              : formatUpdate(io.timeOfDay(), update),
           );
         }
       } finally {

@@ -31,8 +31,8 @@ import {
   openClient,
   security,
   timeout,
-} from './asking.ts';
-import type { Asking } from './asking.ts';
+} from './command-io.ts';
+import type { CommandIo } from './command-io.ts';
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 import { formatRoute, throughElector } from './route.ts';
@@ -97,7 +97,7 @@ const etcdVariables = new Set<string>(
 type RaiseOptions = ParsedOptions<typeof raiseOptions>;
 type RaiseContext = CommandContext<typeof raiseOptions>;
 
-export const raiseLineageCommand = (asking: Asking) =>
+export const raiseLineageCommand = (io: CommandIo) =>
   askCommand({
     name: 'lineage raise',
     description:
@@ -116,7 +116,7 @@ export const raiseLineageCommand = (asking: Asking) =>
     ],
     asksOnlyEtcd: namesEtcd,
     run: (context) =>
-      namesEtcd(context.options) ? raiseDirectly(context) : raiseAtElector(asking, context),
+      namesEtcd(context.options) ? raiseDirectly(context) : raiseAtElector(io, context),
   });
 
 async function raiseDirectly({ flags, note, options, print }: RaiseContext): Promise<number> {
@@ -136,15 +136,15 @@ async function raiseDirectly({ flags, note, options, print }: RaiseContext): Pro
   return exitCodes.ok;
 }
 
-async function raiseAtElector(asking: Asking, context: RaiseContext): Promise<number> {
+async function raiseAtElector(io: CommandIo, context: RaiseContext): Promise<number> {
   const { flags, note, options, print, signal: stopped } = context;
   const { alone, atLeast, json: isJson, timeoutMs, yes } = options;
   using limit = timeLimit(timeoutMs, stopped);
   const { signal } = limit;
-  const asked = options.elector ?? (await chooseElector(asking, options, signal));
+  const asked = options.elector ?? (await chooseElector(io, options, signal));
   const [own, witnesses] = await Promise.all([
-    membersAt(asked, asking, options, signal),
-    askWitnesses(asking, context, signal),
+    membersAt(asked, io, options, signal),
+    askWitnesses(io, context, signal),
   ]);
   const endpoints = [asked, ...witnesses.map(({ endpoint }) => endpoint)];
   const lists = [own, ...witnesses.map(({ list }) => list)];
@@ -167,7 +167,7 @@ async function raiseAtElector(asking: Asking, context: RaiseContext): Promise<nu
         'checked: name a member with --join, or give --alone if none is left',
     );
   }
-  const { transport, trustedKeys } = connect(asking, options);
+  const { transport, trustedKeys } = connect(io, options);
   await using operator = createOperator({ elector: asked, transport, trustedKeys });
   const status = await operator.status({ signal, timeoutMs });
   const elections = status.elections.map((each) => each.election);
@@ -237,16 +237,16 @@ async function raiseWhenFree(
  * etcd. Without `--join`, chooses an elector on this machine.
  */
 async function chooseElector(
-  asking: Asking,
+  io: CommandIo,
   options: RaiseOptions,
   signal: AbortSignal,
 ): Promise<string> {
-  const connection = connect(asking, options);
+  const connection = connect(io, options);
   if (options.join.length === 0) {
-    const [found] = await localMembers(asking, options, connection, [usualElector]);
+    const [found] = await localMembers(io, options, connection, [usualElector]);
     return found ?? usualElector;
   }
-  await using client = await openClient(asking, options, connection);
+  await using client = await openClient(io, options, connection);
   const { cluster, members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
   const answers = members
     .filter((member) => member.contact.role === 'elector' && standingOf(member) !== 'left')
@@ -271,7 +271,7 @@ async function chooseElector(
  * @throws HeraldClientError if some are named, and none of them answers
  */
 async function askWitnesses(
-  asking: Asking,
+  io: CommandIo,
   context: RaiseContext,
   signal: AbortSignal,
   mayLeaveOut = context.options.join.length > 1,
@@ -283,7 +283,7 @@ async function askWitnesses(
   const silences: HeraldClientError[] = [];
   const answers = options.join.map(async (endpoint) => {
     try {
-      return [{ endpoint, list: await membersAt(endpoint, asking, limited, signal) }];
+      return [{ endpoint, list: await membersAt(endpoint, io, limited, signal) }];
     } catch (error) {
       if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;
       silences.push(error);
@@ -293,7 +293,7 @@ async function askWitnesses(
   const witnesses = (await Promise.all(answers)).flat();
   if (silences[0] !== undefined && witnesses.length === 0) {
     // All of them may only be slow, for example because a name server has failed.
-    if (mayLeaveOut) return askWitnesses(asking, context, signal, false);
+    if (mayLeaveOut) return askWitnesses(io, context, signal, false);
     throw silences[0];
   }
   for (const error of silences) note(`note: a member is left out: ${describeClientError(error)}\n`);
@@ -302,11 +302,11 @@ async function askWitnesses(
 
 async function membersAt(
   endpoint: string,
-  asking: Asking,
+  io: CommandIo,
   options: RaiseOptions,
   signal: AbortSignal,
 ): Promise<MemberList> {
-  await using client = await openClient(asking, { ...options, join: [endpoint] });
+  await using client = await openClient(io, { ...options, join: [endpoint] });
   return await client.listMembers({ signal, timeoutMs: options.timeoutMs });
 }
 

@@ -9,13 +9,13 @@ import { ProcessError } from '@herald/program';
 import { contactJson, standingJson } from '../json-fields.ts';
 import { formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
-import { askCommand, join, json, openClient, security, timeout } from './asking.ts';
-import type { Asking } from './asking.ts';
+import { askCommand, join, json, openClient, security, timeout } from './command-io.ts';
+import type { CommandIo } from './command-io.ts';
 import { mapped } from './reach.ts';
 
 const memberOptions = { join, timeoutMs: timeout('5s'), json, ...security } as const;
 
-export const membersCommand = (asking: Asking) =>
+export const membersCommand = (io: CommandIo) =>
   askCommand({
     name: 'members',
     description:
@@ -23,17 +23,17 @@ export const membersCommand = (asking: Asking) =>
     options: memberOptions,
     examples: ['herald members --insecure'],
     run: async ({ options, print, signal }) => {
-      await using client = await openClient(asking, options);
+      await using client = await openClient(io, options);
       const list = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
       print(
         options.json
           ? toLine({ cluster: list.cluster, members: list.members.map(memberJson) })
-          : formatMembers(list, asking.screen),
+          : formatMembers(list, io.screen),
       );
     },
   });
 
-export const linksCommand = (asking: Asking) =>
+export const linksCommand = (io: CommandIo) =>
   askCommand({
     name: 'links',
     description:
@@ -47,7 +47,7 @@ export const linksCommand = (asking: Asking) =>
     run: async ({ operands: [id, ...more], options, print, signal }) => {
       if (more.length > 0) throw new ProcessError('BAD_CONFIGURATION', 'name one member at most');
       const listAt = async (join: readonly string[]): Promise<MemberList> => {
-        await using client = await openClient(asking, { ...options, join });
+        await using client = await openClient(io, { ...options, join });
         return await client.listMembers({ signal, timeoutMs: options.timeoutMs });
       };
       const first = await listAt(options.join);
@@ -59,7 +59,7 @@ export const linksCommand = (asking: Asking) =>
       print(
         options.json
           ? toLine({ nodeId: own, links: links.map(linkJson) })
-          : formatLinks(own, links, asking.screen),
+          : formatLinks(own, links, io.screen),
       );
     },
   });

@@ -7,8 +7,8 @@ import { toLine } from '../output.ts';
 import { ownIdRemedy } from '../own-id.ts';
 import { electionState, electorState } from '../status/cluster-state.ts';
 import { electorJson, leaderText } from '../status/status.ts';
-import { askCommand, connect, join, json, openClient, security, timeout } from './asking.ts';
-import type { Asking } from './asking.ts';
+import { askCommand, connect, join, json, openClient, security, timeout } from './command-io.ts';
+import type { CommandIo } from './command-io.ts';
 import { awaitHandOver } from './await-hand-over.ts';
 import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
 import { findMember } from './members.ts';
@@ -23,7 +23,7 @@ import type { Route } from './route.ts';
  */
 const silenceMs = 10_000;
 
-export const pauseCommand = (asking: Asking) =>
+export const pauseCommand = (io: CommandIo) =>
   askCommand({
     name: 'pause',
     description:
@@ -36,8 +36,8 @@ export const pauseCommand = (asking: Asking) =>
       const id = oneId(operands, 'pause');
       const { timeoutMs = silenceMs } = options;
       const call = { signal, timeoutMs };
-      const connection = connect(asking, options);
-      await using client = await openClient(asking, { ...options, timeoutMs }, connection);
+      const connection = connect(io, options);
+      await using client = await openClient(io, { ...options, timeoutMs }, connection);
       const addressee = await findElector(id, client, call);
       await using reached = await reachElector(addressee, connection, call).catch(failWithWayOut);
       const { address: elector, operator } = reached;
@@ -57,7 +57,7 @@ export const pauseCommand = (asking: Asking) =>
     },
   });
 
-export const resumeCommand = (asking: Asking) =>
+export const resumeCommand = (io: CommandIo) =>
   askCommand({
     name: 'resume',
     description:
@@ -68,8 +68,8 @@ export const resumeCommand = (asking: Asking) =>
     run: async ({ note, operands, options, print, signal }) => {
       const id = oneId(operands, 'resume');
       const call = { signal, timeoutMs: options.timeoutMs };
-      const connection = connect(asking, options);
-      await using client = await openClient(asking, options, connection);
+      const connection = connect(io, options);
+      await using client = await openClient(io, options, connection);
       const addressee = await findElector(id, client, call);
       await using reached = await reachElector(addressee, connection, call);
       const route = await routeTo(addressee, reached, connection, call);

@@ -16,7 +16,7 @@ import {
 } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
-import { connect, overGrpc } from './asking.ts';
+import { connect, overGrpc } from './command-io.ts';
 
 const host = '127.0.0.1';
 const call = { timeoutMs: patienceMs };

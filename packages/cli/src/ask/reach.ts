@@ -15,7 +15,7 @@ import { parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 import type { StatusResponse } from '@herald/wire';
-import type { Connection } from './asking.ts';
+import type { Connection } from './command-io.ts';
 
 /** The advertised address gets this head start, because an address in `--join` may be a balancer. */
 const headStartMs = 500;

@@ -2,7 +2,7 @@
 import { parseAddress } from '@herald/core';
 import { ProcessError, visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import type { Connection } from './asking.ts';
+import type { Connection } from './command-io.ts';
 import type { Addressee, Reached } from './reach.ts';
 
 /**

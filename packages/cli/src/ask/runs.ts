@@ -9,8 +9,8 @@ import type { CommandContext } from '@herald/program';
 import type { JobInfo, ListedJob } from '@herald/wire';
 import { jobJson } from '../json-fields.ts';
 import { toLine } from '../output.ts';
-import { askCommand, describeClientError } from './asking.ts';
-import type { Asking } from './asking.ts';
+import { askCommand, describeClientError } from './command-io.ts';
+import type { CommandIo } from './command-io.ts';
 import { isOverdue } from './job-result.ts';
 import { formatJob, formatJobList } from './job-tables.ts';
 import { formatRoute } from './route.ts';
@@ -48,7 +48,7 @@ type RunsContext = CommandContext<typeof runsOptions>;
 const changes = ['now', 'hold', 'release', 'forget'] as const;
 type Change = (typeof changes)[number];
 
-export const runsCommand = (asking: Asking) =>
+export const runsCommand = (io: CommandIo) =>
   askCommand({
     name: 'runs',
     description:
@@ -78,9 +78,9 @@ export const runsCommand = (asking: Asking) =>
         const sample = `herald runs nightly${change === undefined ? '' : ` --${change}`}`;
         throw new ProcessError('BAD_CONFIGURATION', `name one election, as in "${sample}"`);
       }
-      if (name === undefined) return list(asking, context);
+      if (name === undefined) return list(io, context);
       const election = parseElectionName(name);
-      const { answer, route } = await askStored(asking, context, async (stored) => {
+      const { answer, route } = await askStored(io, context, async (stored) => {
         const job = await act(stored, election, change);
         return { job, hint: job.schedule === '' ? await hintFor(election, stored) : '' };
       });
@@ -90,7 +90,7 @@ export const runsCommand = (asking: Asking) =>
       if (options.json)
         print(toLine({ election, ...jobJson(job), overdue: isOverdue(job, nowMs), ...route }));
       else if (job.schedule === '') print(`nobody has run a job in ${election} yet\n`);
-      else print(formatJob(election, job, nowMs, asking.screen));
+      else print(formatJob(election, job, nowMs, io.screen));
       note(hint);
       if (job.schedule === '') return exitCodes.noLeader;
       if (change === 'hold') note('note: "herald once" of version 0.2 or earlier ignores a hold\n');
@@ -98,11 +98,11 @@ export const runsCommand = (asking: Asking) =>
     },
   });
 
-async function list(asking: Asking, context: RunsContext): Promise<number> {
+async function list(io: CommandIo, context: RunsContext): Promise<number> {
   const { options, print } = context;
-  const { answer: listed, route } = await askStored(asking, context, (jobs) => jobs.jobs());
+  const { answer: listed, route } = await askStored(io, context, (jobs) => jobs.jobs());
   const nowMs = new Date().getTime();
-  const isWell = !listed.some((each) => isUnwell(each, nowMs));
+  const isWell = !listed.some((each) => needsAttention(each, nowMs));
   const jobs = listed.map(({ election, job, trouble }) => ({
     election,
     ...jobJson(job),
@@ -110,7 +110,7 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
     trouble: trouble || describeMisdating(election, job, nowMs),
   }));
   print(
-    options.json ? toLine({ isWell, jobs, ...route }) : formatJobList(listed, nowMs, asking.screen),
+    options.json ? toLine({ isWell, jobs, ...route }) : formatJobList(listed, nowMs, io.screen),
   );
   return isWell ? exitCodes.ok : exitCodes.unwell;
 }
@@ -119,7 +119,7 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
  * Whether a job needs attention. The last result of a job on hold does not count, because the job
  * may be retired.
  */
-function isUnwell({ election, job, trouble }: ListedJob, nowMs: number): boolean {
+function needsAttention({ election, job, trouble }: ListedJob, nowMs: number): boolean {
   const { result } = job.runs.at(-1) ?? {};
   const hasFailed = job.hold === undefined && (result === 'failed' || result === 'cut-off');
   const isBlocked = trouble !== '' || describeMisdating(election, job, nowMs) !== '';

@@ -14,8 +14,8 @@ import {
   json,
   openClient,
   security,
-} from './asking.ts';
-import type { Asking, Connection } from './asking.ts';
+} from './command-io.ts';
+import type { CommandIo, Connection } from './command-io.ts';
 import { awaitHandOver } from './await-hand-over.ts';
 import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
 import { failWithKnown } from './known-elections.ts';
@@ -57,7 +57,7 @@ const stepDownOptions = {
   ...security,
 } as const;
 
-export const stepDownCommand = (asking: Asking) =>
+export const stepDownCommand = (io: CommandIo) =>
   askCommand({
     name: 'step-down',
     description:
@@ -69,10 +69,10 @@ export const stepDownCommand = (asking: Asking) =>
     examples: ['herald step-down payments --to elector-2 --keys keys/operator'],
     run: async ({ note, options, print, signal }) => {
       const { election, reason, requireStandby, timeoutMs = silenceMs, to } = options;
-      const connection = connect(asking, options);
+      const connection = connect(io, options);
       const addressee =
         options.elector === undefined
-          ? await leadingElector(asking, options, connection, signal)
+          ? await leadingElector(io, options, connection, signal)
           : { address: options.elector };
       await using reached = await reachElector(addressee, connection, {
         election,
@@ -145,12 +145,12 @@ function describeNext(
 }
 
 async function leadingElector(
-  asking: Asking,
+  io: CommandIo,
   options: ParsedOptions<typeof stepDownOptions>,
   connection: Connection,
   signal: AbortSignal,
 ): Promise<Addressee> {
-  await using client = await openClient(asking, options, connection);
+  await using client = await openClient(io, options, connection);
   const { timeoutMs = silenceMs } = options;
   const { electorAddress, leaderId, source } = await client
     .getLeader({ signal, timeoutMs })

@@ -23,8 +23,8 @@ import {
   openClient,
   security,
   timeout,
-} from './asking.ts';
-import type { Asking } from './asking.ts';
+} from './command-io.ts';
+import type { CommandIo } from './command-io.ts';
 import { formatKnown, runningElections } from './known-elections.ts';
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
@@ -81,15 +81,15 @@ interface Answered<Answer> {
  * this machine, and if none answers, the etcd on this machine.
  */
 export async function askStored<Answer>(
-  asking: Asking,
+  io: CommandIo,
   context: StoredContext,
   question: Question<Answer>,
 ): Promise<Answered<Answer>> {
   const { options } = context;
   if (namesEtcd(options)) return askEtcd(options, question);
-  if (options.join.length > 0) return askElectors(asking, context, question);
+  if (options.join.length > 0) return askElectors(io, context, question);
   try {
-    return await askElectors(asking, context, question);
+    return await askElectors(io, context, question);
   } catch (error) {
     // If an elector has refused the request, do not bypass it through etcd.
     const isAway = error instanceof HeraldClientError && !isRefusal(error);
@@ -120,13 +120,13 @@ function askEtcd<Answer>(
 
 /** Tries the live electors in turn, and returns the first answer. */
 async function askElectors<Answer>(
-  asking: Asking,
+  io: CommandIo,
   { options, signal }: StoredContext,
   question: Question<Answer>,
 ): Promise<Answered<Answer>> {
   const call = { signal, timeoutMs: options.timeoutMs };
-  const connection = connect(asking, options);
-  await using client = await openClient(asking, options, connection);
+  const connection = connect(io, options);
+  await using client = await openClient(io, options, connection);
   const { cluster, members } = await client.listMembers(call);
   if (options.cluster !== undefined && options.cluster !== cluster) {
     const message = `the member that answered belongs to cluster ${cluster}, but --cluster names ${options.cluster}`;

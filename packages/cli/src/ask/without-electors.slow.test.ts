@@ -16,7 +16,7 @@ import {
   temporaryFolder,
 } from '@herald/testbed';
 import { createProgram } from '../program.ts';
-import { overGrpc } from './asking.ts';
+import { overGrpc } from './command-io.ts';
 
 /** Without Herald's keys, and without `--insecure`. */
 async function herald(...words: readonly string[]) {
@@ -122,11 +122,11 @@ describe('with crontabs alone', { concurrency: 2 }, () => {
 
     // An elector that is down may know of a loss that etcd does not show.
     const transport = () => assert.fail('an elector is asked');
-    const asking = { ...overGrpc, openPorts: () => Promise.resolve([]), transport };
+    const io = { ...overGrpc, openPorts: () => Promise.resolve([]), transport };
     for (const variable of [etcd.endpoint, 'no URL']) {
       let text = '';
       const print = (more: string): void => void (text += more);
-      await runCommandLine(createProgram(asking), {
+      await runCommandLine(createProgram(io), {
         argv: [...raise, '--alone'],
         env: { HERALD_ETCD: variable, HERALD_INSECURE: 'true' },
         print,

@@ -42,7 +42,7 @@ export function checkFiles(paths: KeyPaths, nowMs: number): Finding[] {
       const remedy = name === 'etcdCa' && isBundle(certificates) ? bundleRemedy : renewals[name];
       // If a file holds several certificates, the earliest expiry counts.
       return certificates
-        .map(lifeOf)
+        .map(validityOf)
         .sort((a, b) => a.expiresAtMs - b.expiresAtMs)
         .slice(0, 1)
         .map((first) => checkEnd(path, first, remedy, nowMs));
@@ -58,21 +58,26 @@ export function checkFiles(paths: KeyPaths, nowMs: number): Finding[] {
   });
 }
 
-interface Life {
+interface Validity {
   readonly validFromMs: number;
   readonly expiresAtMs: number;
 }
 
-function lifeOf({ validFrom, validTo }: X509Certificate): Life {
+function validityOf({ validFrom, validTo }: X509Certificate): Validity {
   return { validFromMs: Date.parse(validFrom), expiresAtMs: Date.parse(validTo) };
 }
 
-export function checkEnd(subject: string, life: Life, remedy: string, nowMs: number): Finding {
-  const leftMs = life.expiresAtMs - nowMs;
-  const day = new Date(life.expiresAtMs).toISOString().slice(0, 10);
+export function checkEnd(
+  subject: string,
+  validity: Validity,
+  remedy: string,
+  nowMs: number,
+): Finding {
+  const leftMs = validity.expiresAtMs - nowMs;
+  const day = new Date(validity.expiresAtMs).toISOString().slice(0, 10);
   if (leftMs <= 0) return finding('certificate', subject, `expired on ${day}`, remedy);
   const found = `ends on ${day}, in ${formatSpan(leftMs, 'down')}`;
-  return finding('certificate', subject, found, endsSoon(life, nowMs) ? remedy : undefined);
+  return finding('certificate', subject, found, endsSoon(validity, nowMs) ? remedy : undefined);
 }
 
 /**
@@ -97,7 +102,7 @@ export async function checkPeerCertificate(
     await once(socket, 'secureConnect', { signal });
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return [];
-    return [checkEnd(address, lifeOf(certificate), peerRenewal, Date.now())];
+    return [checkEnd(address, validityOf(certificate), peerRenewal, Date.now())];
   } catch {
     // An unreachable member is not reported here, because `checkMember` reports it.
     return [];

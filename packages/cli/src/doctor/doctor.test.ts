@@ -58,8 +58,8 @@ test('a certificate is reported from two weeks before it expires', () => {
   const nowMs = Date.parse('2030-01-01');
   const after = (days: number, lifeDays = 365) => {
     const expiresAtMs = nowMs + days * dayMs;
-    const life = { validFromMs: expiresAtMs - lifeDays * dayMs, expiresAtMs };
-    return checkEnd('cert.pem', life, 'renew it', nowMs);
+    const validity = { validFromMs: expiresAtMs - lifeDays * dayMs, expiresAtMs };
+    return checkEnd('cert.pem', validity, 'renew it', nowMs);
   };
   assert.deepEqual([after(2, 6).state, after(0.9, 6).state], ['ok', 'wrong']);
   assert.equal(after(20).remedy, undefined);

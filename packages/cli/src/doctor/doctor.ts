@@ -29,8 +29,8 @@ import {
   security,
   timeout,
   usualMembers,
-} from '../ask/asking.ts';
-import type { Asking, Connection } from '../ask/asking.ts';
+} from '../ask/command-io.ts';
+import type { CommandIo, Connection } from '../ask/command-io.ts';
 import { toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { lookAtCluster } from '../status/cluster-state.ts';
@@ -78,7 +78,7 @@ const doctorOptions = {
 type DoctorOptions = ParsedOptions<typeof doctorOptions>;
 
 interface CheckContext {
-  readonly asking: Asking;
+  readonly io: CommandIo;
   readonly options: DoctorOptions;
   /** Undefined when the keys cannot be used. */
   readonly connection: Connection | undefined;
@@ -97,7 +97,7 @@ const checks: readonly Check[] = [
   () => Promise.resolve(checkLimits()),
 ];
 
-export const doctorCommand = (asking: Asking) =>
+export const doctorCommand = (io: CommandIo) =>
   askCommand({
     name: 'doctor',
     description:
@@ -111,9 +111,9 @@ export const doctorCommand = (asking: Asking) =>
     run: async ({ options, print, signal }) => {
       // All addresses are checked at the same time, and each check listens to this signal.
       setMaxListeners(0, signal);
-      const opened = open(asking, options);
+      const opened = open(io, options);
       const connection = opened.kind === 'open' ? opened.connection : undefined;
-      const context = { asking, options, connection, signal };
+      const context = { io, options, connection, signal };
       const hosts = [
         ...options.join.map(hostOf),
         ...options.etcd.map((url) => new URL(url).hostname),
@@ -124,7 +124,7 @@ export const doctorCommand = (asking: Asking) =>
       const all = withoutRepeats(opened.kind === 'open' ? found : [opened.finding, ...found]);
       const findings = all.map((each) => ({ ...each, isWarning: each.isWarning ?? false }));
       const isWell = findings.every(({ state }) => state !== 'wrong');
-      print(options.json ? toLine({ isWell, findings }) : formatFindings(findings, asking.screen));
+      print(options.json ? toLine({ isWell, findings }) : formatFindings(findings, io.screen));
       return isWell ? exitCodes.ok : exitCodes.unwell;
     },
   });
@@ -133,9 +133,9 @@ type Opened =
   | { readonly kind: 'open'; readonly connection: Connection }
   | { readonly kind: 'refused'; readonly finding: Finding };
 
-function open(asking: Asking, options: DoctorOptions): Opened {
+function open(io: CommandIo, options: DoctorOptions): Opened {
   try {
-    return { kind: 'open', connection: connect(asking, options) };
+    return { kind: 'open', connection: connect(io, options) };
   } catch (error) {
     const remedy = 'fix this first, because no member can be checked until then';
     return { kind: 'refused', finding: refusedKeys(options, error, remedy) };
@@ -166,12 +166,12 @@ async function certificates({
  * machine is enough. If any member answers, the cluster is checked too.
  */
 async function members(context: CheckContext): Promise<readonly Finding[]> {
-  const { asking, connection, options, signal } = context;
+  const { io, connection, options, signal } = context;
   if (connection === undefined) return [];
   const { timeoutMs } = options;
   const questions = {
     ...connection,
-    findStalledStage: asking.findStalledStage,
+    findStalledStage: io.findStalledStage,
     pagingMs: pagingMsOf(options),
     signal,
     timeoutMs,
@@ -209,12 +209,12 @@ const hasAnswered = ({ findings }: AskedMember): boolean => findings[0]?.state =
 async function askOwnMembers(
   ask: AskMembers,
   connection: Connection,
-  { asking, options }: CheckContext,
+  { io, options }: CheckContext,
 ): Promise<readonly AskedMember[]> {
-  const usual = (await localMembers(asking, options, connection)).map((each) => parseAddress(each));
+  const usual = (await localMembers(io, options, connection)).map((each) => parseAddress(each));
   const onLoopback = await ask(usual);
   if (onLoopback.some(hasAnswered)) return onLoopback.filter(hasAnswered);
-  const { expected, others } = await findOwnListeners(asking, options.listen);
+  const { expected, others } = await findOwnListeners(io, options.listen);
   const further = await ask([...expected, ...others].filter((each) => !usual.includes(each)));
   const answering = further.find(hasAnswered);
   if (answering !== undefined) return [answering];
@@ -227,11 +227,11 @@ const afterEtcdCheck =
 /** Reports the same problems and notes as `herald status`. */
 async function checkCluster(
   join: readonly Address[],
-  { asking, options, signal }: CheckContext,
+  { io, options, signal }: CheckContext,
 ): Promise<readonly Finding[]> {
   const { timeoutMs } = options;
-  const connection = connect(asking, options);
-  await using client = await openClient(asking, { ...options, join }, connection);
+  const connection = connect(io, options);
+  await using client = await openClient(io, { ...options, join }, connection);
   const look = { client, connection, election: undefined, signal, timeoutMs };
   const state = await lookAtCluster(look).catch((error: unknown) => {
     if (error instanceof HeraldClientError && !signal.aborted) return error;

@@ -8,7 +8,7 @@ import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 
 /** The member that answered at a URL, and all members that it knows. */
-export interface MemberView {
+export interface EtcdMemberView {
   readonly memberId: string;
   readonly members: readonly EtcdMember[];
 }
@@ -16,7 +16,7 @@ export interface MemberView {
 /** @param views The answer from each URL that answered. */
 export function checkMembersNamed(
   urls: readonly string[],
-  views: ReadonlyMap<string, MemberView>,
+  views: ReadonlyMap<string, EtcdMemberView>,
 ): Finding[] {
   const members = new Map(
     [...views.values()].flatMap((view) => view.members).map((member) => [member.ID, member]),

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { etcdFaults, judgeVersion } from './etcd-versions.ts';
+import { etcdBugs, judgeVersion } from './etcd-versions.ts';
 
 test('a release of etcd has the faults that later releases of its minor version fixed', () => {
   const faultsOf = (version: string) => {
     const [found = ''] = judgeVersion(version) ?? [];
-    return etcdFaults.filter(({ does }) => found.includes(does)).length;
+    return etcdBugs.filter(({ does }) => found.includes(does)).length;
   };
   assert.deepEqual(
     ['3.4.20', '3.4.23', '3.4.37', '3.4.42', '3.5.0', '3.5.21', '3.6.0', '3.6.5'].map(faultsOf),
@@ -35,6 +35,6 @@ test('docs/ETCD.md lists the same faults', async () => {
     ?.matchAll(/^\| (.+?) +\| (3\..+?) +\|$/gm);
   assert.deepEqual(
     Array.from(rows ?? [], ([, does, fixedIn]) => [does, fixedIn]),
-    etcdFaults.map(({ does, fixedIn }) => [does, fixedIn.join(', ')]),
+    etcdBugs.map(({ does, fixedIn }) => [does, fixedIn.join(', ')]),
   );
 });

@@ -7,7 +7,7 @@
  * A fault of etcd. If `fixedIn` lists no release of a minor version (3.4 or later), that minor
  * version never had the fault.
  */
-export interface EtcdFault {
+export interface EtcdBug {
   /** What the fault does, as the end of a sentence that begins "it can …". */
   readonly does: string;
   /** The release that fixed the fault, for each minor version. */
@@ -16,7 +16,7 @@ export interface EtcdFault {
   readonly source: string;
 }
 
-export const etcdFaults: readonly EtcdFault[] = [
+export const etcdBugs: readonly EtcdBug[] = [
   {
     does: 'revoke renewed leases after its Raft leader was paused',
     // The releases in `fixedIn` make this fault rare, but do not rule it out.
@@ -76,7 +76,7 @@ export function judgeVersion(
   version: string,
 ): readonly [found: string, remedy: string] | undefined {
   const isMaintained = !isBefore(version, maintainedMin);
-  const faults = etcdFaults.filter(({ fixedIn }) =>
+  const faults = etcdBugs.filter(({ fixedIn }) =>
     fixedIn.some((fixed) => minorOf(fixed) === minorOf(version) && isBefore(version, fixed)),
   );
   const complaints = [

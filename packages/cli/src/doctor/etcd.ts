@@ -11,7 +11,7 @@ import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
 import { corruptionIn, judgeCorruption } from './etcd-corruption.ts';
 import type { Corruption } from './etcd-corruption.ts';
 import { checkMembersNamed } from './etcd-members.ts';
-import type { MemberView } from './etcd-members.ts';
+import type { EtcdMemberView } from './etcd-members.ts';
 import { downloadMetrics, readMetrics } from './etcd-metrics.ts';
 import type { EtcdMetrics } from './etcd-metrics.ts';
 import { isStatusForRootOnly, judgeVersion } from './etcd-versions.ts';
@@ -105,7 +105,7 @@ export async function checkEtcd(
   questions: EtcdQuestions,
 ): Promise<Finding[]> {
   const clusters = new Set<string>();
-  const views = new Map<string, MemberView>();
+  const views = new Map<string, EtcdMemberView>();
   const findings = await Promise.all(
     urls.map(async (url) => {
       try {

@@ -8,14 +8,14 @@ import { monotonicNowMs, timeLimit } from '@herald/program/clock';
 import type { Timeout } from '@herald/program/clock';
 import { connectionFailureOf } from '@herald/wire';
 import { whyNoAddress } from '@herald/wire/look-up-host';
-import type { Asking, Connection } from '../ask/asking.ts';
+import type { CommandIo, Connection } from '../ask/command-io.ts';
 import type { StalledStage } from '../ask/stalled-stage.ts';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { failedMember } from './member-failures.ts';
 
 export interface Questions extends Pick<Connection, 'tls' | 'transport'> {
-  readonly findStalledStage: Asking['findStalledStage'];
+  readonly findStalledStage: CommandIo['findStalledStage'];
   readonly signal: AbortSignal;
   /** The time limit of each call. */
   readonly timeoutMs: number;

@@ -5,7 +5,7 @@ import { bareHost } from '@herald/core';
 import { warnOfLoopbackNames } from '@herald/program';
 import type { ListenAddress } from '@herald/program';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
-import { lookUpPatiently, slowLookUpAdvice, slowLookUpMs } from '@herald/wire/look-up-host';
+import { lookUpWithoutTimeout, slowLookUpAdvice, slowLookUpMs } from '@herald/wire/look-up-host';
 import { finding, note } from './finding.ts';
 import type { Finding } from './finding.ts';
 
@@ -22,7 +22,7 @@ export async function checkNames(
   const expired = once(limit.signal, 'abort').then(() => false);
   const startedAtMs = monotonicNowMs();
   const check = async (host: string): Promise<Finding[]> => {
-    const ended = Promise.allSettled([lookUpPatiently(host)]).then(() => true);
+    const ended = Promise.allSettled([lookUpWithoutTimeout(host)]).then(() => true);
     const hasAnswered = await Promise.race([ended, expired]);
     const tookMs = monotonicNowMs() - startedAtMs;
     if (tookMs < slowLookUpMs) return [];

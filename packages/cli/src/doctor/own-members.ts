@@ -4,7 +4,7 @@ import type { Address } from '@herald/core';
 import type { ListenAddress } from '@herald/program';
 import { electorPorts } from '@herald/program/embedding';
 import { groupedBy } from '@herald/wire';
-import type { Asking } from '../ask/asking.ts';
+import type { CommandIo } from '../ask/command-io.ts';
 import { localAddresses } from './system.ts';
 
 /** A node of Kubernetes can have an address for each service of its cluster. */
@@ -19,7 +19,7 @@ export interface OwnListeners {
 
 /** Each port is listed once, because a process that listens on a wildcard accepts at every address. */
 export async function findOwnListeners(
-  { openPorts }: Pick<Asking, 'openPorts'>,
+  { openPorts }: Pick<CommandIo, 'openPorts'>,
   listen: readonly ListenAddress[],
 ): Promise<OwnListeners> {
   const openOf = async (wanted: readonly ListenAddress[], max: number): Promise<Address[]> => {

@@ -5,7 +5,7 @@ import type { Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 import { connectionFailureOf, expiriesOf } from '@herald/wire';
 import type { CertificateExpiry, MemberCondition, MemberInfo, MemberList } from '@herald/wire';
-import type { Connection } from '../ask/asking.ts';
+import type { Connection } from '../ask/command-io.ts';
 import { standingOf } from '../ask/members.ts';
 import { mapped, seedsOf } from '../ask/reach.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '@herald/client';
 import type { MemberInfo } from '@herald/wire';
-import type { Connection } from '../ask/asking.ts';
+import type { Connection } from '../ask/command-io.ts';
 import { askElectors, lookAtCluster } from './cluster-state.ts';
 
 const hourMs = 3_600_000;
@@ -23,16 +23,16 @@ test('lost machines are reported for a day, or for the time that the operator gi
     stats: () => ({ endpoints: [] }),
     survey: () => Promise.resolve({ cluster: 'prod', members }),
   };
-  const look = {
+  const statusContext = {
     client: client as unknown as Client,
     connection: {} as Connection,
     election: undefined,
     signal: new AbortController().signal,
     timeoutMs: 1000,
   };
-  const state = await lookAtCluster(look);
+  const state = await lookAtCluster(statusContext);
   assert.deepEqual([state.members.unreachable, state.electors], [['a', 'b'], []]);
-  const shorter = await lookAtCluster({ ...look, lostForMs: 2 * hourMs });
+  const shorter = await lookAtCluster({ ...statusContext, lostForMs: 2 * hourMs });
   assert.deepEqual(shorter.members.unreachable, ['a']);
 });
 

@@ -20,7 +20,7 @@ import type {
   MemberList,
   StatusResponse,
 } from '@herald/wire';
-import type { Connection } from '../ask/asking.ts';
+import type { Connection } from '../ask/command-io.ts';
 import { membersState, standingOf } from '../ask/members.ts';
 import type { MembersState } from '../ask/members.ts';
 import { mapped, reachElector, seedsOf } from '../ask/reach.ts';
@@ -30,7 +30,7 @@ import { askCertificates } from './certificates.ts';
 import type { CertificatesState } from './certificates.ts';
 import { conditionsFromTexts } from './earlier-builds.ts';
 import { settleLeaderships } from './leaderships.ts';
-import type { Leadership, Report } from './leaderships.ts';
+import type { ReportedLeadership, Report } from './leaderships.ts';
 import { askOtherGroups } from './other-groups.ts';
 import type { OtherGroup } from './other-groups.ts';
 
@@ -69,7 +69,7 @@ export interface ClusterState {
   /** The member that supplied the list of members. */
   readonly toldBy: string | undefined;
   readonly elections: readonly ElectionState[];
-  /** The elections that electors take part in, but that `Look.election` leaves out. */
+  /** The elections that electors take part in, but that `StatusContext.election` leaves out. */
   readonly hidden?: readonly string[];
   /** The elections that the members know, but that no elector answers for. They are not in `elections`. */
   readonly withoutElectors?: readonly KnownElection[];
@@ -84,7 +84,7 @@ export interface ClusterState {
   /** Given addresses whose members are not connected to this group. */
   readonly otherGroups?: readonly OtherGroup[];
   /** Of this group and of the cluster's other groups. Those of one election were held at the same time. */
-  readonly leaderships?: readonly Leadership[];
+  readonly leaderships?: readonly ReportedLeadership[];
 }
 
 export interface Overflow {
@@ -164,7 +164,7 @@ export type CandidacyState = Pick<
   | 'awaitsCheck'
 >;
 
-export interface Look {
+export interface StatusContext {
   readonly client: Client;
   readonly connection: Connection;
   /** Default: all elections. */
@@ -183,8 +183,8 @@ export interface Look {
 }
 
 /** @throws HeraldClientError when no member answers */
-export async function lookAtCluster(look: Look): Promise<ClusterState> {
-  const { client, election, lostForMs = lostForMsDefault, signal, timeoutMs } = look;
+export async function lookAtCluster(statusContext: StatusContext): Promise<ClusterState> {
+  const { client, election, lostForMs = lostForMsDefault, signal, timeoutMs } = statusContext;
   const call = { signal, timeoutMs };
   const list = await (client.survey?.(call) ?? client.listMembers(call));
   const reported = withoutLongLost(list.members, lostForMs);
@@ -194,30 +194,37 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
   );
   const [firstAnswers, certificates, outside] = await Promise.all([
     askElectors(asked, ({ contact: { address, nodeId: electorId } }) =>
-      askElector({ address, electorId }, list.cluster, look),
+      askElector({ address, electorId }, list.cluster, statusContext),
     ),
-    askCertificates(reported, look),
-    askOtherGroups({ ...list, members: reported }, look),
+    askCertificates(reported, statusContext),
+    askOtherGroups({ ...list, members: reported }, statusContext),
   ]);
-  const { answers, leaderships } = await settle(firstAnswers, outside.reports, list.cluster, look);
+  const { answers, leaderships } = await settle(
+    firstAnswers,
+    outside.reports,
+    list.cluster,
+    statusContext,
+  );
   const statuses = answers.flatMap(({ status }) => status ?? []);
   const named = statuses.flatMap(({ elections }) => elections.map((each) => each.election));
   const known =
-    election === undefined ? (list.elections ?? (await askForKnown(answers, look))) : [];
+    election === undefined ? (list.elections ?? (await askForKnown(answers, statusContext))) : [];
   // `herald top` keeps an election whose electors it has seen, so their loss is a problem there, and not a note.
-  const seen = look.before?.elections.map((each) => each.election) ?? [];
+  const seen = statusContext.before?.elections.map((each) => each.election) ?? [];
   const names = election === undefined ? [...new Set([...named, ...seen])].sort() : [election];
   const states = await Promise.all(
-    names.map(async (name) => electionState(name, statuses) ?? (await askNodes(name, look))),
+    names.map(
+      async (name) => electionState(name, statuses) ?? (await askNodes(name, statusContext)),
+    ),
   );
   const newest = new Set([...states].sort(byEpoch).slice(0, countsMax));
   const elections = await Promise.all(
     states.map(async (state): Promise<ElectionState> => ({
       ...state,
-      ...(newest.has(state) ? await countNews(state, members, look) : notCounted),
+      ...(newest.has(state) ? await countNews(state, members, statusContext) : notCounted),
     })),
   );
-  const otherGroups = look.withOtherGroups ? outside.groups : [];
+  const otherGroups = statusContext.withOtherGroups ? outside.groups : [];
   // If this group does not know an election, the client asks the other given addresses.
   const isOfOtherGroup = ({ election: name, electorAddress }: ElectionState): boolean =>
     !named.some((each) => each === name) &&
@@ -257,14 +264,14 @@ async function settle(
   first: readonly ElectorAnswer[],
   outside: readonly Report[],
   cluster: string,
-  look: Look,
-): Promise<{ answers: readonly ElectorAnswer[]; leaderships: readonly Leadership[] }> {
+  statusContext: StatusContext,
+): Promise<{ answers: readonly ElectorAnswer[]; leaderships: readonly ReportedLeadership[] }> {
   const answers = [...first];
   const reports = first.map(({ state, status }, index): Report => ({
     address: state.address,
     status,
     askAgain: async () => {
-      const answer = await askElector(state, cluster, look);
+      const answer = await askElector(state, cluster, statusContext);
       answers[index] = answer;
       return answer.status;
     },
@@ -276,7 +283,7 @@ async function settle(
 /** A member before 0.7 does not list its elections, so a later elector is asked instead, if there is one. */
 async function askForKnown(
   answers: readonly ElectorAnswer[],
-  { connection, signal, timeoutMs }: Look,
+  { connection, signal, timeoutMs }: StatusContext,
 ): Promise<readonly KnownElection[] | undefined> {
   const later = answers.find(({ status }) => status?.conditions !== undefined);
   if (later === undefined) return undefined;
@@ -356,9 +363,9 @@ export function askElectors(
 async function askElector(
   { address, electorId }: Pick<ElectorState, 'address' | 'electorId'>,
   cluster: string,
-  look: Look,
+  statusContext: StatusContext,
 ): Promise<ElectorAnswer> {
-  const { client, connection, signal, timeoutMs } = look;
+  const { client, connection, signal, timeoutMs } = statusContext;
   const dialled = mapped(address, connection);
   const describeProblem = (problem: string): string =>
     dialled === address ? problem : `(dialled at ${dialled}) ${problem}`;
@@ -367,7 +374,7 @@ async function askElector(
     await using reached = await reachElector(addressee, connection, { signal, timeoutMs });
     const { status } = reached;
     if (status.electorId === electorId)
-      return { status, state: electorState(address, status, look.election) };
+      return { status, state: electorState(address, status, statusContext.election) };
     const silence = `does not answer; ${status.electorId} answers at that address`;
     return silent({ electorId, address, silence, answeredBy: status.electorId });
   } catch (error) {
@@ -523,7 +530,7 @@ function newestOf<Status extends Pick<ElectionStatus, 'best'>>(
 /** Asks the nodes for the last known leader, if no elector answers for the election. */
 async function askNodes(
   election: string,
-  { client, signal, timeoutMs }: Look,
+  { client, signal, timeoutMs }: StatusContext,
 ): Promise<WithoutNews> {
   const known = await client
     .election(election)
@@ -547,7 +554,7 @@ const notCounted: Counted = { news: undefined, isCountLate: false };
 async function countNews(
   { election, epoch }: WithoutNews,
   { live }: MembersState,
-  { before, client, signal, timeoutMs }: Look,
+  { before, client, signal, timeoutMs }: StatusContext,
 ): Promise<Counted> {
   const last = before?.elections.find((each) => each.election === election);
   if (last?.epoch === epoch && last?.news?.members === live && last.news.informed === live) {

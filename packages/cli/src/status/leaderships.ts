@@ -5,7 +5,7 @@
 import type { StatusResponse } from '@herald/wire';
 
 /** An elector's own report that it leads. */
-export interface Leadership {
+export interface ReportedLeadership {
   readonly election: string;
   readonly electorId: string;
   readonly address: string;
@@ -24,7 +24,7 @@ export interface Report {
 }
 
 /** The reported leaderships, without those that have ended since they seemed to have a rival. */
-export async function settleLeaderships(reports: readonly Report[]): Promise<Leadership[]> {
+export async function settleLeaderships(reports: readonly Report[]): Promise<ReportedLeadership[]> {
   const first = new Map(reports.flatMap(leadershipsOf).map((each) => [keyOf(each), each]));
   const contested = rivalsByElection([...first.values()]);
   const later = await Promise.all(
@@ -39,19 +39,19 @@ export async function settleLeaderships(reports: readonly Report[]): Promise<Lea
 
 /** The elections that have several of these leaderships. */
 export function rivalsByElection(
-  leaderships: readonly Leadership[],
-): ReadonlyMap<string, readonly Leadership[]> {
-  const all = new Map<string, Leadership[]>();
+  leaderships: readonly ReportedLeadership[],
+): ReadonlyMap<string, readonly ReportedLeadership[]> {
+  const all = new Map<string, ReportedLeadership[]>();
   for (const each of leaderships) all.set(each.election, [...(all.get(each.election) ?? []), each]);
   return new Map([...all].filter(([, rivals]) => rivals.length > 1));
 }
 
 /** Several of the given addresses can lead to one elector. */
-function keyOf({ address, election, electorId, epoch }: Leadership): string {
+function keyOf({ address, election, electorId, epoch }: ReportedLeadership): string {
   return `${election} ${epoch} ${electorId} ${address}`;
 }
 
-function leadershipsOf({ address, status }: Report): Leadership[] {
+function leadershipsOf({ address, status }: Report): ReportedLeadership[] {
   if (status === undefined) return [];
   const { elections, electorId } = status;
   return elections

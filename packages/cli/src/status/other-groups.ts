@@ -10,7 +10,7 @@ import type { Address } from '@herald/core';
 import { visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { MemberInfo, MemberList, StatusResponse } from '@herald/wire';
-import type { Connection } from '../ask/asking.ts';
+import type { Connection } from '../ask/command-io.ts';
 import { standingOf } from '../ask/members.ts';
 import { mapped, seedsOf } from '../ask/reach.ts';
 import { listNames } from '../output.ts';

@@ -5,7 +5,7 @@ import { parseElectionName, parseNodeId } from '@herald/core';
 import type { JobInfo, JobRun, MemberCondition } from '@herald/wire';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import { conditionsFromTexts } from './earlier-builds.ts';
-import type { Leadership } from './leaderships.ts';
+import type { ReportedLeadership } from './leaderships.ts';
 import { judges, problemsOf } from './problems.ts';
 import { verdictOn } from './verdict.ts';
 
@@ -81,7 +81,10 @@ const withElectors = (...electors: readonly ElectorState[]): ClusterState => ({
 const withB = (changed: Partial<CandidacyState>): ClusterState =>
   withElectors(a, elector('b', changed));
 
-const leadershipOf = (electorId: string, more: Partial<Leadership> = {}): Leadership => ({
+const leadershipOf = (
+  electorId: string,
+  more: Partial<ReportedLeadership> = {},
+): ReportedLeadership => ({
   ...{ election: 'payments', electorId, address: `${electorId}:7400` },
   ...{ epoch: 17n, ledForMs: 60_000, leaseMs: 3_000, ...more },
 });

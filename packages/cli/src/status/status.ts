@@ -11,8 +11,8 @@ import {
   openClient,
   security,
   timeout,
-} from '../ask/asking.ts';
-import type { Asking } from '../ask/asking.ts';
+} from '../ask/command-io.ts';
+import type { CommandIo } from '../ask/command-io.ts';
 import { formatNext, formatResult, isOverdue } from '../ask/job-result.ts';
 import { countMembers } from '../ask/members.ts';
 import { conditionJson, handOverJson, jobJson, selecting } from '../json-fields.ts';
@@ -50,7 +50,7 @@ const gate = {
     "Also exit with code 5 if a member reports a fault that would spoil its next takeover or restart, or if a leader's command has not passed its check yet. Use it before a deployment",
 } as const;
 
-export const statusCommand = (asking: Asking) =>
+export const statusCommand = (io: CommandIo) =>
   askCommand({
     name: 'status',
     description:
@@ -61,17 +61,17 @@ export const statusCommand = (asking: Asking) =>
     examples: ['herald status --insecure', 'herald status --keys keys/client --join 10.0.0.9:7410'],
     run: async ({ options, print, signal }) => {
       const { election, lostForMs, timeoutMs } = options;
-      const connection = connect(asking, options);
-      await using client = await openClient(asking, options, connection);
-      const look = { client, connection, election, lostForMs, signal, timeoutMs };
-      const state = await lookAtCluster({ ...look, withOtherGroups: true });
+      const connection = connect(io, options);
+      await using client = await openClient(io, options, connection);
+      const statusContext = { client, connection, election, lostForMs, signal, timeoutMs };
+      const state = await lookAtCluster({ ...statusContext, withOtherGroups: true });
       const verdict = verdictOn(state);
       const passes = options.gate ? isGateOpen(state, verdict) : verdict.kind !== 'problem';
       const gateLine = options.gate ? `The gate is ${passes ? 'open' : 'shut'}.\n` : '';
       print(
         options.json
           ? statusLine(state, verdict)
-          : formatStatus(state, verdict, asking.screen) + gateLine,
+          : formatStatus(state, verdict, io.screen) + gateLine,
       );
       return passes ? exitCodes.ok : exitCodes.unwell;
     },

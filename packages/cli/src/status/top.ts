@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import { exitCodes } from '@herald/program';
-import { askCommand, connect, describeClientError, openClient } from '../ask/asking.ts';
-import type { Asking } from '../ask/asking.ts';
+import { askCommand, connect, describeClientError, openClient } from '../ask/command-io.ts';
+import type { CommandIo } from '../ask/command-io.ts';
 import { widthOf } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { lookAtCluster } from './cluster-state.ts';
@@ -14,7 +14,7 @@ import { countWarnings, verdictOn } from './verdict.ts';
 
 const everyMs = 1_000;
 
-export const topCommand = (asking: Asking) =>
+export const topCommand = (io: CommandIo) =>
   askCommand({
     name: 'top',
     description:
@@ -25,9 +25,9 @@ export const topCommand = (asking: Asking) =>
     examples: ['herald top --insecure'],
     run: async ({ note, options, print, signal: stopped }) => {
       const { election, json, lostForMs, timeoutMs } = options;
-      const connection = connect(asking, options);
-      await using client = await openClient(asking, options, connection);
-      const { screen, timeOfDay } = asking;
+      const connection = connect(io, options);
+      await using client = await openClient(io, options, connection);
+      const { screen, timeOfDay } = io;
       const isLive = !json && screen.size !== undefined;
       using keys = isLive ? quitKeys() : undefined;
       const signal = keys === undefined ? stopped : AbortSignal.any([stopped, keys.signal]);
@@ -35,8 +35,16 @@ export const topCommand = (asking: Asking) =>
       let lastLine = '';
       while (!signal.aborted) {
         const next = sleep(everyMs, undefined, { signal }).catch(() => undefined);
-        const look = { client, connection, election, lostForMs, signal, timeoutMs, before };
-        const found = await lookAtCluster({ ...look, withOtherGroups: true }).catch(
+        const statusContext = {
+          client,
+          connection,
+          election,
+          lostForMs,
+          signal,
+          timeoutMs,
+          before,
+        };
+        const found = await lookAtCluster({ ...statusContext, withOtherGroups: true }).catch(
           (error: unknown) => {
             if (signal.aborted) return undefined;
             // After a first success, keep running during an outage, so that the user sees the cluster recover.

@@ -12,7 +12,7 @@ import type {
   StepDownRequest,
 } from '@herald/wire';
 import { runCommandLine } from '@herald/program';
-import type { Asking } from '../ask/asking.ts';
+import type { CommandIo } from '../ask/command-io.ts';
 import type { Screen } from '../output.ts';
 import { createProgram } from '../program.ts';
 
@@ -65,7 +65,7 @@ interface Ran {
 export interface Cluster {
   readonly network: MemoryNetwork;
   readonly operator: Omit<OperatorTransport, keyof AsyncDisposable>;
-  readonly probes?: Pick<Asking, 'findStalledStage' | 'openPorts'>;
+  readonly probes?: Pick<CommandIo, 'findStalledStage' | 'openPorts'>;
 }
 
 export function cluster(): Cluster {

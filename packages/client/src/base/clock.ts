@@ -27,8 +27,8 @@ export const systemClock: Clock = {
 
 /** A timer that fires this late was delayed by a pause of this process, not by the platform's rounding. */
 const lateAfterMs = 20;
-const excusesMax = 3;
-const excuseMaxMs = 1_000;
+const extensionsMax = 3;
+const extensionMaxMs = 1_000;
 
 /**
  * P13.3: a timer for waiting on another process. If the timer fires late, our own process was
@@ -41,15 +41,15 @@ export function startPatientTimer(
   callback: () => void,
 ): CancelTimer {
   let cancel: CancelTimer;
-  const wait = (forMs: number, excusesLeft: number): void => {
+  const wait = (forMs: number, extensionsLeft: number): void => {
     const dueMs = clock.nowMs() + forMs;
     cancel = clock.startTimer(forMs, () => {
       const lateMs = clock.nowMs() - dueMs;
-      if (lateMs < lateAfterMs || excusesLeft === 0) callback();
-      else wait(Math.min(lateMs, excuseMaxMs), excusesLeft - 1);
+      if (lateMs < lateAfterMs || extensionsLeft === 0) callback();
+      else wait(Math.min(lateMs, extensionMaxMs), extensionsLeft - 1);
     });
   };
-  wait(Math.max(0, delayMs), excusesMax);
+  wait(Math.max(0, delayMs), extensionsMax);
   return () => {
     cancel();
   };

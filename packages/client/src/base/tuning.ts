@@ -22,13 +22,13 @@ export const defaults: Delays = {
   cacheMs: 1_500,
   /**
    * The time after which a request is overdue. It allows for many round trips and a garbage
-   * collection. Unless the user sets it, it adapts (`pace.ts`).
+   * collection. Unless the user sets it, it adapts (`adaptiveDelays.ts`).
    */
   attemptTimeoutMs: 1_000,
   /**
    * The delay before a second node is asked as well (a hedge). It is well above the p99 latency of
    * a healthy node, so that hedges stay rare, and well below what a person notices. Unless the user
-   * sets it, it adapts (`pace.ts`).
+   * sets it, it adapts (`adaptiveDelays.ts`).
    */
   hedgeDelayMs: 50,
   /**
@@ -133,7 +133,7 @@ export const endpointTuning = {
   checkAgainMs: 1_000,
 } as const;
 
-export const paceTuning = {
+export const delayTuning = {
   /** The hedge delay for a new connection: four round trips between continents, or a handshake on a busy machine. */
   connectMs: 500,
   /** The longest that a request stays open, and the longest hedge delay. */

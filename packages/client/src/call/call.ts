@@ -4,7 +4,7 @@
  * Rule P5.2: Every wait ends with the call's deadline, and the error lists the attempts.
  */
 import { AttemptLog } from '../base/attempts.ts';
-import type { Requirement } from '../leader/belief.ts';
+import type { Requirement } from '../leader/leader-cache.ts';
 import type { CancelTimer, Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 import type { ClientErrorCode } from '../errors.ts';

@@ -7,10 +7,10 @@ import { ageMs, hostOf } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { concernsCertificates, namesLocalFailure } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
-import { shortfall } from '../leader/belief.ts';
-import type { KnownRecord } from '../leader/belief.ts';
-import { explainLeaderless, withRefusal } from '../leader/refusal.ts';
-import type { Refusal } from '../leader/refusal.ts';
+import { unmetRequirement } from '../leader/leader-cache.ts';
+import type { KnownRecord } from '../leader/leader-cache.ts';
+import { explainLeaderless, withRefusal } from '../leader/record-refusal.ts';
+import type { RecordRefusal } from '../leader/record-refusal.ts';
 import { unansweredListing } from '../base/attempts.ts';
 import type { Attempt } from '../base/attempts.ts';
 import type { PendingCall } from './call.ts';
@@ -22,12 +22,12 @@ export interface FailureContext {
   readonly question: string;
   readonly call: PendingCall;
   readonly known: KnownRecord | undefined;
-  readonly refusal: Refusal | undefined;
+  readonly refusal: RecordRefusal | undefined;
   readonly nowMs: number;
   readonly optionNames: OptionNames | undefined;
 }
 
-type Judgement = readonly [code: ClientErrorCode, message: string, cause?: unknown];
+type ErrorDescription = readonly [code: ClientErrorCode, message: string, cause?: unknown];
 
 export function failureOf(context: FailureContext): HeraldClientError {
   const { call } = context;
@@ -40,7 +40,7 @@ export function failureOf(context: FailureContext): HeraldClientError {
   return call.error(code, isEnded ? message : withSlowName(message, hosts), cause);
 }
 
-function judge(context: FailureContext): Judgement {
+function judge(context: FailureContext): ErrorDescription {
   const { call, election, nowMs, question } = context;
   if (call.endReason === 'closed') return ['CLOSED', `the client of ${election} was closed`];
   if (call.endReason === 'aborted') {
@@ -60,7 +60,7 @@ function judge(context: FailureContext): Judgement {
     : [code, withRefusal(message, refusal), cause];
 }
 
-function judgeAnswers(context: FailureContext): Judgement {
+function judgeAnswers(context: FailureContext): ErrorDescription {
   const { call, election, known, nowMs, optionNames } = context;
   const within = withinOf(call);
   const last = call.log.attempts.at(-1);
@@ -71,7 +71,7 @@ function judgeAnswers(context: FailureContext): Judgement {
   const record = known?.sealed.record;
   const epoch = String(record?.version.epoch ?? 0n);
   const age = known === undefined ? '' : `${String(Math.round(ageMs(known, nowMs)))} ms`;
-  switch (shortfall(known, call.requirement, nowMs)) {
+  switch (unmetRequirement(known, call.requirement, nowMs)) {
     case 'nothing-known':
       return [
         'NO_LEADER',
@@ -107,7 +107,7 @@ function judgeAnswers(context: FailureContext): Judgement {
 }
 
 /** A suitable leader is known, so the call failed at that leader or at its elector. */
-function judgeLed({ call, election }: FailureContext): Judgement {
+function judgeLed({ call, election }: FailureContext): ErrorDescription {
   const within = withinOf(call);
   const last = call.log.attempts.findLast(({ what }) => what === 'confirm' || what === 'work');
   const cause = call.work.lastFailure;
@@ -157,7 +157,7 @@ function judgeLed({ call, election }: FailureContext): Judgement {
 }
 
 /** No node answered, so the code depends on how the requests failed. */
-function judgeSilence({ call, optionNames, question }: FailureContext): Judgement {
+function judgeSilence({ call, optionNames, question }: FailureContext): ErrorDescription {
   const { seeds = 'the seeds', trustedKeys = 'trustedKeys' } = optionNames ?? {};
   const { attempts } = call.log;
   const within = withinOf(call);

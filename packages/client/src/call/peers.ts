@@ -3,7 +3,7 @@
  * host name is resolved to compare them. The port alone proves nothing: many services share 80 or 8080.
  */
 import { isIP } from 'node:net';
-import { lookUpHost, lookUpPatiently } from '@herald/wire/look-up-host';
+import { lookUpHost, lookUpWithoutTimeout } from '@herald/wire/look-up-host';
 
 export interface Peer {
   /** A name in lower case, or an IP address in canonical form, without brackets. */
@@ -63,5 +63,5 @@ export async function areAllAt(peers: readonly Peer[], address: string): Promise
   const known = await lookUpHost(host).catch(() => []);
   if (areAmong(known)) return true;
   // The peers may be newer than the last addresses.
-  return known.length > 0 && areAmong(await lookUpPatiently(host).catch(() => []));
+  return known.length > 0 && areAmong(await lookUpWithoutTimeout(host).catch(() => []));
 }

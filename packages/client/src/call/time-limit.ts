@@ -9,7 +9,7 @@
 import { defaults, handOverTuning } from '../base/tuning.ts';
 
 /** What a server that does not lead has answered. */
-interface Refusal {
+interface NotLeaderAnswer {
   /** The epoch of the newest leader that it knows. */
   readonly epoch: bigint | undefined;
   readonly retryAfterMs: number;
@@ -19,7 +19,7 @@ interface Refusal {
  * Whether this refusal announces a hand-over by the leader of `epoch`: it still names itself as the leader, and asks
  * the caller to retry. Electors of every release answer this way (`retry-after.ts`).
  */
-export function announcesHandOver(refusal: Refusal, epoch: bigint): boolean {
+export function announcesHandOver(refusal: NotLeaderAnswer, epoch: bigint): boolean {
   return refusal.epoch === epoch && refusal.retryAfterMs > 0;
 }
 

@@ -8,11 +8,11 @@ import type { TransportCall } from '../transport.ts';
 
 /**
  * @param attemptTimeoutMs The time limit for each node except the last, which gets the call's whole
- *   limit. Default: `Pace.attemptTimeoutMs`.
+ *   limit. Default: `AdaptiveDelays.attemptTimeoutMs`.
  * @returns `undefined` if no node answered.
  */
 export async function askInTurn<Answer extends object>(
-  { clock, endpoints, pace, pagingMs }: DiscoveryParts & { readonly pagingMs: number },
+  { clock, endpoints, adaptiveDelays, pagingMs }: DiscoveryParts & { readonly pagingMs: number },
   call: PendingCall,
   what: Attempt['what'],
   attemptTimeoutMs: number | undefined,
@@ -31,7 +31,9 @@ export async function askInTurn<Answer extends object>(
       what,
       signal: call.signal,
       log: call.log,
-      timeoutMs: isLast ? call.limit.ms : (attemptTimeoutMs ?? pace.attemptTimeoutMs(call.log)),
+      timeoutMs: isLast
+        ? call.limit.ms
+        : (attemptTimeoutMs ?? adaptiveDelays.attemptTimeoutMs(call.log)),
       ask: (sent, restart) => {
         const onPage = (): void => {
           restart();

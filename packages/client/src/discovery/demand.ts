@@ -8,8 +8,8 @@
  */
 import { isNewer } from '@herald/core';
 import type { Version } from '@herald/core';
-import { shortfall } from '../leader/belief.ts';
-import type { Belief, KnownRecord } from '../leader/belief.ts';
+import { unmetRequirement } from '../leader/leader-cache.ts';
+import type { LeaderCache, KnownRecord } from '../leader/leader-cache.ts';
 import type { PendingCall } from '../call/call.ts';
 import { clientLimits, monitorTuning as tuning } from '../base/tuning.ts';
 
@@ -86,7 +86,7 @@ export class Demand {
   /** Resolves the calls whose requirement `known` meets. */
   answerCalls(known: KnownRecord | undefined, nowMs: number): void {
     for (const [call, leave] of this.#waiting) {
-      if (shortfall(known, call.requirement, nowMs) === undefined) leave(known);
+      if (unmetRequirement(known, call.requirement, nowMs) === undefined) leave(known);
     }
   }
 
@@ -99,11 +99,11 @@ export class Demand {
    * The version that the next search must find. This is the newest known version, unless a call
    * requires a newer epoch or a refusal has named one.
    */
-  minVersion(belief: Belief): Version | undefined {
-    const known = belief.known?.sealed.record.version;
+  minVersion(cache: LeaderCache): Version | undefined {
+    const known = cache.known?.sealed.record.version;
     let version = known && { ...known, renewal: 0 };
     for (const call of this.#waiting.keys()) {
-      const wanted = wantedBy(call, belief);
+      const wanted = wantedBy(call, cache);
       if (wanted !== undefined && isNewer(wanted, version)) version = wanted;
     }
     return version;
@@ -131,10 +131,13 @@ export class Demand {
  * The first version of the epoch that `call` waits for: its `minEpoch`, or the epoch that a refusal
  * named, whichever is newer.
  */
-export function wantedBy({ requirement, work }: PendingCall, belief: Belief): Version | undefined {
+export function wantedBy(
+  { requirement, work }: PendingCall,
+  cache: LeaderCache,
+): Version | undefined {
   const firstOf = (epoch: bigint, lineage?: number): Version | undefined =>
     epoch > 0n
-      ? { lineage: lineage ?? belief.lineageOf(epoch) ?? 0, epoch, sequence: 0n, renewal: 0 }
+      ? { lineage: lineage ?? cache.lineageOf(epoch) ?? 0, epoch, sequence: 0n, renewal: 0 }
       : undefined;
   const required = firstOf(requirement.minEpoch, requirement.lineage);
   const hinted = firstOf(work.hintedEpoch);

@@ -5,7 +5,7 @@
  *
  * Rule P13.2: A client keeps two connections to members, however many elections it follows: one to the *home*, which it
  * watches, and one to the *spare*, which it asks next. A request costs a tenth of a handshake, and a leader's crash
- * must not make every client dial. `pickSeedAgain` and `pace.ts` limit further connections.
+ * must not make every client dial. `pickSeedAgain` and `adaptiveDelays.ts` limit further connections.
  */
 import { jittered, pickSome } from '@herald/core';
 import type { Address, Random, Role } from '@herald/core';

@@ -1,5 +1,5 @@
 /**
- * The watch of one node, which passes its records to `Belief` and tells two faults apart. A node repeats its answer
+ * The watch of one node, which passes its records to `LeaderCache` and tells two faults apart. A node repeats its answer
  * every second, so it is *silent* only if it or the network hangs. Its leader is *overdue* if renewals are missing,
  * because the node is cut off or nobody leads. That alone is no reason to leave the node, or all clients would move at
  * once when a leader dies.
@@ -8,7 +8,7 @@ import { isBehind, isNewer, jittered, LinkClock, messageOf } from '@herald/core'
 import type { Address, Version } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
 import type { Attempt } from '../base/attempts.ts';
-import type { Belief } from '../leader/belief.ts';
+import type { LeaderCache } from '../leader/leader-cache.ts';
 import { startPatientTimer } from '../base/clock.ts';
 import type { CancelTimer } from '../base/clock.ts';
 import type { DiscoveryParts } from './parts.ts';
@@ -43,7 +43,7 @@ export class NodeWatch {
    */
   leaderlessAtMs: number;
   readonly #parts: DiscoveryParts;
-  readonly #belief: Belief;
+  readonly #cache: LeaderCache;
   readonly #found: Found;
   readonly #listener: WatchListener;
   readonly #linkClock = new LinkClock();
@@ -57,14 +57,14 @@ export class NodeWatch {
   #cancelTimer: CancelTimer = () => undefined;
   #isLeft = false;
 
-  constructor(parts: DiscoveryParts, belief: Belief, found: Found, listener: WatchListener) {
+  constructor(parts: DiscoveryParts, cache: LeaderCache, found: Found, listener: WatchListener) {
     const { answer, endpoint, receivedAtMs, roundTripMs, usualMs } = found;
     this.endpoint = endpoint;
     this.isProvisional = answer.behind || roundTripMs > tuning.slowStartMs;
     this.answer = answer;
     this.leaderlessAtMs = receivedAtMs;
     this.#parts = parts;
-    this.#belief = belief;
+    this.#cache = cache;
     this.#found = found;
     this.#listener = listener;
     this.#silenceMs = tuning.silenceMs + tuning.silenceSpreadMs * parts.random();
@@ -97,7 +97,7 @@ export class NodeWatch {
         const step = await this.#found.answers?.next();
         if (step === undefined || step.done === true || this.#isLeft) return 'the watch ended';
         const { carried } = step.value;
-        const objection = carried && this.#belief.objectionTo(carried.sealed);
+        const objection = carried && this.#cache.objectionTo(carried.sealed);
         if (objection !== undefined) return objection.detail;
         this.#receive(step.value);
       }
@@ -107,7 +107,7 @@ export class NodeWatch {
   }
 
   #receive(answer: LeaderAnswer): void {
-    const { clock, endpoints, pace } = this.#parts;
+    const { clock, endpoints, adaptiveDelays } = this.#parts;
     const { carried, nodeId, sentAtMs } = answer;
     const { endpoint, isSilent: wasSilent } = this;
     const receivedAtMs = clock.nowMs();
@@ -117,20 +117,21 @@ export class NodeWatch {
     this.answer = answer;
     this.isSilent = false;
     endpoints.heardFrom(endpoint, receivedAtMs);
-    if (wasSilent) pace.falseAlarm(receivedAtMs - this.#heardAtMs - this.#silenceMs, receivedAtMs);
+    if (wasSilent)
+      adaptiveDelays.falseAlarm(receivedAtMs - this.#heardAtMs - this.#silenceMs, receivedAtMs);
     this.#assess(waitedMs, receivedAtMs);
     if (receivedAtMs - this.#found.receivedAtMs >= tuning.stableAfterMs) this.#listener.onStable();
     if (wasSilent) this.#listener.onSilenceChanged();
     if (carried === undefined) return;
     const source = { endpoint, nodeId, via: 'watch' } as const;
-    this.#belief.observe({ carried, receivedAtMs, transitMs: this.#oneWayMs + waitedMs, source });
+    this.#cache.observe({ carried, receivedAtMs, transitMs: this.#oneWayMs + waitedMs, source });
   }
 
   #assess(waitedMs: number, nowMs: number): void {
     const { random } = this.#parts;
     const { carried, status } = this.answer;
     const record = carried?.sealed.record;
-    const isLate = isBehind(record?.version, this.#belief.known?.sealed.record.version);
+    const isLate = isBehind(record?.version, this.#cache.known?.sealed.record.version);
     if (carried === undefined || record?.kind !== 'leader' || status !== 'current' || isLate) {
       // Further answers without a leader do not postpone `leaderlessAtMs` or `#overdueAtMs`.
       this.#named = undefined;
@@ -152,7 +153,7 @@ export class NodeWatch {
   }
 
   #armTimer(nowMs: number): void {
-    const silenceMs = this.#silenceMs + this.#parts.pace.slackMs(nowMs);
+    const silenceMs = this.#silenceMs + this.#parts.adaptiveDelays.slackMs(nowMs);
     const silentAtMs = this.#heardAtMs + Math.min(tuning.silenceMaxMs, silenceMs);
     const isOverdueFirst = !this.isOverdue && this.#overdueAtMs < silentAtMs;
     const atMs = isOverdueFirst ? this.#overdueAtMs : silentAtMs;

@@ -1,11 +1,11 @@
 /** The state and services that the modules of a client share. */
 import type { Random } from '@herald/core';
-import type { BeliefParts } from '../leader/belief.ts';
+import type { LeaderCacheParts } from '../leader/leader-cache.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
 import type { SecondOpinions } from './second-opinions.ts';
 
 /** What the monitors of all elections of one client have in common. */
-export interface DiscoveryParts extends ListParts, BeliefParts {
+export interface DiscoveryParts extends ListParts, LeaderCacheParts {
   readonly random: Random;
   readonly lists: MemberLists;
   readonly opinions: SecondOpinions;

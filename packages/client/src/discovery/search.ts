@@ -8,8 +8,8 @@
 import { isBehind } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
-import { transitMs } from '../leader/belief.ts';
-import type { Belief } from '../leader/belief.ts';
+import { transitMs } from '../leader/leader-cache.ts';
+import type { LeaderCache } from '../leader/leader-cache.ts';
 import { AttemptLog } from '../base/attempts.ts';
 import { ask } from '../call/question.ts';
 import type { QuestionEnd } from '../call/question.ts';
@@ -18,7 +18,7 @@ import type { CancelTimer } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
 import type { DiscoveryParts } from './parts.ts';
-import { clientLimits, endpointTuning, paceTuning } from '../base/tuning.ts';
+import { clientLimits, endpointTuning, delayTuning } from '../base/tuning.ts';
 
 export interface SearchPlan {
   readonly election: ElectionName;
@@ -74,7 +74,7 @@ export class Search {
   /** How long the client should send no request, because several members are busy. */
   pushbackMs = 0;
   readonly #parts: DiscoveryParts;
-  readonly #belief: Belief;
+  readonly #cache: LeaderCache;
   readonly #plan: SearchPlan;
   readonly #asked: Address[] = [];
   /** In the order in which they were asked. */
@@ -90,9 +90,9 @@ export class Search {
   #cancelRetry: CancelTimer = () => undefined;
   #resolve: ((found: Found | undefined) => void) | undefined;
 
-  constructor(parts: DiscoveryParts, belief: Belief, plan: SearchPlan) {
+  constructor(parts: DiscoveryParts, cache: LeaderCache, plan: SearchPlan) {
     this.#parts = parts;
-    this.#belief = belief;
+    this.#cache = cache;
     this.#plan = plan;
     this.#hedgesLeft = plan.hedgesMax;
     this.log = new AttemptLog(parts.hooks.onAttempt);
@@ -123,8 +123,8 @@ export class Search {
 
   /** After a search that reached nobody, a seed does not wait for its turn among the members that refuse. */
   #seedAfterFailure(): Address | undefined {
-    const { clock, endpoints, pace } = this.#parts;
-    return pace.failedSearch && endpoints.pickSeedAgain(clock.nowMs());
+    const { clock, endpoints, adaptiveDelays } = this.#parts;
+    return adaptiveDelays.failedSearch && endpoints.pickSeedAgain(clock.nowMs());
   }
 
   /**
@@ -148,7 +148,7 @@ export class Search {
   }
 
   #send(endpoint: Address, isRetry: boolean): void {
-    const { clock, counters, pace } = this.#parts;
+    const { clock, counters, adaptiveDelays } = this.#parts;
     const stream: Stream = { endpoint, isRetry, controller: new AbortController() };
     counters.asks++;
     this.#open.add(stream);
@@ -156,7 +156,7 @@ export class Search {
       clock,
       endpoint,
       what: 'lookup',
-      timeoutMs: pace.openTimeoutMs,
+      timeoutMs: adaptiveDelays.openTimeoutMs,
       signal: stream.controller.signal,
       whenEnded: 'cancelled',
       log: this.log,
@@ -190,14 +190,14 @@ export class Search {
       if (step.done === true) throw new HeraldClientError('UNREACHABLE', 'the watch ended');
       answer = step.value;
     }
-    const objection = answer.carried && this.#belief.objectionTo(answer.carried.sealed);
+    const objection = answer.carried && this.#cache.objectionTo(answer.carried.sealed);
     if (objection === undefined) return answer;
     const code = objection.outcome === 'untrusted' ? 'UNTRUSTED' : 'REJECTED';
     throw new HeraldClientError(code, objection.detail);
   }
 
   #isBehind({ behind, carried }: LeaderAnswer): boolean {
-    const known = this.#belief.known?.sealed.record.version;
+    const known = this.#cache.known?.sealed.record.version;
     return behind || isBehind(carried?.sealed.record.version, known);
   }
 
@@ -222,7 +222,7 @@ export class Search {
     if (carried !== undefined) {
       const source = { endpoint, nodeId, via: this.#plan.how };
       const onItsWayMs = transitMs(roundTripMs, usualMs);
-      this.#belief.observe({ carried, receivedAtMs, transitMs: onItsWayMs, source });
+      this.#cache.observe({ carried, receivedAtMs, transitMs: onItsWayMs, source });
     }
     if (this.#resolve === undefined) {
       // A listener of the belief has closed the client.
@@ -245,7 +245,7 @@ export class Search {
       this.#goOn(this.#hedgesLeft > 0);
     } else {
       // P13.3: if the second member is busy too, a third connection would only add to the load.
-      this.pushbackMs = Math.min(retryAfterMs, paceTuning.pushbackMaxMs);
+      this.pushbackMs = Math.min(retryAfterMs, delayTuning.pushbackMaxMs);
       this.#cancelHedge();
       this.#goOn(false);
     }
@@ -256,7 +256,7 @@ export class Search {
    * redirects is not reached.
    */
   async #follow(adviser: Address, named: readonly Address[]): Promise<void> {
-    const { clock, counters, endpoints, lists, pace, targets } = this.#parts;
+    const { clock, counters, endpoints, lists, adaptiveDelays, targets } = this.#parts;
     const mayFollow = (address: Address): boolean =>
       this.#hasRoom &&
       this.log.redirects < this.#plan.redirectsMax &&
@@ -273,7 +273,7 @@ export class Search {
       if (this.#resolve === undefined) return;
     }
     const isAffordable = (address: Address): boolean =>
-      endpoints.isConnected(address) || pace.redirectDials.take(clock.nowMs());
+      endpoints.isConnected(address) || adaptiveDelays.redirectDials.take(clock.nowMs());
     if (hint === undefined || !targets.mayAsk(hint) || !mayFollow(hint) || !isAffordable(hint)) {
       this.#goOn(this.#hedgesLeft > 0 && this.#asked.length === 1);
       return;
@@ -304,7 +304,7 @@ export class Search {
    * If all members have been asked, one of them is asked again, because a request can get lost.
    */
   #armHedge(asked: Address): void {
-    const { clock, counters, delays, endpoints, pace } = this.#parts;
+    const { clock, counters, delays, endpoints, adaptiveDelays } = this.#parts;
     this.#cancelHedge();
     if (this.#hedgesLeft === 0 || !this.#hasRoom) return;
     const nowMs = clock.nowMs();
@@ -318,7 +318,7 @@ export class Search {
       counters.hedges++;
       this.#askExtra(next);
     };
-    const hedgeMs = pace.hedgeDelayMs({ roundTripMs, timeoutMs, waitedMs }, nowMs);
+    const hedgeMs = adaptiveDelays.hedgeDelayMs({ roundTripMs, timeoutMs, waitedMs }, nowMs);
     const isFull =
       this.#open.size >= clientLimits.asksAtOnceMax || this.#open.size >= endpoints.size;
     const overdueMs = isFull ? delays.attemptTimeoutMs + waitedMs / 2 : 0;

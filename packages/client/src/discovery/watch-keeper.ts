@@ -6,7 +6,7 @@
 import { Backoff, isNewer } from '@herald/core';
 import type { Address } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
-import type { Belief } from '../leader/belief.ts';
+import type { LeaderCache } from '../leader/leader-cache.ts';
 import { NodeWatch } from './node-watch.ts';
 import type { DiscoveryParts } from './parts.ts';
 import { endStream } from './search.ts';
@@ -31,7 +31,7 @@ interface Watched extends Subject {
 
 export class WatchKeeper {
   readonly #parts: DiscoveryParts;
-  readonly #belief: Belief;
+  readonly #cache: LeaderCache;
   readonly #owner: WatchOwner;
   readonly #reopenBackoff: Backoff;
   #subject: Watched | undefined;
@@ -41,9 +41,9 @@ export class WatchKeeper {
   /** Why the last node was left, or the last search failed; for people. */
   trouble: string | undefined;
 
-  constructor(parts: DiscoveryParts, belief: Belief, owner: WatchOwner) {
+  constructor(parts: DiscoveryParts, cache: LeaderCache, owner: WatchOwner) {
     this.#parts = parts;
-    this.#belief = belief;
+    this.#cache = cache;
     this.#owner = owner;
     this.#reopenBackoff = new Backoff({ ...tuning.reopen, random: parts.random });
   }
@@ -124,7 +124,7 @@ export class WatchKeeper {
   #open(found: Found): Watched {
     const { clock, endpoints, opinions } = this.#parts;
     const owner = this.#owner;
-    const watch = new NodeWatch(this.#parts, this.#belief, found, {
+    const watch = new NodeWatch(this.#parts, this.#cache, found, {
       onSilenceChanged: () => owner.onChange(false),
       onStable: () => owner.onStable(),
       onOverdue: () => {

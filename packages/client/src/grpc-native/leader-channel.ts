@@ -5,7 +5,7 @@
 import { experimental, InterceptingCall } from '@grpc/grpc-js';
 import type { ClientOptions as GrpcClientOptions, Interceptor } from '@grpc/grpc-js';
 import { optionCheck } from '@herald/wire';
-import { parseDelays, parseSeeds, parseYesNo } from '../options/client-options.ts';
+import { parseDelays, parseSeeds, parseBoolean } from '../options/client-options.ts';
 import type { Election } from '../election.ts';
 import { withOpenKeys } from '../grpc/grpc-security.ts';
 import {
@@ -128,8 +128,8 @@ export function leaderChannelOptions(
   register();
   const given = checkChannelNames(options);
   const { serviceConfig } = given;
-  const allowExpired = parseYesNo(given.allowExpired, 'allowExpired');
-  const waitForReady = parseYesNo(given.waitForReady, 'waitForReady');
+  const allowExpired = parseBoolean(given.allowExpired, 'allowExpired');
+  const waitForReady = parseBoolean(given.waitForReady, 'waitForReady');
   const followed = typeof source === 'string' ? sourceOf(source) : givenElection(source);
   const settings: ResolverSettings = { source: followed, allowExpired };
   return {

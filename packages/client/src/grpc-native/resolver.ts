@@ -12,7 +12,7 @@ import { awaitsSuccessorMs, refusalsOf } from '../followed-election.ts';
 import { systemClock } from '../base/clock.ts';
 import type { CancelTimer } from '../base/clock.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
-import { explainLeaderless } from '../leader/refusal.ts';
+import { explainLeaderless } from '../leader/record-refusal.ts';
 import type { LeaderFacts } from '../leader/results.ts';
 import { loadBalancingConfig, versionAttribute, waitAttribute } from './leader-balancer.ts';
 import { sharedElection } from './sources.ts';

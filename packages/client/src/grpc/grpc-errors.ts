@@ -5,7 +5,7 @@ import { messageOf } from '@herald/core';
 import {
   readableReason,
   refusedPeerMark,
-  tlsTroubleIn,
+  tlsFailureOf,
   wrongPort,
   wrongPortAdvice,
 } from '@herald/wire';
@@ -80,7 +80,7 @@ const refusedPeer = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resolution note
 /** Explains a wrong port and trouble with TLS in plain words; the libraries' own message is in the cause. */
 function explained(reason: string): string {
   if (wrongPort.test(reason)) return wrongPortAdvice;
-  const trouble = tlsTroubleIn(reason);
+  const trouble = tlsFailureOf(reason);
   if (trouble === undefined) return readableReason(reason);
   const words = refusedPeer.exec(reason);
   return words === null ? trouble.explanation : `${trouble.explanation} (${words[0].trim()})`;

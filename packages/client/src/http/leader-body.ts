@@ -24,7 +24,7 @@ export function leaderBody(
   followed: Followed,
   version: Version,
 ): ReadableStream<Uint8Array> {
-  const { belief, monitor, name, parts } = followed;
+  const { cache, monitor, name, parts } = followed;
   const { clock, closing } = parts;
   // Taken at the first read, because `fetch` frees the connection of an abandoned body only if it is not locked.
   let reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
@@ -45,7 +45,7 @@ export function leaderBody(
     };
     const look = (): void => {
       if (cancelEnding !== undefined) return;
-      const reason = endOfLeadership(name, belief, version) ?? expiryOf(followed);
+      const reason = endOfLeadership(name, cache, version) ?? expiryOf(followed);
       if (reason) cancelEnding = startPatientTimer(clock, goodbyeMs, () => fail(reason));
     };
     let cancelLook: CancelTimer = () => undefined;
@@ -58,7 +58,7 @@ export function leaderBody(
     // Only a waiting read follows the leader, so a body that nobody reads keeps neither the watch nor itself alive.
     const cleanups = [
       monitor.keepFreshForWork(clock.nowMs()),
-      belief.onChange(look),
+      cache.onChange(look),
       onAbort(closing, () =>
         fail(new HeraldClientError('CLOSED', `the client of ${name} was closed`)),
       ),
@@ -80,9 +80,9 @@ export function leaderBody(
   return new ReadableStream({ pull, cancel: end }, { highWaterMark: 0 });
 }
 
-function expiryOf({ belief, name, parts }: Followed): HeraldClientError | undefined {
+function expiryOf({ cache, name, parts }: Followed): HeraldClientError | undefined {
   const { timeoutMs } = parts.delays;
-  if (leaderlessMs(belief) < timeoutMs) return undefined;
+  if (leaderlessMs(cache) < timeoutMs) return undefined;
   const message = `the lease of the leader of ${name} has run out, and no new leader became known within ${String(timeoutMs)} ms`;
   return new HeraldClientError('EXPIRED', message);
 }

@@ -2,7 +2,7 @@
  * Parses the arguments of `client.fetch` into a request that can be sent more than once, and applies redirects to it.
  */
 import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
-import { parseCall, parseYesNo } from '../options/client-options.ts';
+import { parseCall, parseBoolean } from '../options/client-options.ts';
 import { checked, invalid } from '../errors.ts';
 import type { ClientParts } from '../work/followed.ts';
 import { takeBody, takeBodyOf } from './body.ts';
@@ -98,8 +98,8 @@ export function parseRequest(
       method: verb,
       headers: ownHeaders,
       redirect: takeOneOf(redirect ?? source?.redirect ?? 'follow', 'redirect', redirectModes),
-      idempotent: parseYesNo(idempotent ?? idempotentMethod.test(verb), 'idempotent'),
-      endWithLeader: parseYesNo(endWithLeader, 'endWithLeader'),
+      idempotent: parseBoolean(idempotent ?? idempotentMethod.test(verb), 'idempotent'),
+      endWithLeader: parseBoolean(endWithLeader, 'endWithLeader'),
       ...parseCall(call as Parameters<typeof parseCall>[0], givenTimeoutMs),
       dispatcher: ifAny(dispatcher, 'dispatcher', takeDispatcher) ?? http.dispatcher,
       rest: Object.assign(rest, source && optionsOf(source), hasOptions && noReferrer, options),

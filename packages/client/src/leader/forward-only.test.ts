@@ -5,9 +5,9 @@ import { compareVersions } from '@herald/core';
 import type { LeaderRecord, Version } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { HeraldClientError } from '../errors.ts';
-import type { Observation } from './belief.ts';
+import type { Observation } from './leader-cache.ts';
 import type { MemoryBehaviour } from '../memory/index.ts';
-import { claim, electorOf, fixture, newBelief, vacancy } from '../test-support/fixture.ts';
+import { claim, electorOf, fixture, newCache, vacancy } from '../test-support/fixture.ts';
 import { clientLimits } from '../base/tuning.ts';
 
 const addresses = ['a:1', 'b:1', 'c:1', electorOf(1), electorOf(2), electorOf(3)];
@@ -39,12 +39,12 @@ function observation(record: LeaderRecord, ageMs: number, receivedAtMs: number):
 test('P2: any sequence of records leaves the newest, and never steps back', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(records, fc.nat(5_000)), { minLength: 1 }), (sequence) => {
-      const belief = newBelief();
+      const cache = newCache();
       let newest: Version | undefined;
       sequence.forEach(([record, ageMs], index) => {
-        const before = belief.known?.sealed.record.version;
-        const verdict = belief.observe(observation(record, ageMs, index));
-        const after = belief.known!.sealed.record.version;
+        const before = cache.known?.sealed.record.version;
+        const verdict = cache.observe(observation(record, ageMs, index));
+        const after = cache.known!.sealed.record.version;
         assert.ok(before === undefined || compareVersions(after, before) >= 0);
         assert.equal(
           verdict === 'newer',

@@ -2,19 +2,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
-import { claim, newBelief } from '../test-support/fixture.ts';
+import { claim, newCache } from '../test-support/fixture.ts';
 import { leaderlessMs } from './leadership.ts';
 
 /** Records are valid for 3 s. Each answer is followed by the time for which nobody seems to have led. */
 function leaderlessAfter(
   ...answers: { renewal: number; ageMs: number; sentAtMs: number; receivedAtMs?: number }[]
 ): number[] {
-  const belief = newBelief();
+  const cache = newCache();
   const source = { endpoint: 'a:1', nodeId: parseNodeId('a'), via: 'watch' } as const;
   return answers.map(({ ageMs, renewal, sentAtMs, receivedAtMs = sentAtMs }) => {
     const carried = { sealed: encodeRecord(claim(7, { renewal })), ageMs, hops: 1 };
-    belief.observe({ carried, receivedAtMs, transitMs: receivedAtMs - sentAtMs, source });
-    return leaderlessMs(belief);
+    cache.observe({ carried, receivedAtMs, transitMs: receivedAtMs - sentAtMs, source });
+    return leaderlessMs(cache);
   });
 }
 

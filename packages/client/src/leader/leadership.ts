@@ -1,7 +1,7 @@
 /** What the known record shows of a leadership that some work or response depends on. Pure. */
 import type { ElectionName, Version } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
-import type { Belief, KnownRecord } from './belief.ts';
+import type { LeaderCache, KnownRecord } from './leader-cache.ts';
 
 export function isSameLeadership(known: KnownRecord, { epoch, lineage }: Version): boolean {
   const { record } = known.sealed;
@@ -13,7 +13,7 @@ export function isSameLeadership(known: KnownRecord, { epoch, lineage }: Version
 /** @returns the `ABORTED` error if the leader of `version` has resigned, was replaced, or hangs */
 export function endOfLeadership(
   election: ElectionName,
-  { known, signs }: Pick<Belief, 'known' | 'signs'>,
+  { known, signs }: Pick<LeaderCache, 'known' | 'signs'>,
   version: Version,
 ): HeraldClientError | undefined {
   if (known === undefined) return undefined;
@@ -32,7 +32,7 @@ export function endOfLeadership(
 export function leaderlessMs({
   known,
   reportedAgeMs,
-}: Pick<Belief, 'known' | 'reportedAgeMs'>): number {
+}: Pick<LeaderCache, 'known' | 'reportedAgeMs'>): number {
   if (known === undefined) return 0;
   const { record } = known.sealed;
   const validityMs = record.kind === 'leader' ? record.validityMs : 0;

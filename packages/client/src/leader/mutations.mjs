@@ -1,7 +1,7 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
-    file: 'belief.ts',
+    file: 'leader-cache.ts',
     tests: ['./forward-only'],
     edits: [
       [
@@ -13,7 +13,7 @@ export const lists = [
     ],
   },
   {
-    file: 'belief.ts',
+    file: 'leader-cache.ts',
     tests: ['./trusted-keys'],
     edits: [['P7.4', 'a client checks no signature', 'trust?.objectionTo(sealed)', 'undefined']],
   },

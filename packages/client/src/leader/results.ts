@@ -4,7 +4,7 @@
  */
 import { ageMs, fieldsToJson, withJson } from '@herald/core';
 import type { Address, LeaderClaim, NodeId, Version } from '@herald/core';
-import type { KnownRecord, Source } from './belief.ts';
+import type { KnownRecord, Source } from './leader-cache.ts';
 import type { Attempt } from '../base/attempts.ts';
 
 interface RecordFacts {

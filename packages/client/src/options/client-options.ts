@@ -10,11 +10,11 @@ import {
   takeNumber,
   takeObject,
   takeSignal,
-  takeYesNo,
+  takeBoolean,
 } from '@herald/core';
 import type { Address, ElectionName, Random, TokenLike, WholeNumber } from '@herald/core';
 import type { AddressMap } from '../leader/address-map.ts';
-import type { Requirement } from '../leader/belief.ts';
+import type { Requirement } from '../leader/leader-cache.ts';
 import type { Clock } from '../base/clock.ts';
 import { checked, invalid } from '../errors.ts';
 import type { OptionNames } from '../errors.ts';
@@ -223,7 +223,7 @@ export function parseRequirement(options: GetLeaderOptions): Requirement {
   const { allowExpired, maxAgeMs, minEpoch } = options;
   return checked(() => ({
     maxAgeMs: takeNumber(maxAgeMs ?? Infinity, 'maxAgeMs'),
-    allowExpired: takeYesNo(allowExpired, 'allowExpired'),
+    allowExpired: takeBoolean(allowExpired, 'allowExpired'),
     ...parseMinEpoch(minEpoch ?? 0n),
   }));
 }
@@ -236,8 +236,8 @@ function parseMinEpoch(given: WholeNumber | TokenLike): Pick<Requirement, 'minEp
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
-export function parseYesNo(value: unknown, field: string): boolean {
-  return checked(() => takeYesNo(value, field));
+export function parseBoolean(value: unknown, field: string): boolean {
+  return checked(() => takeBoolean(value, field));
 }
 
 /** `false` counts as not given, because `isWanted && value` produces it. */

@@ -2,7 +2,7 @@
 import { parseAddress, parseElectionName, parseNodeId, seededRandom } from '@herald/core';
 import type { LeaderClaim, Vacancy, Version } from '@herald/core';
 import type { RecordCheck } from '@herald/wire';
-import { Belief } from '../leader/belief.ts';
+import { LeaderCache } from '../leader/leader-cache.ts';
 import { createClientOver } from '../client.ts';
 import type { Client, ClientOverOptions } from '../client.ts';
 import { HeraldClientError } from '../errors.ts';
@@ -57,10 +57,10 @@ export function vacancy(epoch: number, sequence = epoch + 1): Vacancy {
   };
 }
 
-/** A `Belief` for the election payments that checks no signatures. */
-export function newBelief(): Belief {
+/** A `LeaderCache` for the election payments that checks no signatures. */
+export function newCache(): LeaderCache {
   const parts = { trust: undefined, targets: new Targets([]), counters: new ClientCounters() };
-  return new Belief(election, parts);
+  return new LeaderCache(election, parts);
 }
 
 export interface Fixture extends AsyncDisposable {

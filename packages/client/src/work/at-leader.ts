@@ -5,8 +5,8 @@
  * a call never returns to an older leader.
  */
 import { isSameChange, withJson } from '@herald/core';
-import { shortfall } from '../leader/belief.ts';
-import type { KnownRecord } from '../leader/belief.ts';
+import { unmetRequirement } from '../leader/leader-cache.ts';
+import type { KnownRecord } from '../leader/leader-cache.ts';
 import type { PendingCall } from '../call/call.ts';
 import { sleep } from '../base/clock.ts';
 import { confirm } from './confirm.ts';
@@ -31,7 +31,7 @@ export async function atLeader<Result>(
   first: KnownRecord | undefined,
   act: (leader: LeaderResult, known: KnownRecord) => TryEnd<Result> | Promise<TryEnd<Result>>,
 ): Promise<Result> {
-  const { belief, monitor, parts } = followed;
+  const { cache, monitor, parts } = followed;
   const policy = new RetryPolicy(parts.delays, parts.random, call.log);
   let known = first ?? (await monitor.wait(call));
   while (known !== undefined && call.endReason === undefined) {
@@ -41,8 +41,8 @@ export async function atLeader<Result>(
       end = confirmed;
     } else {
       const leader = resultOf(followed, call, confirmed);
-      if (leader !== undefined && belief.known !== undefined) {
-        known = belief.known;
+      if (leader !== undefined && cache.known !== undefined) {
+        known = cache.known;
         end = await act(call.reportLeader(leader), known);
       }
     }
@@ -53,7 +53,7 @@ export async function atLeader<Result>(
     const next = policy.next(end, isOvertaken());
     if (next.kind === 'follow') {
       parts.counters.redirects++;
-      known = belief.known;
+      known = cache.known;
       continue;
     }
     // The node that named this leader may be behind, or may be lying.
@@ -70,7 +70,7 @@ export async function atLeader<Result>(
  * has changed.
  */
 async function untilDue(
-  { belief, parts }: Followed,
+  { cache, parts }: Followed,
   call: PendingCall,
   delayMs: number,
   isOver: () => boolean,
@@ -79,19 +79,19 @@ async function untilDue(
   const end = (): void => {
     abort(waiting);
   };
-  const cleanups = [call.onEnd(end), belief.onChange(() => isOver() && end())];
+  const cleanups = [call.onEnd(end), cache.onChange(() => isOver() && end())];
   await sleep(parts.clock, delayMs, waiting.signal);
   for (const cleanUp of cleanups) cleanUp();
 }
 
 /** The error for a call that ended without a result. */
 export function failedCall(
-  { belief, name, parts }: Followed,
+  { cache, name, parts }: Followed,
   call: PendingCall,
   question = `the leader of ${name}`,
 ): HeraldClientError {
   const nowMs = parts.clock.nowMs();
-  const { known, refusal } = belief;
+  const { known, refusal } = cache;
   const { optionNames } = parts;
   return failureOf({ election: name, question, call, known, refusal, nowMs, optionNames });
 }
@@ -104,13 +104,13 @@ export function failedCall(
  *   call then continues.
  */
 function resultOf(
-  { belief, parts }: Followed,
+  { cache, parts }: Followed,
   call: PendingCall,
   confirmed: Confirmed | undefined,
 ): LeaderResult | undefined {
-  const { known } = belief;
+  const { known } = cache;
   const nowMs = parts.clock.nowMs();
-  if (known === undefined || shortfall(known, call.requirement, nowMs) !== undefined)
+  if (known === undefined || unmetRequirement(known, call.requirement, nowMs) !== undefined)
     return undefined;
   const { attempts, redirects, retries } = call.log;
   // The attempts are copied, so that later ones do not appear in this result.
@@ -131,12 +131,15 @@ function resultOf(
  * may name another leader, or the same leader after a further change.
  */
 function knowsLaterChange(
-  { belief, parts }: Followed,
+  { cache, parts }: Followed,
   call: PendingCall,
   tried: KnownRecord,
 ): boolean {
-  const { known } = belief;
-  if (known === undefined || shortfall(known, call.requirement, parts.clock.nowMs()) !== undefined)
+  const { known } = cache;
+  if (
+    known === undefined ||
+    unmetRequirement(known, call.requirement, parts.clock.nowMs()) !== undefined
+  )
     return false;
   return !isSameChange(known.sealed.record.version, tried.sealed.record.version);
 }

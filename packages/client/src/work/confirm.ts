@@ -10,8 +10,8 @@ import { unansweredListing } from '../base/attempts.ts';
 import { abort } from '../base/on-abort.ts';
 import { retry } from '../call/retry-policy.ts';
 import type { Retry } from '../call/retry-policy.ts';
-import { shortfall, transitMs, untrustedDetails } from '../leader/belief.ts';
-import type { KnownRecord } from '../leader/belief.ts';
+import { unmetRequirement, transitMs, untrustedDetails } from '../leader/leader-cache.ts';
+import type { KnownRecord } from '../leader/leader-cache.ts';
 import { ask } from '../call/question.ts';
 import type { PendingCall } from '../call/call.ts';
 import { HeraldClientError } from '../errors.ts';
@@ -31,8 +31,8 @@ export async function confirm(
   call: PendingCall,
   known: KnownRecord,
 ): Promise<Confirmed | Retry> {
-  const { belief, hints, name: election, parts } = followed;
-  const { clock, counters, lists, pace, transport, trust } = parts;
+  const { cache, hints, name: election, parts } = followed;
+  const { clock, counters, lists, adaptiveDelays, transport, trust } = parts;
   const { record } = known.sealed;
   const elector = record.kind === 'leader' ? record.leader.electorAddress : undefined;
   if (elector === undefined) throw foreignLeader(known, call);
@@ -48,11 +48,11 @@ export async function confirm(
   }
   counters.confirms++;
   const version = { ...record.version, renewal: 0 };
-  using wanted = untilSucceeded(followed, call, known);
+  using wanted = untilSuccessorKnown(followed, call, known);
   const end = await ask({
     ...facts,
     clock,
-    timeoutMs: pace.attemptTimeoutMs(call.log),
+    timeoutMs: adaptiveDelays.attemptTimeoutMs(call.log),
     signal: wanted.signal,
     log: call.log,
     ask: async (sent) => {
@@ -74,15 +74,15 @@ export async function confirm(
   if (carried !== undefined) {
     const source = { endpoint, nodeId: answer.electorId, via: 'confirm' } as const;
     const receivedAtMs = clock.nowMs();
-    belief.observe({ carried, receivedAtMs, transitMs: transitMs(roundTripMs, 0), source });
+    cache.observe({ carried, receivedAtMs, transitMs: transitMs(roundTripMs, 0), source });
   }
   const best = carried?.sealed.record.version;
   const epoch = answer.best.status === 'current' ? best?.epoch : undefined;
   if (announcesHandOver({ epoch, retryAfterMs: answer.retryAfterMs }, version.epoch))
     call.limit.onHandOver(clock.nowMs());
-  const newest = belief.known ?? known;
+  const newest = cache.known ?? known;
   const isAboutNewest = best !== undefined && isSameChange(best, newest.sealed.record.version);
-  const isEnough = shortfall(newest, call.requirement, clock.nowMs()) === undefined;
+  const isEnough = unmetRequirement(newest, call.requirement, clock.nowMs()) === undefined;
   const leadingForMs = answer.leadingForMs - roundTripMs;
   return answer.leading && isAboutNewest && isEnough && leadingForMs > 0
     ? { kind: 'confirmed', known: newest, leadingForMs }
@@ -90,8 +90,8 @@ export async function confirm(
 }
 
 /** P5.10: aborts when the call ends, or when a later leader is known, because a lost elector would never answer. */
-function untilSucceeded(
-  { belief }: Followed,
+function untilSuccessorKnown(
+  { cache }: Followed,
   call: PendingCall,
   { sealed }: KnownRecord,
 ): Disposable & { readonly signal: AbortSignal } {
@@ -99,8 +99,8 @@ function untilSucceeded(
   const { epoch, lineage } = sealed.record.version;
   const cleanups = [
     call.onEnd(() => abort(controller)),
-    belief.onChange(() => {
-      const record = belief.known?.sealed.record;
+    cache.onChange(() => {
+      const record = cache.known?.sealed.record;
       if (record?.kind !== 'leader') return;
       if (record.version.epoch !== epoch || record.version.lineage !== lineage) abort(controller);
     }),

@@ -1,6 +1,6 @@
 /** What a call needs of its client and its election. */
 import type { ElectionName } from '@herald/core';
-import type { Belief, KnownRecord } from '../leader/belief.ts';
+import type { LeaderCache, KnownRecord } from '../leader/leader-cache.ts';
 import type { OptionNames } from '../errors.ts';
 import type { HttpOptions } from '../options/http-options.ts';
 import type { Monitor } from '../discovery/monitor.ts';
@@ -22,12 +22,12 @@ export interface ClientParts extends DiscoveryParts {
 export interface Followed {
   readonly name: ElectionName;
   readonly parts: ClientParts;
-  readonly belief: Belief;
+  readonly cache: LeaderCache;
   readonly monitor: Monitor;
   readonly hints: Hints;
 }
 
-/** What earlier calls have found out. None of it is signed, so it is not part of the `Belief`. */
+/** What earlier calls have found out. None of it is signed, so it is not part of the `LeaderCache`. */
 export interface Hints {
   /** The record whose leader has refused work and named a later epoch. */
   disowned?: KnownRecord | undefined;

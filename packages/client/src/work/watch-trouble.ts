@@ -3,12 +3,12 @@
  * look like a quiet cluster. This file reads the monitor's attempts, and sends no requests of its own.
  */
 import { failedCall } from './at-leader.ts';
-import { anyLeader, shortfall } from '../leader/belief.ts';
+import { anyLeader, unmetRequirement } from '../leader/leader-cache.ts';
 import { PendingCall } from '../call/call.ts';
 import type { CancelTimer } from '../base/clock.ts';
 import { warn } from '../base/warn.ts';
 import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
-import { harmless } from '../hooks.ts';
+import { safeHook } from '../hooks.ts';
 import type { Followed } from './followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
 
@@ -23,19 +23,20 @@ export function reportTrouble(
   followed: Followed,
   onTrouble: (error: HeraldClientError) => void,
 ): CancelTimer {
-  const { belief, parts } = followed;
+  const { cache, parts } = followed;
   const reported = new Set<ClientErrorCode | 'set-back'>();
   let wasLeaderless = false;
   let cancel: CancelTimer;
   const check = (): void => {
     cancel = parts.clock.startTimer(patienceMs, check);
-    const isLeaderless = shortfall(belief.known, anyLeader, parts.clock.nowMs()) !== undefined;
+    const isLeaderless =
+      unmetRequirement(cache.known, anyLeader, parts.clock.nowMs()) !== undefined;
     const error = isLeaderless && wasLeaderless ? troubleOf(followed) : undefined;
     wasLeaderless = isLeaderless;
     if (!isLeaderless) reported.clear();
     if (error === undefined) return;
-    const isSetBack = belief.refusal?.kind === 'set-back';
-    if (!reported.has(error.code)) harmless('onTrouble', onTrouble)(error);
+    const isSetBack = cache.refusal?.kind === 'set-back';
+    if (!reported.has(error.code)) safeHook('onTrouble', onTrouble)(error);
     else if (isSetBack && !reported.has('set-back')) warnOf(error);
     reported.add(error.code);
     if (isSetBack) reported.add('set-back');
@@ -51,7 +52,7 @@ const warnedOf = new WeakSet<Followed>();
 /** For a program without `onTrouble`: one warning for each election, if a watch begins with nothing to yield. */
 export function warnOfSilence(followed: Followed): CancelTimer {
   return followed.parts.clock.startTimer(patienceMs, () => {
-    if (followed.belief.known !== undefined || warnedOf.has(followed)) return;
+    if (followed.cache.known !== undefined || warnedOf.has(followed)) return;
     warnedOf.add(followed);
     warnOf(troubleOf(followed));
   });

@@ -13,7 +13,7 @@ import type { Address } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
 import { retry } from '../call/retry-policy.ts';
 import type { TryEnd } from '../call/retry-policy.ts';
-import type { KnownRecord } from '../leader/belief.ts';
+import type { KnownRecord } from '../leader/leader-cache.ts';
 import { unansweredListing } from '../base/attempts.ts';
 import type { AttemptOutcome } from '../base/attempts.ts';
 import type { PendingCall } from '../call/call.ts';
@@ -149,7 +149,7 @@ export async function runAt<T>(
 }
 
 /** A leader that has crashed has no successor before its lease ends, however long that is. */
-function leaseEndMs({ belief: { known }, parts }: Followed): number {
+function leaseEndMs({ cache: { known }, parts }: Followed): number {
   const nowMs = parts.clock.nowMs();
   return nowMs + (known === undefined ? 0 : validForMs(known, nowMs));
 }
@@ -213,14 +213,14 @@ export interface HeardRecord {
 
 /** Adopts the record of a refusal, if it is newer than the known one. */
 export function observeRefusal(
-  { belief, name, parts }: Followed,
+  { cache, name, parts }: Followed,
   { carried, endpoint }: Pick<HeardRecord, 'carried' | 'endpoint'>,
   transitMs: number,
 ): void {
   const { record } = carried.sealed;
   if (record.election !== name) return;
   const source = { endpoint, nodeId: record.issuer, via: 'refusal' } as const;
-  belief.observe({ carried, receivedAtMs: parts.clock.nowMs(), transitMs, source });
+  cache.observe({ carried, receivedAtMs: parts.clock.nowMs(), transitMs, source });
 }
 
 /** The elector of a leader that gets no work until a member has confirmed that elector. */
@@ -253,12 +253,12 @@ async function awaitListing(
  * and a request that meets the closing connection cannot be repeated. A watch would report the successor long before.
  */
 function isLeaving(
-  { belief, hints, monitor }: Followed,
+  { cache, hints, monitor }: Followed,
   call: PendingCall,
   leader: LeaderResult,
 ): boolean {
   const { address: endpoint, status } = leader;
-  if (hints.disowned !== belief.known || monitor.seesRenewals || status !== 'current') return false;
+  if (hints.disowned !== cache.known || monitor.seesRenewals || status !== 'current') return false;
   const detail = 'not sent, because this leader has named a later epoch';
   call.log.add({ endpoint, what: 'work', durationMs: 0, outcome: 'not-leading', detail });
   return true;
@@ -342,18 +342,18 @@ class WorkRun implements OwnWorkContext, Disposable {
   #reason: unknown;
 
   constructor(followed: Followed, call: PendingCall, known: KnownRecord, rules: WorkRules) {
-    const { belief, monitor, name, parts } = followed;
+    const { cache, monitor, name, parts } = followed;
     const { version } = known.sealed.record;
-    let { signs } = belief;
+    let { signs } = cache;
     this.attempt = ++call.work.runs;
     this.#followed = followed;
     this.#known = known;
     this.#cleanups = [
       monitor.keepFreshForWork(parts.clock.nowMs()),
-      belief.onChange(() => {
-        if (belief.known === undefined || this.isOver) return;
-        if (isSameLeadership(belief.known, version)) ({ signs } = belief);
-        const reason = endOfLeadership(name, belief, version);
+      cache.onChange(() => {
+        if (cache.known === undefined || this.isOver) return;
+        if (isSameLeadership(cache.known, version)) ({ signs } = cache);
+        const reason = endOfLeadership(name, cache, version);
         if (reason === undefined) return;
         this.isOver = true;
         const replacement = {
@@ -374,7 +374,7 @@ class WorkRun implements OwnWorkContext, Disposable {
     ];
     if (!rules.isLasting) return;
     call.beforeDeadline = () => {
-      const isLed = call.requirement.allowExpired || leaderlessMs(belief) < call.limit.ms;
+      const isLed = call.requirement.allowExpired || leaderlessMs(cache) < call.limit.ms;
       if (isLed) call.limit.restart(parts.clock.nowMs());
     };
     this.#cleanups.push(() => (call.beforeDeadline = undefined));
@@ -390,8 +390,8 @@ class WorkRun implements OwnWorkContext, Disposable {
   }
 
   get headers(): Readonly<Record<string, string>> {
-    const { belief, name } = this.#followed;
-    const { epoch, lineage } = (belief.known ?? this.#known).sealed.record.version;
+    const { cache, name } = this.#followed;
+    const { epoch, lineage } = (cache.known ?? this.#known).sealed.record.version;
     return {
       'herald-election': name,
       'herald-lineage': String(lineage),

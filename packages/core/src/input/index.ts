@@ -35,7 +35,7 @@ export {
   takeTexts,
   takeWholeNumber,
   takeDate,
-  takeFilledText,
-  takeYesNo,
+  takeNonEmptyText,
+  takeBoolean,
 } from './values.ts';
 export type { NumberRange, Take } from './values.ts';

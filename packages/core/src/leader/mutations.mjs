@@ -1,8 +1,8 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
-    file: 'gathering.ts',
-    tests: ['./gathering'],
+    file: 'renewal-batcher.ts',
+    tests: ['./renewal-batcher'],
     edits: [
       [
         'P4.3',

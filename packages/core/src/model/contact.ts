@@ -23,7 +23,7 @@ export interface CertifiedIdentity {
 /**
  * Rule P10.4: A member must have the id that its certificate names. Returns why it does not match, if it does not.
  */
-export function impostureOf(
+export function identityMismatch(
   certified: CertifiedIdentity | undefined,
   member: Contact,
 ): string | undefined {

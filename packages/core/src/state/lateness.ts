@@ -6,7 +6,7 @@
  */
 
 /** Lateness fluctuates, so the worst value within this window is used. */
-const worstOfMs = 2000;
+const windowMs = 2000;
 
 /**
  * A member counts as busy if it handles its inputs later than this. Timer jitter and garbage
@@ -31,7 +31,7 @@ export class Lateness {
     this.#lastMs = nowMs;
     if (isWake) this.#wakeDueMs = Infinity;
     const lateMs = Math.max(0, nowMs - dueMs);
-    if (lateMs >= this.#worstMs || nowMs - this.#worstAtMs > worstOfMs) {
+    if (lateMs >= this.#worstMs || nowMs - this.#worstAtMs > windowMs) {
       this.#worstMs = lateMs;
       this.#worstAtMs = nowMs;
     }
@@ -45,7 +45,7 @@ export class Lateness {
 
   /** The worst lateness of the last two seconds, in milliseconds. */
   ms(nowMs: number): number {
-    return nowMs - this.#worstAtMs > worstOfMs ? 0 : this.#worstMs;
+    return nowMs - this.#worstAtMs > windowMs ? 0 : this.#worstMs;
   }
 
   /** Whether this member is too busy to distinguish the slowness of others from its own. */

@@ -15,7 +15,7 @@ export const historyTitles = {
 export type HistoryRow = Readonly<Record<keyof typeof historyTitles, string>>;
 
 /** Times are in milliseconds since 1970. An absent fact is unknown. */
-interface Leadership {
+interface HistoryEntry {
   readonly lineage: number;
   readonly epoch: bigint | string;
   readonly leaderId?: string | undefined;
@@ -35,7 +35,7 @@ interface End {
  * @param openEnd Stands for the end of a leadership that has none.
  */
 export function historyRows(
-  leaderships: readonly Leadership[],
+  leaderships: readonly HistoryEntry[],
   openEnd: string,
 ): readonly HistoryRow[] {
   const hasLineages = leaderships.some(({ lineage }) => lineage > 0);

@@ -15,7 +15,7 @@ import type { ConditionCode, ConditionKind } from './table.ts';
 export type Activity = 'campaigning' | 'checking health' | 'running a job';
 
 /** What a part of the member has found. */
-export interface Finding {
+export interface ConditionReport {
   /** Leave the election's name out, so that elections with the same trouble share a line. */
   readonly text: string;
   readonly election?: ElectionName | undefined;
@@ -45,7 +45,7 @@ export interface ConditionsOptions {
   readonly warn?: Warn | undefined;
 }
 
-interface Entry extends Finding {
+interface Entry extends ConditionReport {
   readonly code: ConditionCode;
   readonly sinceMs: number;
 }
@@ -76,7 +76,7 @@ export class Conditions implements Disposable {
    *
    * @returns whether its line in the log is due, for a caller that writes the line itself
    */
-  set(code: ConditionCode, finding: Finding): boolean {
+  set(code: ConditionCode, finding: ConditionReport): boolean {
     const { activity = code, election } = finding;
     const source: Source = this.#sources.get(activity) ?? { entries: new Map(), logged: new Map() };
     this.#sources.set(activity, source);
@@ -108,7 +108,7 @@ export class Conditions implements Disposable {
   }
 
   /** One present condition. Unlike `list`, this runs no checks. */
-  find(what: ConditionCode | Activity, election?: ElectionName): Finding | undefined {
+  find(what: ConditionCode | Activity, election?: ElectionName): ConditionReport | undefined {
     const entry = this.#sources.get(what)?.entries.get(election);
     return entry?.isExcused?.() === true ? undefined : entry;
   }

@@ -3,7 +3,7 @@
  * text must be requested explicitly.
  */
 import { isUint8Array } from 'node:util/types';
-import { ifGiven, takeObject, takeText, takeYesNo } from '@herald/core';
+import { ifGiven, takeObject, takeText, takeBoolean } from '@herald/core';
 import { WireError, within } from '../errors.ts';
 import { textIn } from '../pem.ts';
 import { createRecordSigner } from '../signing/record-signer.ts';
@@ -65,7 +65,7 @@ export function openCredentials(options: CredentialOptions, needs: Needs): Crede
   const keys = ifGiven(options.keys, 'keys', takeText);
   const single: Readonly<Record<string, unknown>> = { tls, trustedKeys, signingKey };
   const given = Object.keys(single).filter((name) => single[name] !== undefined);
-  if (takeYesNo(options.insecure, 'insecure')) {
+  if (takeBoolean(options.insecure, 'insecure')) {
     refuseBeside('insecure', keys === undefined ? given : ['keys', ...given]);
     return { ...plainText, ...nothingOpen };
   }

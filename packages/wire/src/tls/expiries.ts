@@ -26,12 +26,12 @@ export function isBundle(authorities: readonly unknown[]): boolean {
   return authorities.length > ownAuthoritiesMax;
 }
 
-type Life = Omit<CertificateExpiry, 'file'>;
+type Validity = Omit<CertificateExpiry, 'file'>;
 
 /** Both lists are ordered by expiry. */
 interface Parsed extends Pick<EtcdMaterial, 'ca' | 'cert'> {
-  readonly chain: readonly Life[];
-  readonly authorities: readonly { readonly life: Life; readonly isAnchor: boolean }[];
+  readonly chain: readonly Validity[];
+  readonly authorities: readonly { readonly validity: Validity; readonly isAnchor: boolean }[];
 }
 
 /** Parsing a bundle blocks the thread for a tenth of a second, and expiries are asked for each second. */
@@ -43,9 +43,11 @@ export function expiriesOf(
   nowMs = wallClock(),
 ): readonly CertificateExpiry[] {
   const [members, forEtcd] = [parsed(tls?.material ?? {}), parsed(etcd)];
-  const firstAuthority = ({ authorities }: Parsed): Life | undefined => {
-    const inUse = authorities.find(({ isAnchor, life }) => isAnchor || life.expiresAtMs > nowMs);
-    return (inUse ?? authorities.at(-1))?.life;
+  const firstAuthority = ({ authorities }: Parsed): Validity | undefined => {
+    const inUse = authorities.find(
+      ({ isAnchor, validity }) => isAnchor || validity.expiresAtMs > nowMs,
+    );
+    return (inUse ?? authorities.at(-1))?.validity;
   };
   const files = [
     ['cert', members.chain[0]],
@@ -53,8 +55,8 @@ export function expiriesOf(
     ['etcd-cert', forEtcd.chain[0]],
     ['etcd-ca', firstAuthority(forEtcd), isBundle(forEtcd.authorities)],
   ] as const;
-  return files.flatMap(([file, life, isInBundle]) =>
-    life === undefined ? [] : { file, ...life, ...(isInBundle === true && { isInBundle }) },
+  return files.flatMap(([file, validity, isInBundle]) =>
+    validity === undefined ? [] : { file, ...validity, ...(isInBundle === true && { isInBundle }) },
   );
 }
 
@@ -82,12 +84,15 @@ function parse({ ca, cert }: EtcdMaterial): Parsed {
   return {
     ...(ca !== undefined && { ca }),
     ...(cert !== undefined && { cert }),
-    chain: chain.toSorted(byExpiry).map(lifeOf),
-    authorities: authorities.map((each) => ({ life: lifeOf(each), isAnchor: each === anchor })),
+    chain: chain.toSorted(byExpiry).map(validityOf),
+    authorities: authorities.map((each) => ({
+      validity: validityOf(each),
+      isAnchor: each === anchor,
+    })),
   };
 }
 
-function lifeOf(certificate: X509Certificate): Life {
+function validityOf(certificate: X509Certificate): Validity {
   return {
     subject: subjectOf(certificate),
     expiresAtMs: expiryOf(certificate),

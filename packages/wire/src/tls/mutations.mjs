@@ -25,7 +25,7 @@ export const lists = [
       [
         'P10.5',
         "the text 'false' turns plain text on",
-        "takeYesNo(options.insecure, 'insecure')",
+        "takeBoolean(options.insecure, 'insecure')",
         'options.insecure',
       ],
     ],

@@ -17,7 +17,7 @@ import {
   memberFactsIn,
 } from './peer-identity.ts';
 import type { PeerIdentity } from './peer-identity.ts';
-import { tlsTroubleIn } from './tls-trouble.ts';
+import { tlsFailureOf } from './tls-failure.ts';
 
 const name = fc.stringMatching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,40}$/);
 const identity: fc.Arbitrary<PeerIdentity> = fc
@@ -164,14 +164,14 @@ describe('the explanation of a failed TLS handshake', () => {
     ],
   ] as const) {
     it(text.slice(0, 60), () => {
-      const trouble = tlsTroubleIn(text);
+      const trouble = tlsFailureOf(text);
       assert.match(trouble?.explanation ?? '', pattern);
       assert.equal(trouble?.isAnswered, isAnswered);
     });
   }
 
   it('is absent for a connection that was refused or broke later', () => {
-    assert.equal(tlsTroubleIn('connect ECONNREFUSED 127.0.0.1:1'), undefined);
-    assert.equal(tlsTroubleIn('read ECONNRESET'), undefined);
+    assert.equal(tlsFailureOf('connect ECONNREFUSED 127.0.0.1:1'), undefined);
+    assert.equal(tlsFailureOf('read ECONNRESET'), undefined);
   });
 });

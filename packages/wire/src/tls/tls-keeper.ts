@@ -12,7 +12,7 @@ import { formatPeerIdentity, readIdentity, identityRefusalOf } from './peer-iden
 import type { PeerIdentity, PeerRole } from './peer-identity.ts';
 import { checkTlsMaterial, wallClock } from './tls-material.ts';
 import type { CheckedMaterial, TlsMaterial, WallClock } from './tls-material.ts';
-import { refusedPeerMark } from './tls-trouble.ts';
+import { refusedPeerMark } from './tls-failure.ts';
 
 /** The intended peer of a channel: any member, or a leader's elector. */
 export type ChannelPurpose = 'member' | 'elector';

@@ -12,7 +12,7 @@ import type { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import { describeCause } from '../term/cause.ts';
 import { Term } from '../term/term.ts';
-import { Changes, Turns } from '../time/wait.ts';
+import { Changes, SerialQueue } from '../time/wait.ts';
 import { candidateKey, formatProposal, readProposal, toLeader } from './candidate.ts';
 import type { Profile } from './candidate.ts';
 import type { ElectorContext } from './context.ts';
@@ -60,7 +60,7 @@ export class Campaign {
   #stored = { value: '', revision: 0n };
   /** The leader's id, addresses and metadata, as published under the ticket's current version. */
   #named: Leader;
-  readonly #writes = new Turns();
+  readonly #writes = new SerialQueue();
   #isRepairing = false;
   /** An ended ticket is kept until its key has been released, or etcd has failed to answer. */
   #ticket: Ticket | undefined;
@@ -230,9 +230,9 @@ export class Campaign {
 
   /** When this campaign next needs a key; Infinity if it has one or may not be a candidate. */
   get nextTicketAtMs(): number {
-    const mayStand = this.#isHealthy && !this.#closing.signal.aborted;
+    const mayCampaign = this.#isHealthy && !this.#closing.signal.aborted;
     const hasKey = this.#ticket !== undefined && this.#ticket.phase !== 'entering';
-    return mayStand && !hasKey ? this.#standAtMs : Infinity;
+    return mayCampaign && !hasKey ? this.#standAtMs : Infinity;
   }
 
   /**

@@ -119,7 +119,7 @@ export class ControlLoop implements LoopHandle {
         if (reconciler === undefined) return;
         this.#vouching.hear(held);
         if (!isChange) return;
-        reconciler.endIfSucceeded();
+        reconciler.endIfSuccessorLeads();
         // The next read of etcd has to confirm the change that this record reports.
         this.#due.add(reconciler.election);
       },
@@ -236,7 +236,7 @@ export class ControlLoop implements LoopHandle {
     }
     const nowMs = this.#context.clock.nowMs();
     const isCreated = await this.#keeper.stand(() =>
-      this.#mayStand ? this.#all.filter((each) => this.#standAtMs(each) <= nowMs) : [],
+      this.#mayCampaign ? this.#all.filter((each) => this.#standAtMs(each) <= nowMs) : [],
     );
     if (isCreated) this.#timer.request();
   }
@@ -359,7 +359,7 @@ export class ControlLoop implements LoopHandle {
   #workAtMs(): number {
     const nowMs = this.#context.clock.nowMs();
     if (this.#all.some(({ isLeaving }) => isLeaving)) return nowMs;
-    const standAtMs = earliest(this.#mayStand ? this.#all : [], (each) => this.#standAtMs(each));
+    const standAtMs = earliest(this.#mayCampaign ? this.#all : [], (each) => this.#standAtMs(each));
     return Math.min(standAtMs, nowMs + (this.#keeper.releaseInMs ?? Infinity));
   }
 
@@ -427,7 +427,7 @@ export class ControlLoop implements LoopHandle {
     }
   }
 
-  get #mayStand(): boolean {
+  get #mayCampaign(): boolean {
     const { lineageTracker, pauseKey } = this.#context;
     if (pauseKey.isSet || lineageTracker.refusal !== undefined) return false;
     return this.#membership.refusal === undefined;

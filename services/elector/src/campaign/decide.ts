@@ -29,7 +29,7 @@ import type {
   Version,
 } from '@herald/core';
 import { pace } from '../config.ts';
-import type { EtcdKey, LeaseLife } from '../etcd/etcd.ts';
+import type { EtcdKey, LeaseTimeToLive } from '../etcd/etcd.ts';
 import type { Proposal } from './candidate.ts';
 import type { CandidateKey, ElectionKeys } from './election-cache.ts';
 
@@ -227,7 +227,7 @@ export function planVouch(
  */
 export function vouchedForMs(
   { kind }: Proposal,
-  { remainingMs, ttlMs }: LeaseLife,
+  { remainingMs, ttlMs }: LeaseTimeToLive,
   termAgeMs: number,
 ): number {
   const isRenewed = termAgeMs + remainingMs >= 2 * ttlMs;

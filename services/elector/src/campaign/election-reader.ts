@@ -10,7 +10,7 @@ import type { ElectionName, HeldRecord } from '@herald/core';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
-import type { EtcdKey, KeyHead, KeysRead, LeaseLife } from '../etcd/etcd.ts';
+import type { EtcdKey, KeyHead, KeysRead, LeaseTimeToLive } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import type { KeyChange } from '../etcd/watch.ts';
 import { Changes, isAborted } from '../time/wait.ts';
@@ -53,7 +53,7 @@ export interface ElectionChange {
  * The remaining time of a lease. Like a leader's deadline, it counts from the request, because the
  * answer may have been delayed.
  */
-export interface DatedLife extends LeaseLife {
+export interface DatedTimeToLive extends LeaseTimeToLive {
   readonly askedAtMs: number;
   readonly termAgeMs: number;
 }
@@ -79,7 +79,7 @@ export class ElectionReader {
   readonly #searchBackoff: Backoff;
   /** Elections whose keys have changed since the last read that was returned. */
   #changed = new Set<ElectionName>();
-  readonly #lives = new Map<bigint, Promise<DatedLife>>();
+  readonly #timeToLiveReads = new Map<bigint, Promise<DatedTimeToLive>>();
   /** etcd's raft term, and the time at which a read first showed that term. */
   #term = { raftTerm: '', sinceMs: 0 };
 
@@ -230,19 +230,24 @@ export class ElectionReader {
    *
    * @throws ElectorError
    */
-  lifeOf(leaseId: bigint): Promise<DatedLife> {
+  timeToLiveOf(leaseId: bigint): Promise<DatedTimeToLive> {
     const asking =
-      this.#lives.get(leaseId) ?? this.#askLife(leaseId).finally(() => this.#lives.delete(leaseId));
-    this.#lives.set(leaseId, asking);
+      this.#timeToLiveReads.get(leaseId) ??
+      this.#readTimeToLive(leaseId).finally(() => this.#timeToLiveReads.delete(leaseId));
+    this.#timeToLiveReads.set(leaseId, asking);
     return asking;
   }
 
-  async #askLife(leaseId: bigint): Promise<DatedLife> {
+  async #readTimeToLive(leaseId: bigint): Promise<DatedTimeToLive> {
     const { clock, etcd } = this.#context;
     const askedAtMs = clock.nowMs();
-    const life = await etcd.life(leaseId);
+    const timeToLive = await etcd.timeToLive(leaseId);
     const { raftTerm, sinceMs } = this.#term;
-    return { ...life, askedAtMs, termAgeMs: life.raftTerm === raftTerm ? askedAtMs - sinceMs : 0 };
+    return {
+      ...timeToLive,
+      askedAtMs,
+      termAgeMs: timeToLive.raftTerm === raftTerm ? askedAtMs - sinceMs : 0,
+    };
   }
 
   /**

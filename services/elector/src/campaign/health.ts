@@ -8,7 +8,7 @@ import type { ElectionName } from '@herald/core';
 import type { Conditions } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import { describeTrouble, ElectorError } from '../errors.ts';
+import { oneLineMessage, ElectorError } from '../errors.ts';
 import type { Trouble } from '../report/trouble.ts';
 import { afterCheck, kinds, unchecked } from './after-check.ts';
 import type { CheckResult, FailedCheck, Health } from './after-check.ts';
@@ -244,7 +244,7 @@ async function ask(
     }
     return answer ? undefined : failedCheck('failure', 'returned false');
   } catch (error) {
-    const trouble = describeTrouble(error);
+    const trouble = oneLineMessage(error);
     const kind = signal.aborted ? 'timeout' : kindOf(error);
     return { ...failedCheck(kind, `failed: ${trouble}`, trouble), isMistake: isMistake(error) };
   }

@@ -8,7 +8,7 @@
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
-import { describeTrouble, isElectorError } from '../errors.ts';
+import { oneLineMessage, isElectorError } from '../errors.ts';
 import type { ElectorError } from '../errors.ts';
 import { readable } from '../etcd/bytes.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
@@ -203,7 +203,7 @@ export class LeaseKeeper {
       this.#retryAtMs.set(campaign, clock.nowMs() + pauseMs);
       return;
     }
-    const trouble = describeTrouble(outcome);
+    const trouble = oneLineMessage(outcome);
     if (!this.#refusals.has(election)) {
       logger.warn({ election, trouble }, "etcd refuses this elector's key in an election");
     }

@@ -95,7 +95,12 @@ export const lists = [
         'if (campaign !== undefined) this.#keeper.withdraw(campaign);',
         '',
       ],
-      ['P1.11', 'a successor that gossip names is ignored', 'reconciler.endIfSucceeded();', ''],
+      [
+        'P1.11',
+        'a successor that gossip names is ignored',
+        'reconciler.endIfSuccessorLeads();',
+        '',
+      ],
       [
         'P1.11',
         'a lease that etcd has lost is kept',
@@ -202,8 +207,8 @@ export const lists = [
       [
         'P4.3',
         'a vouched validity counts from the reply',
-        '...life, askedAtMs,',
-        '...life, askedAtMs: clock.nowMs(),',
+        '...timeToLive, askedAtMs,',
+        '...timeToLive, askedAtMs: clock.nowMs(),',
       ],
     ],
   },
@@ -280,7 +285,7 @@ export const lists = [
       [
         'P1.11',
         'a candidate begins to lead although its successor is known',
-        ' && !this.#isSucceeded();',
+        ' && !this.#hasSuccessor();',
         ';',
       ],
     ],

@@ -5,10 +5,10 @@
  */
 import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import { describeTrouble, ElectorError } from '../errors.ts';
+import { oneLineMessage, ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import type { LineageTracker } from '../lineage/index.ts';
-import { Turns } from '../time/wait.ts';
+import { SerialQueue } from '../time/wait.ts';
 
 export interface PauseKeyOptions {
   /** The prefix of all of the cluster's keys in etcd. */
@@ -22,7 +22,7 @@ export interface PauseKeyOptions {
 export class PauseKey {
   readonly #options: PauseKeyOptions;
   readonly #key: string;
-  readonly #writes = new Turns();
+  readonly #writes = new SerialQueue();
   #isSet = false;
 
   constructor(options: PauseKeyOptions) {
@@ -59,7 +59,7 @@ export class PauseKey {
       if (isSet) await etcd.create({ key: this.#key, value: 'paused', leaseId: 0n }, mark);
       else await etcd.remove(this.#key, mark);
     } catch (error) {
-      const message = `nothing was changed; retry when etcd is reachable: ${describeTrouble(error)}`;
+      const message = `nothing was changed; retry when etcd is reachable: ${oneLineMessage(error)}`;
       throw new ElectorError('PAUSE_REFUSED', message, { cause: error });
     }
     this.#update(isSet, by);

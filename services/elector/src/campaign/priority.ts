@@ -8,7 +8,7 @@ import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import { describeTrouble, isElectorError } from '../errors.ts';
+import { oneLineMessage, isElectorError } from '../errors.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 /**
@@ -79,7 +79,7 @@ export async function handOverToPreferred(
         // round tries again.
         await handOver(favourite).catch((error: unknown) => {
           const level = isElectorError(error) ? 'debug' : 'error';
-          logger[level]({ favourite, reason: describeTrouble(error) }, 'not handed over yet');
+          logger[level]({ favourite, reason: oneLineMessage(error) }, 'not handed over yet');
         });
       }
       await clock.sleep(pace.preferIntervalMs(delayMs), signal);

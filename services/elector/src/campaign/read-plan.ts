@@ -6,7 +6,7 @@
  */
 import type { ElectionName } from '@herald/core';
 import { electorLimits } from '../config.ts';
-import { describeTrouble } from '../errors.ts';
+import { oneLineMessage } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { KeyRange } from '../etcd/watch.ts';
 import { candidatesPrefix } from './candidate.ts';
@@ -53,7 +53,7 @@ export async function findPlan(
       return undefined;
     } catch (error) {
       if (!isRefusedForKeys(error)) throw error;
-      return describeTrouble(error);
+      return oneLineMessage(error);
     }
   };
   const setAside = new Map<ElectionName, string>();

@@ -8,7 +8,7 @@ import type { LoopContext } from './context.ts';
 import { decide, hasSuccessor, planVouch, silentInMs, versionOf, vouchedForMs } from './decide.ts';
 import type { ElectionView, LeaderRead, Situation, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
-import type { DatedLife, ElectionReader, ElectionsRead } from './election-reader.ts';
+import type { DatedTimeToLive, ElectionReader, ElectionsRead } from './election-reader.ts';
 import type { Vouching } from './vouching.ts';
 
 export class Reconciler {
@@ -87,7 +87,7 @@ export class Reconciler {
   /** Whether the read has granted a leadership that has not begun. */
   get isAboutToLead(): boolean {
     const isWaiting = this.#campaign.ticket?.phase === 'waiting';
-    return isWaiting && this.#steps.some((step) => step.do === 'lead') && !this.#isSucceeded();
+    return isWaiting && this.#steps.some((step) => step.do === 'lead') && !this.#hasSuccessor();
   }
 
   /** Begins that leadership, and leaves its record to `announce`. */
@@ -130,11 +130,11 @@ export class Reconciler {
    * Ends the leadership at once if the member knows a successor, because etcd has then elected
    * another candidate.
    */
-  endIfSucceeded(): void {
-    if (this.#isSucceeded()) this.#campaign.ticket?.end('succeeded');
+  endIfSuccessorLeads(): void {
+    if (this.#hasSuccessor()) this.#campaign.ticket?.end('succeeded');
   }
 
-  #isSucceeded(): boolean {
+  #hasSuccessor(): boolean {
     const { ticket } = this.#campaign;
     const version = this.#context.gossip.held(this.election)?.sealed.record.version;
     if (ticket === undefined || ticket.epoch === 0n || version === undefined) return false;
@@ -145,7 +145,7 @@ export class Reconciler {
    * Publishes a record on behalf of a silent leader, if the leader's lease proves that it still
    * leads.
    */
-  vouch(leader: CandidateKey, life: DatedLife): void {
+  vouch(leader: CandidateKey, timeToLive: DatedTimeToLive): void {
     if (this.#view === undefined || this.#read === undefined) return;
     // The leader's own record may have arrived meanwhile, in this election or in another.
     const nowMs = this.#context.clock.nowMs();
@@ -155,8 +155,8 @@ export class Reconciler {
       mayVouch: undefined,
     });
     if (!mayVouch || silentInMs(this.#situation(this.#view)) > 0) return;
-    const ageMs = nowMs - life.askedAtMs;
-    const validityMs = vouchedForMs(leader.proposal, life, life.termAgeMs) - ageMs;
+    const ageMs = nowMs - timeToLive.askedAtMs;
+    const validityMs = vouchedForMs(leader.proposal, timeToLive, timeToLive.termAgeMs) - ageMs;
     const [first] = this.#campaign.candidates;
     if (validityMs < 1 || first?.createRevision !== leader.createRevision) return;
     const version = versionOf(this.#view, leader);

@@ -5,7 +5,7 @@
  * the cause: the process was blocked, or etcd was slow or unreachable, or both.
  */
 import { LogThrottle } from '@herald/member';
-import { describeTrouble, isElectorError } from '../errors.ts';
+import { oneLineMessage, isElectorError } from '../errors.ts';
 import { isUnreachable } from '../etcd/etcd-errors.ts';
 import type { Cause } from '../term/cause.ts';
 import type { Lease } from '../term/lease.ts';
@@ -64,7 +64,7 @@ export class RenewalReport {
     const failure =
       this.#error === undefined
         ? `a renewal got no answer for ${unansweredMs} ms`
-        : `a renewal failed (${describeTrouble(this.#error)})`;
+        : `a renewal failed (${oneLineMessage(this.#error)})`;
     const also = isBlocked ? `; also, the process stalled ${stall}` : '';
     return { code: this.#isRefused ? 'etcd-refused' : 'etcd-unreachable', detail: failure + also };
   }
@@ -142,7 +142,7 @@ export class RenewalReport {
   #describeEtcd(unansweredMs: number, isAnswered = false): string {
     if (this.#error !== undefined) {
       const what = this.#isRefused ? 'refused' : 'was unreachable';
-      return `etcd ${what} (${describeTrouble(this.#error)})`;
+      return `etcd ${what} (${oneLineMessage(this.#error)})`;
     }
     return isAnswered
       ? `etcd was slow: its last answer took ${unansweredMs} ms`

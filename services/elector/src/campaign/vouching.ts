@@ -7,11 +7,11 @@ import type { HeldRecord, NodeId } from '@herald/core';
 import { pace } from '../config.ts';
 import type { LoopContext } from './context.ts';
 import type { CandidateKey } from './election-cache.ts';
-import type { DatedLife, ElectionReader } from './election-reader.ts';
+import type { DatedTimeToLive, ElectionReader } from './election-reader.ts';
 
 export interface SilentLeader {
   readonly leader: CandidateKey;
-  readonly reconciler: { vouch(leader: CandidateKey, life: DatedLife): void };
+  readonly reconciler: { vouch(leader: CandidateKey, timeToLive: DatedTimeToLive): void };
 }
 
 export class Vouching {
@@ -57,10 +57,10 @@ export class Vouching {
       ofLease.push(each);
     }
     return Array.from(byLease, async ([leaseId, ofLease]) => {
-      const life = await this.#reader.lifeOf(leaseId);
+      const timeToLive = await this.#reader.timeToLiveOf(leaseId);
       // P15: signing a thousand records in one turn can cost a slow standby its own lease.
       await this.#clock.inSlices(ofLease, ({ leader, reconciler }) => {
-        reconciler.vouch(leader, life);
+        reconciler.vouch(leader, timeToLive);
       });
     });
   }

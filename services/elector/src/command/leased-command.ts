@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { defineOptions, durationMs, oneOf, parsedBy } from '@herald/program';
 import type { CommandContext, ParsedOptions } from '@herald/program';
 import { electorLimits } from '../config.ts';
-import { killModes, unfitStopSignals } from '../last-will/index.ts';
+import { killModes, forbiddenStopSignals } from '../last-will/index.ts';
 import { watchTerminal } from '../run/index.ts';
 import type { Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
@@ -23,7 +23,7 @@ function parseStopSignal(given: string): NodeJS.Signals {
     Object.entries(constants.signals).find(
       ([each, number]) => each === name || `${number}` === given,
     ) ?? [];
-  if (signal === undefined || unfitStopSignals.includes(signal))
+  if (signal === undefined || forbiddenStopSignals.includes(signal))
     throw new Error('must be a signal that a program can handle, such as SIGINT or SIGQUIT');
   return signal as NodeJS.Signals;
 }

@@ -49,7 +49,7 @@ import { formatEtcdFlags } from './etcd-flags.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { checkTimezone, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
-import { LoneGossip } from '../lone-gossip.ts';
+import { StandaloneGossip } from '../standalone-gossip.ts';
 import { describeSkip, startOf } from './once-start.ts';
 import { operatorName } from './operator-name.ts';
 
@@ -171,7 +171,7 @@ export const onceCommand = defineCommand({
         ({ leader }) => leader.electorAddress ?? [],
       );
       // It joins no gossip and listens nowhere: other electors vouch for it while it leads.
-      const gossip = new LoneGossip(settings.cluster, settings.id, processClock);
+      const gossip = new StandaloneGossip(settings.cluster, settings.id, processClock);
       await using runtime = await startRuntime(settings, gossip, electorAddress, {
         isMember: false,
         // The backup may be older than the last raise, and no member remembers that lineage.

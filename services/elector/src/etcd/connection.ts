@@ -146,7 +146,7 @@ export class EtcdConnection {
    *
    * @returns whether etcd did nothing, so the call may be repeated with a new token
    */
-  dropIfSpent(token: Token | undefined, error: unknown): boolean {
+  dropIfInvalid(token: Token | undefined, error: unknown): boolean {
     if (token === undefined || this.#signIn?.isSpent(token, error) !== true) return false;
     // Several calls can fail with the same token, also after it was replaced.
     if (token === this.#signIn.token && token !== this.#spentToken) {

@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
 import { connectionFailureOf } from '@herald/wire';
 import type { Conditions } from '@herald/wire';
-import { describeTrouble, isElectorError } from '../errors.ts';
+import { oneLineMessage, isElectorError } from '../errors.ts';
 import type { EtcdTls } from './channel.ts';
 import { Etcd } from './etcd.ts';
 import type { EtcdSessionOptions } from './session.ts';
@@ -75,7 +75,7 @@ export class CredentialTrial {
         return true;
       }
       if (!(await this.#isRefusal(error, endpoint, credentials))) continue;
-      const text = `its new credentials for etcd do not work, so it could not connect again: ${describeTrouble(error)}`;
+      const text = `its new credentials for etcd do not work, so it could not connect again: ${oneLineMessage(error)}`;
       conditions.set('ETCD_CREDENTIALS_REFUSED', { text });
       return false;
     }

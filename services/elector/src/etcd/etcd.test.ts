@@ -181,13 +181,17 @@ describe('leases', () => {
     assert.equal(shortest.ttlMs, 2_000, 'etcd grants no less than 3/2 of its election timeout');
     const { leaseId } = await client.grant(600);
     assert.equal((await client.renew(leaseId)).ttlMs, 600_000);
-    const life = await client.life(leaseId);
-    assert.ok(life.ttlMs === 600_000 && life.remainingMs > 0 && life.remainingMs <= 600_000);
+    const timeToLive = await client.timeToLive(leaseId);
+    assert.ok(
+      timeToLive.ttlMs === 600_000 &&
+        timeToLive.remainingMs > 0 &&
+        timeToLive.remainingMs <= 600_000,
+    );
     const listed = await etcdctl(etcd.endpoint, 'lease', 'list');
     assert.ok(listed.includes(formatLeaseId(leaseId)));
     await client.revoke(leaseId);
     await client.revoke(leaseId);
-    assert.equal((await client.life(leaseId)).remainingMs, 0);
+    assert.equal((await client.timeToLive(leaseId)).remainingMs, 0);
     const isLost = (error: unknown) => isElectorError(error, 'LEASE_LOST');
     await assert.rejects(client.renew(leaseId), isLost);
     await assert.rejects(client.create({ key: 'l1/a', value: '', leaseId }, noMark), isLost);

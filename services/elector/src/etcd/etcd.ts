@@ -52,7 +52,7 @@ export interface KeysRead<Key extends KeyHead = KeyHead> extends LineageRead {
  * The revision that a key must have for a write to be applied. Revision 0 means that the key must
  * not exist.
  */
-export type Condition =
+export type Compare =
   Pick<EtcdKey, 'key' | 'createRevision'> | Pick<EtcdKey, 'key' | 'modRevision'>;
 
 const repeatable = { isRepeatable: true } as const;
@@ -68,7 +68,7 @@ export interface GrantedLease {
 }
 
 /** What is left of a lease, by etcd's clock. */
-export interface LeaseLife {
+export interface LeaseTimeToLive {
   readonly raftTerm: string;
   /** At least this much is left. etcd answers in whole seconds, rounded down; 0 when the lease ends, or is gone. */
   readonly remainingMs: number;
@@ -284,7 +284,7 @@ export class Etcd implements Disposable {
    *
    * @throws ElectorError `FENCED` if the condition fails
    */
-  async remove(key: string, other: Condition): Promise<void> {
+  async remove(key: string, other: Compare): Promise<void> {
     const deletion = { request_delete_range: { key: toBytes(key) } };
     const { succeeded } = await this.#transact(`deleting ${key}`, [stands(other)], [deletion]);
     if (!succeeded)
@@ -318,7 +318,7 @@ export class Etcd implements Disposable {
    */
   async putIf(
     { key, value }: Pick<EtcdKey, 'key' | 'value'>,
-    conditions: readonly Condition[],
+    conditions: readonly Compare[],
   ): Promise<bigint | undefined> {
     const put = { request_put: { key: toBytes(key), value: toBytes(value) } };
     const response = await this.#transact(`putting ${key}`, conditions.map(stands), [put]);
@@ -371,7 +371,7 @@ export class Etcd implements Disposable {
     leaseId: bigint,
     limits?: CallLimits,
     knownTerm = '0',
-  ): Promise<Pick<LeaseLife, 'raftTerm' | 'ttlMs'>> {
+  ): Promise<Pick<LeaseTimeToLive, 'raftTerm' | 'ttlMs'>> {
     const response = await this.#session.call(
       'renewing a lease',
       (connection, untilMs) => renewLease(connection, leaseId, untilMs, knownTerm),
@@ -414,7 +414,7 @@ export class Etcd implements Disposable {
     }
   }
 
-  async life(leaseId: bigint): Promise<LeaseLife> {
+  async timeToLive(leaseId: bigint): Promise<LeaseTimeToLive> {
     const { header, TTL, grantedTTL } = await this.#session.call(
       'asking what is left of a lease',
       (connection, untilMs) =>
@@ -496,7 +496,7 @@ export class Etcd implements Disposable {
   }
 }
 
-function stands(other: Condition): ICompare {
+function stands(other: Compare): ICompare {
   return 'createRevision' in other
     ? isAt(other.key, 'Create', other.createRevision)
     : isAt(other.key, 'Mod', other.modRevision);

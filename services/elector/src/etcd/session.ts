@@ -256,7 +256,7 @@ export class EtcdSession implements Disposable {
           return attempt(sentAtMs + timeoutMs - this.clock.nowMs());
         }
         // etcd did nothing, so the call is safe to repeat with a new token.
-        if (!connection.dropIfSpent(token, error) || !may.replaceToken) throw error;
+        if (!connection.dropIfInvalid(token, error) || !may.replaceToken) throw error;
         may.replaceToken = false;
         return attempt(timeoutMs);
       }
@@ -297,7 +297,7 @@ export class EtcdSession implements Disposable {
     subject: Subject = 'data',
   ): ElectorError {
     const error = fromEtcd(thrown, what, connection.endpoint);
-    const isToBlame =
+    const isEndpointFailure =
       isConnectionTrouble(error) ||
       // Another endpoint may belong to the right cluster, so one wrong entry must not stop the
       // elector.
@@ -307,7 +307,7 @@ export class EtcdSession implements Disposable {
     const isTimeout = error.code === 'ETCD_TIMEOUT';
     this.#last[subject].hasTimedOut ||= isTimeout;
     this.#hasBroken ||= isUnreachable(error) && this.#connections.isPresent(connection);
-    if (isTimeout ? connection.isSilentSince(sentAtMs) : isToBlame)
+    if (isTimeout ? connection.isSilentSince(sentAtMs) : isEndpointFailure)
       this.#connections.drop(connection);
     return namingLookUp(error, what, connection);
   }

@@ -66,7 +66,7 @@ export async function* watchPrefixes(
     throw new ElectorError('WATCH_ENDED', `${what}: etcd ended it`);
   } catch (thrown) {
     if (isAborted(signal) || !session.isOpen(connection)) return;
-    connection.dropIfSpent(token, thrown);
+    connection.dropIfInvalid(token, thrown);
     throw session.failed(
       connection,
       over.signal.aborted ? over.signal.reason : thrown,

@@ -9,8 +9,8 @@
  */
 import { ServerInterceptingCall, status } from '@grpc/grpc-js';
 import type { ServerInterceptor, ServerListener } from '@grpc/grpc-js';
-import { takeFunction, takeYesNo } from '@herald/core';
-import { callerIn, harmless, notLeaderStatus } from '@herald/wire';
+import { takeFunction, takeBoolean } from '@herald/core';
+import { callerIn, safeHook, notLeaderStatus } from '@herald/wire';
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
@@ -36,8 +36,8 @@ export function guardInterceptor(
   options: GuardInterceptorOptions,
 ): ServerInterceptor {
   const guards = checked(() => takeFunction(options.guards ?? isGuarded, 'guards'));
-  const endStreams = checked(() => takeYesNo(options.endStreams ?? true, 'endStreams'));
-  const isForLeader = harmless('guards', (path: string) => guards(path) || false);
+  const endStreams = checked(() => takeBoolean(options.endStreams ?? true, 'endStreams'));
+  const isForLeader = safeHook('guards', (path: string) => guards(path) || false);
   return ({ path, requestStream, responseStream }, call) => {
     if (isForLeader(path) === false) return new ServerInterceptingCall(call);
     const guarded = new GuardedCall(guard);

@@ -4,7 +4,7 @@
  * are treated as response streams.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { takeObject, takeWholeNumber, takeYesNo } from '@herald/core';
+import { takeObject, takeWholeNumber, takeBoolean } from '@herald/core';
 import { callerIn, hasDialled, notLeaderHeaders } from '@herald/wire';
 import type { NotLeader } from '@herald/wire';
 import { checked } from '../errors.ts';
@@ -55,7 +55,7 @@ export function guardMiddleware(
     const range = { min: 400, max: 599 };
     return {
       status: takeWholeNumber(options.status ?? misdirectedRequest, 'status', range),
-      endStreams: takeYesNo(options.endStreams ?? true, 'endStreams'),
+      endStreams: takeBoolean(options.endStreams ?? true, 'endStreams'),
     };
   });
   return (request, response, next) => {

@@ -10,7 +10,7 @@
 import type { ElectionName, FencingToken } from '@herald/core';
 import { hasSuccessor } from '../campaign/decide.ts';
 import { successorOf } from './successor.ts';
-import type { Surroundings } from './successor.ts';
+import type { SuccessorContext } from './successor.ts';
 
 /**
  * The limit of the wait for a successor. A standby takes over in milliseconds, and a dead standby
@@ -47,16 +47,16 @@ export interface ReleasedKey {
 /** @param released This elector's keys that had a standby behind them. */
 export async function linger(
   released: readonly ReleasedKey[],
-  surroundings: Surroundings,
+  context: SuccessorContext,
   hurry: AbortSignal,
 ): Promise<void> {
-  const ended = released.filter((key) => mayHaveCallers(key, surroundings));
+  const ended = released.filter((key) => mayHaveCallers(key, context));
   if (ended.length === 0) return;
-  const { clock } = surroundings;
+  const { clock } = context;
   const startMs = clock.nowMs();
   await Promise.all(
     ended.map(({ election, token }) =>
-      successorOf(surroundings, election, token, successorWaitMs, hurry),
+      successorOf(context, election, token, successorWaitMs, hurry),
     ),
   );
   let newsAtMs = clock.nowMs();
@@ -77,7 +77,7 @@ export async function linger(
 /** Whether the key has been called, or the election has got as far as its epoch. */
 function mayHaveCallers(
   { election, token, calledAtMs }: ReleasedKey,
-  { gossip }: Surroundings,
+  { gossip }: SuccessorContext,
 ): boolean {
   const known = gossip.held(election)?.sealed.record.version;
   return calledAtMs() > -Infinity || (known !== undefined && !hasSuccessor(known, token));

@@ -5,14 +5,14 @@ import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import type { Gossip } from '../gossip.ts';
 
-export interface Surroundings {
+export interface SuccessorContext {
   readonly clock: Clock;
   readonly gossip: Pick<Gossip, 'held'>;
 }
 
 /** The successor, as soon as this elector's member knows it; undefined if the limit or `signal` ends the wait. */
 export async function successorOf(
-  { clock, gossip }: Surroundings,
+  { clock, gossip }: SuccessorContext,
   election: ElectionName,
   ended: FencingToken,
   limitMs: number = pace.successorMs,

@@ -1,10 +1,10 @@
 /** P6.1: limits what the readers of histories cost etcd, however many clients ask this elector. */
-import { limits, Slots, TokenBucket } from '@herald/core';
+import { limits, Semaphore, TokenBucket } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
 import type { Clock } from '../time/clock.ts';
-import { Turns } from '../time/wait.ts';
+import { SerialQueue } from '../time/wait.ts';
 
 /** How long an answer is reused. A change is written only after a longer delay (P16.4). */
 const reuseMs = 250;
@@ -19,8 +19,8 @@ export class HistoryReaders {
   readonly #clock: Clock;
   readonly #read: (election: ElectionName) => Promise<History>;
   readonly #budget: TokenBucket;
-  readonly #slots = new Slots(atOnceMax);
-  readonly #turns = new Turns();
+  readonly #semaphore = new Semaphore(atOnceMax);
+  readonly #queue = new SerialQueue();
   readonly #closing = new AbortController();
   /** The reads that wait, run, or have just ended. */
   readonly #shared = new Map<ElectionName, { answer: Promise<History>; untilMs: number }>();
@@ -38,8 +38,8 @@ export class HistoryReaders {
     const known = this.#shared.get(election);
     if (known !== undefined) return known.answer;
     if (this.#shared.size >= limits.electionsMax) throw tooMany();
-    const answer = this.#slots.run(async () => {
-      await this.#turns.take(() => this.#admit(nowMs + waitMsMax));
+    const answer = this.#semaphore.run(async () => {
+      await this.#queue.take(() => this.#admit(nowMs + waitMsMax));
       return this.#read(election);
     });
     const shared = { answer, untilMs: Infinity };

@@ -12,14 +12,14 @@ import { conditionKinds } from '@herald/wire';
 import { pace } from '../config.ts';
 import type { LeadershipRecorder, LoopContext } from '../campaign/context.ts';
 import type { Ticket } from '../term/ticket.ts';
-import { describeTrouble, isElectorError } from '../errors.ts';
+import { oneLineMessage, isElectorError } from '../errors.ts';
 import { isOutOfSpace, isPermissionDenied } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/index.ts';
 import type { Meter } from '../report/meter.ts';
 import { describeCause, isUnplanned } from '../term/cause.ts';
 import type { Cause } from '../term/cause.ts';
-import { Changes, isAborted, Turns } from '../time/wait.ts';
+import { Changes, isAborted, SerialQueue } from '../time/wait.ts';
 import { formatEntries, historyKey, mergeEntries, readEntries, withEnd } from './entries.ts';
 import type { Entry } from './entries.ts';
 import { Flapping, unplannedChanges } from './flapping.ts';
@@ -107,7 +107,7 @@ export class HistoryWriter implements LeadershipRecorder {
   readonly #entries = new WeakMap<Ticket, Entry>();
   readonly #notes = new Map<ElectionName, Notes>();
   readonly #changes = new Changes();
-  readonly #turns = new Turns();
+  readonly #queue = new SerialQueue();
   readonly #closing = new AbortController();
 
   constructor(elections: readonly ElectionName[], options: HistoryWriterOptions) {
@@ -204,7 +204,7 @@ export class HistoryWriter implements LeadershipRecorder {
   /** @returns false if a call to etcd has failed */
   #write(): Promise<boolean> {
     const { conditions, logger } = this.#options;
-    return this.#turns.take(async () => {
+    return this.#queue.take(async () => {
       try {
         const due = [...this.#due()];
         while (due.length > 0) {
@@ -343,7 +343,7 @@ export class HistoryWriter implements LeadershipRecorder {
 
   /** A refused password can pass by itself, when the new one arrives. A missing permission cannot. */
   #noteRefusal(error: unknown): void {
-    const trouble = describeTrouble(error);
+    const trouble = oneLineMessage(error);
     this.#options.conditions.set('HISTORY_NOT_WRITTEN', {
       text: `${notWritten}: ${trouble}`,
       fields: { trouble },

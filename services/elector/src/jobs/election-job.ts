@@ -11,8 +11,8 @@ import {
 import { silentLogger } from '@herald/program/embedding';
 import { optionCheck } from '@herald/wire';
 import { electorLimits } from '../config.ts';
-import { checked, describeTrouble, invalidArgument } from '../errors.ts';
-import { Turns } from '../time/wait.ts';
+import { checked, oneLineMessage, invalidArgument } from '../errors.ts';
+import { SerialQueue } from '../time/wait.ts';
 import type { JobContext } from './job-context.ts';
 import { Job } from './job.ts';
 import type { DueRun, JobState } from './job.ts';
@@ -64,7 +64,7 @@ export class ElectionJob {
   constructor(context: JobContext) {
     this.#context = context;
     const snapshot = new JobSnapshot(context);
-    this.#state = { snapshot, turns: new Turns(), begun: undefined, end: undefined };
+    this.#state = { snapshot, queue: new SerialQueue(), begun: undefined, end: undefined };
   }
 
   /** Undefined without a schedule. */
@@ -134,6 +134,6 @@ function parseSchedule(when: string, timezone: string | undefined): Schedule {
   try {
     return new Schedule(takeText(when, 'when'), ifGiven(timezone, 'timezone', takeText));
   } catch (error) {
-    throw invalidArgument('schedule', describeTrouble(error), error);
+    throw invalidArgument('schedule', oneLineMessage(error), error);
   }
 }

@@ -11,12 +11,12 @@ import type { AskedJob } from './asked-job.ts';
 import { ElectionJob } from './election-job.ts';
 import { forgetRuns, giveOrder } from './give-order.ts';
 import { JobCalls } from './job-calls.ts';
-import type { JobSurroundings } from './job-context.ts';
+import type { JobDependencies } from './job-context.ts';
 import { listJobs, readJobInfo } from './job-info.ts';
 import { OrderWatch } from './order-watch.ts';
 
 export interface ElectorJobsOptions
-  extends Omit<AskedJob, 'election'>, Pick<JobSurroundings, 'clock' | 'logger'> {
+  extends Omit<AskedJob, 'election'>, Pick<JobDependencies, 'clock' | 'logger'> {
   readonly lineageTracker: Pick<LineageTracker, 'refusal'>;
 }
 
@@ -33,9 +33,9 @@ export class ElectorJobs {
   }
 
   /** Makes the job of the campaign's election. */
-  add(campaign: Campaign, surroundings: JobSurroundings): ElectionJob {
+  add(campaign: Campaign, dependencies: JobDependencies): ElectionJob {
     return new ElectionJob({
-      ...surroundings,
+      ...dependencies,
       calls: this.#calls,
       election: campaign.election,
       id: campaign.profile.id,

@@ -7,7 +7,7 @@ import { printableText } from '@herald/wire';
 import type { JobInfo, JobOrderRequest } from '@herald/wire';
 import type { Proposal } from '../campaign/candidate.ts';
 import { ElectorError } from '../errors.ts';
-import type { Condition, EtcdKey } from '../etcd/etcd.ts';
+import type { Compare, EtcdKey } from '../etcd/etcd.ts';
 import { markKey, readMark } from '../lineage/index.ts';
 import { findOlder, isElector, readCandidates } from './candidates.ts';
 import { readHeldJob } from './etcd-job-store.ts';
@@ -124,7 +124,7 @@ async function replace(
   value: string,
   mark: EtcdKey,
 ): Promise<void> {
-  const asTheyWere: readonly Condition[] = [
+  const asTheyWere: readonly Compare[] = [
     { key, modRevision },
     { key: mark.key, modRevision: mark.modRevision },
   ];

@@ -11,7 +11,7 @@ import type { OrderWatch } from './order-watch.ts';
 import type { JobCalls } from './job-calls.ts';
 
 /** The part of its elector that a job uses. */
-export interface JobSurroundings extends Omit<EtcdJobStoreOptions, 'election' | 'line'> {
+export interface JobDependencies extends Omit<EtcdJobStoreOptions, 'election' | 'line'> {
   readonly lineageTracker: EtcdJobStoreOptions['lineageTracker'] & Pick<LineageTracker, 'lineage'>;
   readonly clock: Clock;
   readonly conditions: Conditions;
@@ -24,7 +24,7 @@ export interface JobSurroundings extends Omit<EtcdJobStoreOptions, 'election' | 
  * Everything that a job needs: its elector, its election, and the parts that all jobs of the
  * elector share.
  */
-export interface JobContext extends JobSurroundings, Pick<EtcdJobStoreOptions, 'election'> {
+export interface JobContext extends JobDependencies, Pick<EtcdJobStoreOptions, 'election'> {
   readonly id: NodeId;
   readonly line: () => readonly CandidateKey[];
   /** The present leadership, also while it is handed over. */

@@ -18,10 +18,10 @@ import type { Term } from '../term/term.ts';
 import { runAs } from '../term/work.ts';
 import type { Work } from '../term/work.ts';
 import { pace } from '../config.ts';
-import { describeTrouble } from '../errors.ts';
+import { oneLineMessage } from '../errors.ts';
 import { Trouble } from '../report/trouble.ts';
 import { Changes, untilAborted } from '../time/wait.ts';
-import type { Turns } from '../time/wait.ts';
+import type { SerialQueue } from '../time/wait.ts';
 import { findOlder } from './candidates.ts';
 import { RunRemark } from './command-outcome.ts';
 import { decideRun, futureRunError } from './decide-run.ts';
@@ -50,7 +50,7 @@ export interface DueRun extends Leadership {
 export interface JobState {
   readonly snapshot: JobSnapshot;
   /** A new schedule waits until the previous schedule's last run has ended. */
-  readonly turns: Turns;
+  readonly queue: SerialQueue;
   /**
    * See `JobLeader`. Without these, a new schedule would treat the last run as claimed but not
    * begun.
@@ -176,7 +176,7 @@ export class Job {
     // A job that reads at short intervals finds new orders by itself.
     if (this.#plan.lookMs === undefined)
       orderWatch?.follow(election, (revision) => this.#noteOrders(revision), over.signal);
-    await this.#state.turns.take(async () => {
+    await this.#state.queue.take(async () => {
       for await (const term of terms(signal)) await this.#lead(term, signal);
     });
     over.abort();
@@ -361,7 +361,7 @@ export class Job {
     logger.info({ due, attempt, epoch: run.epoch, orderedBy: run.orderedBy }, 'run begins');
     const working = runAs(this.#hold(term, 'run'), () => work({ ...term.open, due, attempt })).then(
       (value): RunEnd => ({ result: 'ok', detail: isInstance(value, RunRemark) ? value.text : '' }),
-      (error: unknown): RunEnd => ({ result: 'failed', detail: describeTrouble(error) }),
+      (error: unknown): RunEnd => ({ result: 'failed', detail: oneLineMessage(error) }),
     );
     // Stop waiting when the leadership ends. Other machines no longer wait for the run either.
     const end = await untilAborted(working, term.held.signal);

@@ -4,12 +4,12 @@ import type { TestContext } from 'node:test';
 import { format } from 'node:util';
 import { parseElectionName } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
-import { StillClock } from '../memory/still-clock.ts';
+import { ManualClock } from '../memory/manual-clock.ts';
 import { CommandFailed } from './command-outcome.ts';
 import type { DueRun } from './job.ts';
 import { jobLogger, withReports } from './run-failures.ts';
 
-class SetClock extends StillClock {
+class SetClock extends ManualClock {
   ms = 0;
   override nowMs(): number {
     return this.ms;

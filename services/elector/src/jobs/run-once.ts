@@ -7,7 +7,7 @@
  */
 import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
-import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
+import { oneLineMessage, ElectorError, isElectorError } from '../errors.ts';
 import { futureRunError, standingOf } from './decide-run.ts';
 import { refuseHeld } from './give-order.ts';
 import { Job } from './job.ts';
@@ -100,7 +100,7 @@ export async function runOnce(
     if (clock.nowMs() < untilMs) return false;
     if (state.end !== undefined) return true;
     const leader = context.line()[0]?.proposal.leader.id ?? 'nobody';
-    const why = error === undefined ? `${leader} leads ${election}` : describeTrouble(error);
+    const why = error === undefined ? `${leader} leads ${election}` : oneLineMessage(error);
     throw new ElectorError(
       'LEADERSHIP_ENDED',
       `timed out after ${waitMs / 1_000} s waiting for its turn: ${why}`,

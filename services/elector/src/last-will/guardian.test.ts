@@ -84,7 +84,7 @@ async function grant(context: TestContext, server: EtcdServer, user?: EtcdUser) 
     ttlMs: 600_000,
     user,
   };
-  return { will, isHeld: async () => (await etcd.life(leaseId)).remainingMs > 0 };
+  return { will, isHeld: async () => (await etcd.timeToLive(leaseId)).remainingMs > 0 };
 }
 
 describe('a guardian', { skip, concurrency: true }, () => {

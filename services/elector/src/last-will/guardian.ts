@@ -12,7 +12,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { atDeadline, overdueMs } from './deadline.ts';
 import type { LeasedGroup, Will } from './last-will.ts';
 import { removeNotice } from './notice.ts';
-import { ProcessSession, unfitStopSignals } from './process-session.ts';
+import { ProcessSession, forbiddenStopSignals } from './process-session.ts';
 import { revokeLeases } from './revoke.ts';
 
 /** The pipe closes a moment before the kernel has finished removing the process. */
@@ -22,7 +22,7 @@ const pollMs = 2;
 // A service manager sends its stop signal to all processes of a service. The guardian must outlive
 // the leader, and cannot wait for its will to learn which signal that is.
 for (const signal of Object.keys(constants.signals))
-  if (!unfitStopSignals.includes(signal)) process.on(signal, () => undefined);
+  if (!forbiddenStopSignals.includes(signal)) process.on(signal, () => undefined);
 
 try {
   // Tells the parent that this process has started up.

@@ -18,7 +18,7 @@ import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import type { Conditions } from '@herald/wire';
 import { pace } from '../config.ts';
-import { describeTrouble } from '../errors.ts';
+import { oneLineMessage } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
 import type { LeaseRoute } from '../etcd/etcd.ts';
 import type { EtcdUser } from '../etcd/sign-in.ts';
@@ -91,7 +91,7 @@ const notPermitted =
   "Node's permission model forbids its guardian process: start Node with --allow-child-process";
 
 const notStarted = (error: unknown): string =>
-  `its guardian could not be started: ${describeTrouble(error)}`;
+  `its guardian could not be started: ${oneLineMessage(error)}`;
 
 type Pipe<Stream> = Stream & { unref?: () => void };
 

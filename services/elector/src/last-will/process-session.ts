@@ -15,7 +15,7 @@ export const killModes = ['all', 'mixed'] as const;
 export type KillMode = (typeof killModes)[number];
 
 /** The guardian has to survive the stop signal. It cannot catch the first two, and the others report faults of its own. */
-export const unfitStopSignals: readonly string[] = [
+export const forbiddenStopSignals: readonly string[] = [
   'SIGKILL',
   'SIGSTOP',
   'SIGBUS',

@@ -46,7 +46,7 @@ const lostLengthMax = 200;
  * No etcd has this cluster id. The mark of a lost history carries it, so that older builds, which
  * ignore the field `lost`, refuse that history too.
  */
-const nobodysClusterId = '0';
+const sentinelClusterId = '0';
 
 /** The leading dot avoids a clash with an election, because no election's name begins with one. */
 export function markKey(clusterPath: string): string {
@@ -59,7 +59,7 @@ export function formatMark({ surplus, ...mark }: Mark): string {
 
 /** The mark of a lost history, which makes all electors refuse it. */
 export function formatLostMark(lineage: number, why: string): string {
-  return formatMark({ lineage, clusterId: nobodysClusterId, lost: why.slice(0, lostLengthMax) });
+  return formatMark({ lineage, clusterId: sentinelClusterId, lost: why.slice(0, lostLengthMax) });
 }
 
 /** Undefined when the value is not a mark; never throws. */

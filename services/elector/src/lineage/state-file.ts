@@ -17,7 +17,7 @@ import type { Logger } from '@herald/program/log';
 import type { Conditions } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import { describeTrouble } from '../errors.ts';
+import { oneLineMessage } from '../errors.ts';
 import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
 import { untilAborted } from '../time/wait.ts';
 import type { KnownLineage } from './judge.ts';
@@ -144,7 +144,7 @@ export class StateFile {
         revision: BigInt(textIn(revision, /^[0-9]{1,19}$/)),
       };
     } catch (error) {
-      const fields = { path, reason: describeTrouble(error) };
+      const fields = { path, reason: oneLineMessage(error) };
       this.#options.logger.warn(fields, 'ignored a damaged file in the state folder');
       // A file that was deleted since the listing is not damaged.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
@@ -157,7 +157,7 @@ export class StateFile {
 
   #reportFailure(error: unknown): void {
     const { conditions, folder } = this.#options;
-    const fields = { folder, reason: describeTrouble(error) };
+    const fields = { folder, reason: oneLineMessage(error) };
     const text = `${folder} cannot be used (${fields.reason}), so a restarted elector remembers nothing`;
     const patienceMs = error instanceof SlowDisk ? pace.warningPatienceMs : 0;
     conditions.set('STATE_UNUSABLE', { fields, patienceMs, text });

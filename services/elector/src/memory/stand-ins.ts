@@ -8,7 +8,7 @@ import type { ElectorMember } from '../elector.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import type { ElectorJobsOptions } from '../jobs/index.ts';
-import { LoneGossip } from '../lone-gossip.ts';
+import { StandaloneGossip } from '../standalone-gossip.ts';
 import { Changes } from '../time/wait.ts';
 
 type KeyValue = Pick<EtcdKey, 'key' | 'value'> & { readonly leaseId?: bigint };
@@ -93,7 +93,7 @@ export function refuseOperator(): Promise<never> {
 }
 
 /** A member without links. The standbys count as reachable, so that `stepDown` can name them. */
-export class LoneMember extends LoneGossip implements ElectorMember {
+export class StandaloneMember extends StandaloneGossip implements ElectorMember {
   readonly address: Address;
   readonly #closing = new AbortController();
   readonly closing: AbortSignal = this.#closing.signal;

@@ -23,8 +23,8 @@ import { jobKey, readJob, Schedule } from '../jobs/index.ts';
 import type { ElectorJobs, Run } from '../jobs/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import type { MemoryKeys } from './stand-ins.ts';
-import { nextTurn } from './still-clock.ts';
-import type { StillClock } from './still-clock.ts';
+import { nextTurn } from './manual-clock.ts';
+import type { ManualClock } from './manual-clock.ts';
 
 /** How a run of a job has ended. */
 export interface TestRun {
@@ -38,7 +38,7 @@ export interface TestRun {
 
 export interface TestElectionOptions extends ElectorContext {
   /** Each election has its own clock, so that only one job becomes due at a time. */
-  readonly clock: StillClock;
+  readonly clock: ManualClock;
   readonly jobs: ElectorJobs;
   readonly keys: MemoryKeys;
   readonly standbys: readonly Profile[];

@@ -9,7 +9,7 @@ import { Elector } from '../elector.ts';
 import { compareTokens, leaderGuard } from '../guard/index.ts';
 import { createTestElector } from './index.ts';
 import type { TestElectorOptions } from './index.ts';
-import { nextTurn } from './still-clock.ts';
+import { nextTurn } from './manual-clock.ts';
 
 const now = new Date('2030-01-01T03:00:00Z');
 

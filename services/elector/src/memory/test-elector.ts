@@ -21,8 +21,14 @@ import type { ElectorOptions } from '../options/options.ts';
 import { ElectorJobs } from '../jobs/index.ts';
 import { ElectorRuntime } from '../runtime.ts';
 import { takeSettings } from '../options/settings.ts';
-import { etcdOver, intactLineage, LoneMember, MemoryKeys, refuseOperator } from './stand-ins.ts';
-import { StillClock } from './still-clock.ts';
+import {
+  etcdOver,
+  intactLineage,
+  StandaloneMember,
+  MemoryKeys,
+  refuseOperator,
+} from './stand-ins.ts';
+import { ManualClock } from './manual-clock.ts';
 import { TestElection } from './test-election.ts';
 import type { TestRun } from './test-election.ts';
 
@@ -82,10 +88,10 @@ export class TestElector implements AsyncDisposable {
       throw invalidArgument('standbys', `must differ from each other, and from ${id}`);
     }
     const electorAddress = parseAddress('elector.test:7400');
-    const member = new LoneMember(id, electorAddress, standbys);
+    const member = new StandaloneMember(id, electorAddress, standbys);
     const keys = new MemoryKeys();
     const store = { clusterPath: 'test', etcd: etcdOver(keys), lineageTracker: intactLineage };
-    const clock = new StillClock(dayMs);
+    const clock = new ManualClock(dayMs);
     const options = {
       ...settings,
       ...store,
@@ -103,7 +109,7 @@ export class TestElector implements AsyncDisposable {
     const all = [...settings.elections].map(([election, service]) => {
       const { address = electorAddress, metadata = {} } = service;
       const profile = { id, address, electorAddress, metadata, ttlSeconds, priority: 0 };
-      return new TestElection(election, profile, { ...options, clock: new StillClock(dayMs) });
+      return new TestElection(election, profile, { ...options, clock: new ManualClock(dayMs) });
     });
     const candidacies = all.map(({ candidacy }) => candidacy);
     const loop = {

@@ -10,7 +10,7 @@ import type {
   TlsKeeper,
   TlsMaterial,
 } from '@herald/wire';
-import { checked, describeTrouble } from '../errors.ts';
+import { checked, oneLineMessage } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
 
 /** Either `keys`; or `tls`, `trustedKeys` and `signingKey`; or `insecure`. */
@@ -84,7 +84,7 @@ export function checkedEtcdTls(
       look();
       conditions.clear('ETCD_TLS_REFUSED');
     } catch (error) {
-      const text = `${describeTrouble(error).replace(/^etcd\.tls[.:] ?/, '')}. The previous ones stay in use`;
+      const text = `${oneLineMessage(error).replace(/^etcd\.tls[.:] ?/, '')}. The previous ones stay in use`;
       if (conditions.set('ETCD_TLS_REFUSED', { text, topic: text })) log?.('etcd.tls', text);
     }
     return inUse?.checked ?? {};

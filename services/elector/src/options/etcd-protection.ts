@@ -2,7 +2,7 @@
  * Finds settings that leave the connection to etcd less protected than they suggest. The commands
  * refuse them. The library only warns, because programs with such settings work.
  */
-import { hostKind, hostOf, takeText, takeYesNo } from '@herald/core';
+import { hostKind, hostOf, takeText, takeBoolean } from '@herald/core';
 import type { Warn } from '@herald/core';
 import { keyPathsIn } from '@herald/wire';
 import type { EtcdTls } from '../etcd/channel.ts';
@@ -45,7 +45,7 @@ export function warnOfWeakEtcd(options: GivenOptions, warn: Warn): void {
   // Without TLS, the program's function is not called, because it may fail for want of its files.
   const given = usesTls ? access.tls?.() : (options.etcd as Partial<EtcdOptions> | undefined)?.tls;
   const hasCertificates = Object.values(given ?? {}).some(Boolean);
-  const insecure = takeYesNo(options.insecure, 'insecure');
+  const insecure = takeBoolean(options.insecure, 'insecure');
   const { besideTls, remote } = plainEndpoints({ endpoints, hasCertificates, insecure });
   const plain = besideTls.length > 0 ? besideTls : remote;
   if (plain.length > 0) {

@@ -2,7 +2,7 @@
  * Validates an elector's options, and fills in the defaults. Both the library and the commands use
  * this, so they accept and refuse the same values. `etcd-protection.ts` has the exceptions.
  */
-import { harmlessLogger, optionCheck } from '@herald/wire';
+import { safeLogger, optionCheck } from '@herald/wire';
 import {
   ifAny,
   ifGiven,
@@ -14,7 +14,7 @@ import {
   parseNodeId,
   takeAddress,
   takeDestination,
-  takeFilledText,
+  takeNonEmptyText,
   takeFunction,
   takeList,
   takeName,
@@ -24,7 +24,7 @@ import {
   takeText,
   takeTexts,
   takeWholeNumber,
-  takeYesNo,
+  takeBoolean,
 } from '@herald/core';
 import type { Address, ClusterName, ElectionName, NodeId, Random, Take, Warn } from '@herald/core';
 import { registryMethods } from '@herald/member/metrics';
@@ -45,7 +45,7 @@ import type { LeaseObserver } from '../campaign/context.ts';
 import type { Clock } from '../time/clock.ts';
 import { defaults, electorLimits } from '../config.ts';
 import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
-import { describeTrouble } from '../errors.ts';
+import { oneLineMessage } from '../errors.ts';
 import type { EtcdTls, OpenChannel } from '../etcd/channel.ts';
 import type { EtcdAccess } from '../etcd/connection.ts';
 import type { StateDisk } from '../lineage/index.ts';
@@ -136,7 +136,7 @@ export function takeSettings(
   warn: Warn = () => undefined,
   port: number = defaults.port,
 ): ElectorSettings {
-  const insecure = takeYesNo(options.insecure, 'insecure');
+  const insecure = takeBoolean(options.insecure, 'insecure');
   const defaultListen = `${insecure ? '127.0.0.1' : '[::]'}:${port}`;
   const listen = takeName(options.listen ?? defaultListen, 'listen', parseListenAddress);
   // A wildcard address in `join` connects to this machine, so it is accepted even if other members
@@ -194,16 +194,16 @@ export function takeCampaignSettings(
     preemptDelayMs: takeInRange(options, 'preemptDelayMs'),
     stopTimeoutMs: takeInRange(options, 'stopTimeoutMs'),
     health: ifAny(health, 'health', takeFunction),
-    allowForeign: takeYesNo(options.allowForeign, 'allowForeign'),
-    handleSignals: takeYesNo(options.handleSignals ?? true, 'handleSignals'),
-    lastWill: takeYesNo(options.lastWill, 'lastWill'),
-    state: ifGiven(state, 'state', takeFilledText),
+    allowForeign: takeBoolean(options.allowForeign, 'allowForeign'),
+    handleSignals: takeBoolean(options.handleSignals ?? true, 'handleSignals'),
+    lastWill: takeBoolean(options.lastWill, 'lastWill'),
+    state: ifGiven(state, 'state', takeNonEmptyText),
     signal: ifAny(signal, 'signal', takeSignal),
     logger:
       ifAny(logger, 'logger', (given, field) =>
         given === silentLogger
           ? given
-          : harmlessLogger(takeObject(given, field, 'a pino logger', loggerMethods)),
+          : safeLogger(takeObject(given, field, 'a pino logger', loggerMethods)),
       ) ?? silentLogger,
     metrics: ifAny(options.metrics, 'metrics', (given, field) =>
       takeObject(given, field, 'a Registry of prom-client', registryMethods),
@@ -325,7 +325,7 @@ function refusedAs<T>(field: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    throw new InvalidValueError(field, describeTrouble(error));
+    throw new InvalidValueError(field, oneLineMessage(error));
   }
 }
 

@@ -1,16 +1,18 @@
 /** Turns the errors of an activity that is retried into its condition, and into its lines in the log. */
 import type { Logger } from '@herald/program/log';
-import type { Activity, ConditionCode, Conditions, Finding } from '@herald/wire';
-import { describeTrouble, isElectorError } from '../errors.ts';
+import type { Activity, ConditionCode, Conditions, ConditionReport } from '@herald/wire';
+import { oneLineMessage, isElectorError } from '../errors.ts';
 import { isOutOfSpace, remedyOfRefusal } from '../etcd/etcd-errors.ts';
 
 export class Trouble {
-  readonly #about: Pick<Finding, 'election' | 'isExcused'> & { readonly activity: Activity };
+  readonly #about: Pick<ConditionReport, 'election' | 'isExcused'> & {
+    readonly activity: Activity;
+  };
   readonly #conditions: Conditions;
   readonly #logger: Logger;
 
   constructor(
-    about: Pick<Finding, 'election' | 'isExcused'> & { readonly activity: Activity },
+    about: Pick<ConditionReport, 'election' | 'isExcused'> & { readonly activity: Activity },
     conditions: Conditions,
     logger: Logger,
   ) {
@@ -24,9 +26,13 @@ export class Trouble {
     return this.#conditions.find(this.#about.activity, this.#about.election)?.text ?? '';
   }
 
-  report(error: unknown, more: Partial<Finding> = {}, condition = conditionOf(error)): void {
+  report(
+    error: unknown,
+    more: Partial<ConditionReport> = {},
+    condition = conditionOf(error),
+  ): void {
     const code = isElectorError(error) ? error.code : 'INTERNAL';
-    const text = describeTrouble(error);
+    const text = oneLineMessage(error);
     // etcd's errors name a key, but have the same cause in all elections.
     const topic = condition.startsWith('ETCD_') ? code : undefined;
     const isDue = this.#conditions.set(condition, {

@@ -14,10 +14,10 @@ import type { Logger } from '@herald/program/log';
 import { failedCheck } from '../campaign/health.ts';
 import type { CheckedService, Checker, CheckPace } from '../campaign/health.ts';
 import type { FailedCheck } from '../campaign/after-check.ts';
-import { describeTrouble } from '../errors.ts';
+import { oneLineMessage } from '../errors.ts';
 import { ProcessSession } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';
-import { Turns, untilAborted } from '../time/wait.ts';
+import { SerialQueue, untilAborted } from '../time/wait.ts';
 import { shellProgram } from './exact-environment.ts';
 import { ProbeOutput, shellName } from './probe-output.ts';
 import { openPipe } from './probe-pipe.ts';
@@ -47,7 +47,7 @@ interface Shared {
 export class Probe implements Checker, Disposable {
   readonly intervalMs: number;
   readonly #options: ProbeOptions;
-  readonly #turns = new Turns();
+  readonly #queue = new SerialQueue();
   readonly #sweeper = new ProbeSweeper();
   /** Extra checks share their own probes, or a regular check could get an old one of theirs. */
   readonly #latest: { regular?: Shared; extra?: Shared } = {};
@@ -69,7 +69,7 @@ export class Probe implements Checker, Disposable {
     const kind = isExtra ? 'extra' : 'regular';
     let latest = this.#latest[kind];
     if (latest === undefined || latest.takenBy.has(service.election)) {
-      latest = { finding: this.#turns.take(() => this.#run(service, signal)), takenBy: new Set() };
+      latest = { finding: this.#queue.take(() => this.#run(service, signal)), takenBy: new Set() };
       this.#latest[kind] = latest;
     }
     latest.takenBy.add(service.election);
@@ -101,7 +101,7 @@ export class Probe implements Checker, Disposable {
       await once(shell, 'spawn');
     } catch (error) {
       pipe?.reader.destroy();
-      return notStarted(describeTrouble(error));
+      return notStarted(oneLineMessage(error));
     } finally {
       if (pipe !== undefined) closeSync(pipe.writerFd);
     }

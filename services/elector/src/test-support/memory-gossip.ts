@@ -3,10 +3,10 @@ import { formatVersion, parseAddress, parseClusterName, parseNodeId } from '@her
 import type { ElectionName, LeaderRecord, NodeId } from '@herald/core';
 import { Acceptance } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
-import { LoneGossip } from '../lone-gossip.ts';
+import { StandaloneGossip } from '../standalone-gossip.ts';
 import { processClock } from '../time/clock.ts';
 
-export class MemoryGossip extends LoneGossip {
+export class MemoryGossip extends StandaloneGossip {
   /** All records that were new, in order. */
   readonly published: LeaderRecord[] = [];
   /** Why the cluster refuses the elector that uses this gossip. */

@@ -63,7 +63,7 @@ export class Changes {
 }
 
 /** Lets calls that share state take turns, in the order in which they were made. */
-export class Turns {
+export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
 
   take<T>(act: () => Promise<T>): Promise<T> {

@@ -126,13 +126,13 @@ export interface PastEvent {
 export interface ElectionHistory {
   readonly election: string;
   /** Newest last. */
-  readonly leaderships: readonly Leadership[];
+  readonly leaderships: readonly HistoryEntry[];
   /** Why the list may be out of date or empty. */
   readonly problem?: string;
 }
 
 /** Times are in milliseconds since 1970. An absent fact is unknown. */
-export interface Leadership {
+export interface HistoryEntry {
   readonly lineage: number;
   readonly epoch: string;
   readonly leaderId?: string;

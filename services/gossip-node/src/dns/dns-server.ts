@@ -7,7 +7,7 @@ import { joinAddress, TokenBucket } from '@herald/core';
 import { dropOldest, systemClock } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
 import { addressesFor, listenError, ProcessError } from '@herald/program';
-import type { Asker, ListenAddress } from '@herald/program';
+import type { RequestAddresses, ListenAddress } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import { lookUpIPv4First } from '@herald/wire/look-up-host';
 import { answerQuestion, zoneOf } from './answer.ts';
@@ -73,18 +73,18 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   const answers = { NOERROR: 0, FORMERR: 0, SERVFAIL: 0, NXDOMAIN: 0, NOTIMP: 0, REFUSED: 0 };
   const respond = async (
     bytes: Buffer,
-    asker: Asker,
+    requestAddresses: RequestAddresses,
     overUdp: boolean,
   ): Promise<Buffer | undefined> => {
     const query = readQuery(bytes);
     if (query === undefined) return undefined;
     const { question } = query;
-    const resolveForAsker: ResolveHost = async (host) =>
-      addressesFor(asker, host, await resolveHost(host));
+    const resolveForRequest: ResolveHost = async (host) =>
+      addressesFor(requestAddresses, host, await resolveHost(host));
     const reply =
       typeof question === 'number'
         ? { rcode: question }
-        : await answerQuestion(source, zone, question, resolveForAsker);
+        : await answerQuestion(source, zone, question, resolveForRequest);
     answers[rcodeNames[reply.rcode]]++;
     return writeReply(query, reply, overUdp);
   };
@@ -93,10 +93,10 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   };
 
   let pending = 0;
-  const { tcp, udp } = await bind(listen, (bytes, asker, answer) => {
-    if (pending >= dnsLimits.pendingMax || !limiter.admits(asker)) return;
+  const { tcp, udp } = await bind(listen, (bytes, requestAddresses, answer) => {
+    if (pending >= dnsLimits.pendingMax || !limiter.admits(requestAddresses)) return;
     pending++;
-    respond(bytes, asker, true)
+    respond(bytes, requestAddresses, true)
       .then((reply) => {
         if (reply !== undefined) answer(reply);
       })
@@ -161,7 +161,7 @@ class QuestionLimiter {
     this.#all = new TokenBucket(dnsLimits.questions, clock.nowMs());
   }
 
-  admits({ remoteAddress: address = '' }: Asker): boolean {
+  admits({ remoteAddress: address = '' }: RequestAddresses): boolean {
     const nowMs = this.#clock.nowMs();
     const own =
       this.#byAddress.get(address) ?? new TokenBucket(dnsLimits.questionsPerAddress, nowMs);

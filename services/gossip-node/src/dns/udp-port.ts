@@ -9,13 +9,17 @@ import type { Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { Asker } from '@herald/program';
+import type { RequestAddresses } from '@herald/program';
 
 /** How soon new addresses of the machine are served. */
 const refreshMs = 5_000;
 
 /** @param answer Sends one datagram back. It is no error if the client is gone. */
-export type Receive = (bytes: Buffer, asker: Asker, answer: (bytes: Buffer) => void) => void;
+export type Receive = (
+  bytes: Buffer,
+  requestAddresses: RequestAddresses,
+  answer: (bytes: Buffer) => void,
+) => void;
 
 /** @param address An IP address. */
 export async function openUdpPort(

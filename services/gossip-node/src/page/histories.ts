@@ -3,7 +3,7 @@
  * and all elections share one rate limit.
  */
 import { status } from '@grpc/grpc-js';
-import { limits, Slots, TokenBucket } from '@herald/core';
+import { limits, Semaphore, TokenBucket } from '@herald/core';
 import type { Address, ElectionName } from '@herald/core';
 import { dropOldest } from '@herald/member';
 import type { ListedLeadership } from '@herald/wire';
@@ -55,7 +55,7 @@ export class Histories {
   readonly #ask: Pick<AskElector, 'history'>;
   readonly #kept = new Map<ElectionName, Kept>();
   readonly #reads: TokenBucket;
-  readonly #slots = new Slots(atOnceMax);
+  readonly #semaphore = new Semaphore(atOnceMax);
   /** Selects the elector to ask. It stays with one that answers. */
   #turn = 0;
 
@@ -76,7 +76,7 @@ export class Histories {
     const { leaderships = [] } = last?.known ?? {};
     const refusal = { leaderships, problem: tooMany };
     if (!this.#reads.take(nowMs)) return refusal;
-    const answer = this.#slots.run(async () =>
+    const answer = this.#semaphore.run(async () =>
       this.#source.nowMs() - nowMs < waitMsMax ? this.#read(election, leaderships) : refusal,
     );
     const kept: Kept = {

@@ -5,7 +5,7 @@
 import type { Server, ServerInterceptingCall } from '@grpc/grpc-js';
 import { nodeWatchesMax, stoppingError, tooManyError } from '@herald/member';
 import type { Member } from '@herald/member';
-import type { Asker } from '@herald/program';
+import type { RequestAddresses } from '@herald/program';
 import { addDiscoveryService, toServiceError } from '@herald/wire';
 import type { DiscoveryCall, IncomingDiscoveryRequest, ResourceKind } from '@herald/wire';
 import { LeaderEndpoints } from './leader-endpoints.ts';
@@ -45,7 +45,7 @@ export function addDiscovery(
 }
 
 /** grpc-js shows the local address only to interceptors, whose call is a private field of this one. */
-function askerOf(call: DiscoveryCall): Asker {
+function requestAddressesOf(call: DiscoveryCall): RequestAddresses {
   const inner = (call as unknown as { readonly call?: Partial<ServerInterceptingCall> }).call;
   return inner?.getConnectionInfo?.() ?? {};
 }
@@ -58,7 +58,7 @@ interface WatchQuota {
 
 class DiscoveryStream {
   readonly #call: DiscoveryCall;
-  readonly #asker: Asker;
+  readonly #requestAddresses: RequestAddresses;
   readonly #endpoints: LeaderEndpoints;
   readonly #quota: WatchQuota;
   readonly #endpointsSent: (() => void) | undefined;
@@ -80,7 +80,7 @@ class DiscoveryStream {
     endpointsSent?: () => void,
   ) {
     this.#call = call;
-    this.#asker = askerOf(call);
+    this.#requestAddresses = requestAddressesOf(call);
     this.#endpoints = endpoints;
     this.#quota = quota;
     this.#endpointsSent = endpointsSent;
@@ -150,7 +150,7 @@ class DiscoveryStream {
     for (const kind of this.#due) {
       this.#due.delete(kind);
       const answer = this.#subscriptions.answer(kind, (name) =>
-        this.#endpoints.of(name, this.#asker),
+        this.#endpoints.of(name, this.#requestAddresses),
       );
       if (answer === undefined) continue;
       this.#isWriting = true;

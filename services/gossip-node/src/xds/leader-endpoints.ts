@@ -12,7 +12,7 @@ import {
 import type { Address, ElectionName } from '@herald/core';
 import type { Member } from '@herald/member';
 import { addressesFor } from '@herald/program';
-import type { Asker } from '@herald/program';
+import type { RequestAddresses } from '@herald/program';
 import type { Endpoint, LeaderAnswer } from '@herald/wire';
 import { lookUpIPv4First } from '@herald/wire/look-up-host';
 import type { Addresses } from '@herald/wire/look-up-host';
@@ -69,10 +69,10 @@ export class LeaderEndpoints {
   }
 
   /** Undefined for a moment after the first `follow`. */
-  of(name: string, asker: Asker): Endpoint | undefined {
+  of(name: string, requestAddresses: RequestAddresses): Endpoint | undefined {
     const endpoint = this.#followed.get(name)?.endpoint;
     if (endpoint === undefined) return undefined;
-    const [host] = addressesFor(asker, endpoint.host, endpoint.addresses);
+    const [host] = addressesFor(requestAddresses, endpoint.host, endpoint.addresses);
     return host === undefined ? noLeader : { host, port: endpoint.port };
   }
 

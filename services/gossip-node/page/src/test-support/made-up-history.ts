@@ -1,5 +1,5 @@
 /** A history with each form of an end. It matches the timeline of the made-up fleet. */
-import type { ElectionHistory, Leadership, LeadershipEnd } from '../contract.ts';
+import type { ElectionHistory, HistoryEntry, LeadershipEnd } from '../contract.ts';
 
 const at = (secondsAgo: number): number => Date.UTC(2026, 0, 1, 12) - secondsAgo * 1_000;
 
@@ -13,7 +13,7 @@ export function madeUpHistory(election: string): ElectionHistory {
   const exit = exactEnd(400, 13, 'program exited with 137 (SIGKILL)');
   const gap = { minMs: 200, maxMs: 13_000 };
   const vanished = { summary: 'vanished', earliestMs: at(147), latestMs: at(134.2), gap };
-  const leaderships: readonly Omit<Leadership, 'lineage'>[] = [
+  const leaderships: readonly Omit<HistoryEntry, 'lineage'>[] = [
     { epoch: '3', end: { summary: 'unknown', latestMs: at(97_200) } },
     { epoch: '5', leaderId: 'elector-1', beganMs: at(97_200), end: stepDown },
     { epoch: '9', leaderId: 'elector-3', beganMs: at(10_800), end: exit },

@@ -19,13 +19,13 @@ import type { HeldRecord, SealedRecord } from '../model/record.ts';
  * Up to this many electors can renew their records without being gathered. Each sends all its
  * renewals in one message, so waiting would save little.
  */
-const ungatheredIssuersMax = 10;
+const unbatchedIssuersMax = 10;
 const countIssuersEveryMs = 1000;
 
 /** A renewal waits until its age is this share of its validity, so waits do not add up over hops. */
 const waitShare = { atRoot: 1 / 9, onTheWay: 1 / 6 } as const;
 
-export class Gathering {
+export class RenewalBatcher {
   readonly #outbox: Outbox;
   readonly #plane: LeaderPlane;
   readonly #pilot: Pilot;
@@ -121,7 +121,7 @@ export class Gathering {
       }
       this.#issuers = { count: issuers.size, countedAtMs: nowMs };
     }
-    return this.#issuers.count > ungatheredIssuersMax;
+    return this.#issuers.count > unbatchedIssuersMax;
   }
 }
 

@@ -1,5 +1,5 @@
 /** Limits how many tasks run at once. The others wait in order, and the caller bounds their number. */
-export class Slots {
+export class Semaphore {
   readonly #waiting: (() => void)[] = [];
   #free: number;
 

@@ -9,7 +9,7 @@ import { messageOf, tryRead, visibleLines, visibleText } from '@herald/core';
 export type FailureReport = (name: string, thrown: unknown) => void;
 
 /** Wraps a callback, so that it reports a failure and returns undefined instead of throwing. */
-export function harmless<Args extends readonly unknown[], Result>(
+export function safeHook<Args extends readonly unknown[], Result>(
   name: string,
   callback: (...args: Args) => Result,
   report: FailureReport = warnOfFailure,
@@ -50,13 +50,13 @@ type AnyLogger = Partial<
 >;
 
 /** A logger with the levels and the `child` of pino, none of which throws. */
-export function harmlessLogger<Logger extends object>(logger: Logger): Logger {
+export function safeLogger<Logger extends object>(logger: Logger): Logger {
   const given: AnyLogger = logger;
-  const child = harmless('logger', (...args: unknown[]) => given.child?.(...args));
-  const safe: AnyLogger = { child: (...args) => harmlessLogger(child(...args) ?? logger) };
+  const child = safeHook('logger', (...args: unknown[]) => given.child?.(...args));
+  const safe: AnyLogger = { child: (...args) => safeLogger(child(...args) ?? logger) };
   for (const level of levels) {
     // Looked up at each call, because pino replaces its methods when the level changes.
-    safe[level] = harmless('logger', (...args: unknown[]) => given[level]?.(...args));
+    safe[level] = safeHook('logger', (...args: unknown[]) => given[level]?.(...args));
   }
   return safe as Logger;
 }

@@ -6,7 +6,7 @@ import { MessageChannel } from 'node:worker_threads';
 import type { Timeout } from '@herald/program/clock';
 import { Clock, processClock } from '../time/clock.ts';
 
-export class StillClock extends Clock {
+export class ManualClock extends Clock {
   readonly #sleepers = new Set<() => void>();
   #dayMs = 0;
 

@@ -24,7 +24,7 @@ export interface Peer {
   readonly address: Address;
 }
 
-export class LoneGossip implements Gossip {
+export class StandaloneGossip implements Gossip {
   readonly cluster: ClusterName;
   readonly nodeId: NodeId;
   /** The id of the signing key that this member's records carry. */

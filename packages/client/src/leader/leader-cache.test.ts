@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
-import { anyLeader, shortfall, transitMs } from './belief.ts';
-import type { Observation } from './belief.ts';
-import { claim, fixture, newBelief, vacancy, version } from '../test-support/fixture.ts';
+import { anyLeader, unmetRequirement, transitMs } from './leader-cache.ts';
+import type { Observation } from './leader-cache.ts';
+import { claim, fixture, newCache, vacancy, version } from '../test-support/fixture.ts';
 
 function observation(renewal: number, ageMs: number, receivedAtMs: number): Observation {
   return arrivalOf(claim(7, { renewal }), ageMs, receivedAtMs);
@@ -25,16 +25,16 @@ test('P4: any delay beyond the usual round trip is added in full to the age of a
 });
 
 test('P4: receiving the same record again never lowers its age', () => {
-  const belief = newBelief();
-  belief.observe(observation(3, 100, 1_000));
-  assert.equal(belief.known?.ageAtApplyMs, 102);
-  assert.equal(belief.observe(observation(3, 10, 1_500)), 'same');
-  assert.equal(belief.known.ageAtApplyMs, 102);
-  assert.equal(belief.known.appliedAtMs, 1_000);
-  assert.equal(belief.confirmedAtMs, 1_500);
-  const older = belief.observe(observation(2, 0, 1_600));
+  const cache = newCache();
+  cache.observe(observation(3, 100, 1_000));
+  assert.equal(cache.known?.ageAtApplyMs, 102);
+  assert.equal(cache.observe(observation(3, 10, 1_500)), 'same');
+  assert.equal(cache.known.ageAtApplyMs, 102);
+  assert.equal(cache.known.appliedAtMs, 1_000);
+  assert.equal(cache.confirmedAtMs, 1_500);
+  const older = cache.observe(observation(2, 0, 1_600));
   assert.equal(older, 'same', 'a renewal that is behind is no change that is behind');
-  assert.equal(belief.known.sealed.record.version.renewal, 3);
+  assert.equal(cache.known.sealed.record.version.renewal, 3);
 });
 
 test('P4: a client does not treat an answer that waited during its pause as fresh', async () => {
@@ -57,35 +57,35 @@ test('P4: a client does not treat an answer that waited during its pause as fres
 });
 
 test('P2.3: an older record, or one of another election, neither replaces nor confirms the known one', () => {
-  const belief = newBelief();
-  belief.recheckTrust();
-  assert.equal(belief.confirmedAtMs, -Infinity);
-  belief.observe(arrivalOf(claim(7), 0, 100));
+  const cache = newCache();
+  cache.recheckTrust();
+  assert.equal(cache.confirmedAtMs, -Infinity);
+  cache.observe(arrivalOf(claim(7), 0, 100));
   const other = { ...claim(9), election: parseElectionName('reports') };
-  const verdicts = [claim(5), other].map((record) => belief.observe(arrivalOf(record, 0, 200)));
+  const verdicts = [claim(5), other].map((record) => cache.observe(arrivalOf(record, 0, 200)));
   assert.deepEqual(verdicts, ['older', 'refused']);
-  assert.deepEqual([belief.known?.sealed.record, belief.confirmedAtMs], [claim(7), 100]);
+  assert.deepEqual([cache.known?.sealed.record, cache.confirmedAtMs], [claim(7), 100]);
 });
 
 test('P4.2: a record expires at the end of its validity, and may be exactly as old as a call allows', () => {
-  const belief = newBelief();
-  belief.observe(arrivalOf(claim(7), 98));
+  const cache = newCache();
+  cache.observe(arrivalOf(claim(7), 98));
   const at = (nowMs: number, maxAgeMs = Infinity) =>
-    shortfall(belief.known, { ...anyLeader, maxAgeMs }, nowMs);
+    unmetRequirement(cache.known, { ...anyLeader, maxAgeMs }, nowMs);
   assert.deepEqual([at(2_899), at(2_900)], [undefined, 'expired']);
   assert.deepEqual([at(0, 100), at(1, 100)], [undefined, 'too-old']);
 });
 
 test('a bare epoch means the former lineage only until the new one has nearly reached it', () => {
-  const belief = newBelief();
+  const cache = newCache();
   const lineages = [
     version(900),
     version(5, 5, 0, 1),
     version(898, 898, 0, 1),
     version(899, 899, 0, 1),
   ].map((each) => {
-    belief.observe(arrivalOf({ ...claim(7), version: each }));
-    return belief.lineageOf(900n);
+    cache.observe(arrivalOf({ ...claim(7), version: each }));
+    return cache.lineageOf(900n);
   });
   assert.deepEqual(lineages, [0, 0, 0, 1]);
 });
@@ -96,36 +96,36 @@ test('P5.8: signs of life add up within one leadership, and do not pass to the n
     [version(8), 498],
     [version(7, 7, 0, 1), 498],
   ] as const) {
-    const belief = newBelief();
-    belief.observe(arrivalOf(claim(7)));
-    belief.observe(arrivalOf({ ...claim(7, { validityMs: 500 }), version: next }));
-    assert.equal(belief.signs.validUntilMs, expectedMs);
+    const cache = newCache();
+    cache.observe(arrivalOf(claim(7)));
+    cache.observe(arrivalOf({ ...claim(7, { validityMs: 500 }), version: next }));
+    assert.equal(cache.signs.validUntilMs, expectedMs);
   }
 });
 
 test('a listener that was removed is not called, and a refusal is announced once', () => {
-  const belief = newBelief();
+  const cache = newCache();
   const calls: string[] = [];
   const stops = [
-    belief.onChange(() => calls.push('change')),
-    belief.onRefusal(() => calls.push('refusal')),
+    cache.onChange(() => calls.push('change')),
+    cache.onRefusal(() => calls.push('refusal')),
   ];
   const refuse = (name: string) =>
-    belief.observe(arrivalOf({ ...claim(9), election: parseElectionName(name) }));
-  belief.observe(arrivalOf(claim(7)));
+    cache.observe(arrivalOf({ ...claim(9), election: parseElectionName(name) }));
+  cache.observe(arrivalOf(claim(7)));
   for (const name of ['reports', 'reports']) refuse(name);
   for (const stop of stops) stop();
-  belief.observe(arrivalOf(claim(8)));
+  cache.observe(arrivalOf(claim(8)));
   refuse('mail');
   assert.deepEqual(calls, ['change', 'refusal']);
 });
 
 test('only an older leader that still issues records shows that the epochs have gone back', () => {
-  const belief = newBelief();
-  belief.observe(arrivalOf(claim(7)));
+  const cache = newCache();
+  cache.observe(arrivalOf(claim(7)));
   const kinds = [vacancy(5), claim(7), claim(5)].map((record) => {
-    belief.observe(arrivalOf(record, 0, 2_000));
-    return belief.refusal?.kind;
+    cache.observe(arrivalOf(record, 0, 2_000));
+    return cache.refusal?.kind;
   });
   assert.deepEqual(kinds, [undefined, undefined, 'set-back']);
 });

@@ -4,7 +4,7 @@
  * into a cause and a remedy.
  */
 
-export type TlsTroubleCode =
+export type TlsFailureCode =
   | 'not-tls'
   | 'foreign-ca'
   | 'expired'
@@ -15,8 +15,8 @@ export type TlsTroubleCode =
   | 'ended'
   | 'cut-off';
 
-export interface TlsTrouble {
-  readonly code: TlsTroubleCode;
+export interface TlsFailure {
+  readonly code: TlsFailureCode;
   /** The problem and its fix, as human-readable text. */
   readonly explanation: string;
   /** A process answered, so it is alive even though the connection failed. */
@@ -29,7 +29,7 @@ export interface TlsTrouble {
  */
 export const refusedPeerMark = 'whoever answered: ';
 
-const answered: readonly (readonly [TlsTroubleCode, RegExp, string])[] = [
+const answered: readonly (readonly [TlsFailureCode, RegExp, string])[] = [
   [
     'not-tls',
     /wrong version number|packet length too long/i,
@@ -74,7 +74,7 @@ const silent =
   /before secure TLS connection|Last error: Error: (?:socket hang up|Socket closed|read ECONNRESET)/;
 
 /** Explains the error text `reason`; undefined if it is not about TLS. */
-export function tlsTroubleIn(reason: string): TlsTrouble | undefined {
+export function tlsFailureOf(reason: string): TlsFailure | undefined {
   const known = answered.find(([, pattern]) => pattern.test(reason));
   if (known !== undefined) return { code: known[0], explanation: known[2], isAnswered: true };
   if (!silent.test(reason)) return undefined;

@@ -9,8 +9,8 @@
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';
 import type { CarriedRecord, RecordCheck, RecordObjection } from '@herald/wire';
-import { setBackIn } from './refusal.ts';
-import type { Refusal } from './refusal.ts';
+import { setBackIn } from './record-refusal.ts';
+import type { RecordRefusal } from './record-refusal.ts';
 import { noSigns, withRecord } from './signs-of-life.ts';
 import type { SignsOfLife } from './signs-of-life.ts';
 import type { Targets } from './targets.ts';
@@ -56,27 +56,27 @@ export const untrustedDetails: Readonly<Record<RecordObjection, string>> = {
 };
 
 /** The parts of the client that decide which records are accepted. */
-export interface BeliefParts {
+export interface LeaderCacheParts {
   /** Checks the signatures of records. If `undefined`, signatures are not checked. */
   readonly trust: RecordCheck | undefined;
   readonly targets: Targets;
   readonly counters: { untrusted: number };
 }
 
-export class Belief {
+export class LeaderCache {
   readonly #election: ElectionName;
-  readonly #parts: BeliefParts;
+  readonly #parts: LeaderCacheParts;
   readonly #listeners = new Set<() => void>();
   readonly #refusalListeners = new Set<() => void>();
   #known: KnownRecord | undefined;
-  #refusal: Refusal | undefined;
+  #refusal: RecordRefusal | undefined;
   #signs = noSigns;
   #confirmedAtMs = -Infinity;
   #reportedAgeMs = 0;
   /** The last version that was known before the lineage was raised. */
   #beforeRaise: Version | undefined;
 
-  constructor(election: ElectionName, parts: BeliefParts) {
+  constructor(election: ElectionName, parts: LeaderCacheParts) {
     this.#election = election;
     this.#parts = parts;
   }
@@ -86,7 +86,7 @@ export class Belief {
   }
 
   /** Why a record was refused since `known` arrived, if one was. */
-  get refusal(): Refusal | undefined {
+  get refusal(): RecordRefusal | undefined {
     return this.#refusal;
   }
 
@@ -237,7 +237,7 @@ export class Belief {
     this.#reportedAgeMs = Math.max(this.#reportedAgeMs, reportedMs);
   }
 
-  #setBackIn({ carried, receivedAtMs, transitMs }: Observation): Refusal | undefined {
+  #setBackIn({ carried, receivedAtMs, transitMs }: Observation): RecordRefusal | undefined {
     const { record } = carried.sealed;
     const known = this.#known;
     if (known === undefined || record.kind !== 'leader') return undefined;
@@ -245,7 +245,7 @@ export class Belief {
     return setBackIn(record, receivedAtMs - carried.ageMs - transitMs, known);
   }
 
-  #noteRefusal(refusal: Refusal | undefined): void {
+  #noteRefusal(refusal: RecordRefusal | undefined): void {
     if (refusal === undefined || refusal.text === this.#refusal?.text) return;
     this.#refusal = refusal;
     for (const listener of [...this.#refusalListeners]) listener();
@@ -271,14 +271,14 @@ export interface Requirement {
 /** A call without options: any leader whose record is valid. */
 export const anyLeader: Requirement = { minEpoch: 0n, maxAgeMs: Infinity, allowExpired: false };
 
-export type Shortfall = 'nothing-known' | 'vacant' | 'epoch-too-low' | 'expired' | 'too-old';
+export type UnmetRequirement = 'nothing-known' | 'vacant' | 'epoch-too-low' | 'expired' | 'too-old';
 
 /** Why `known` does not meet the requirement now, or `undefined` if it does. */
-export function shortfall(
+export function unmetRequirement(
   known: KnownRecord | undefined,
   requirement: Requirement,
   nowMs: number,
-): Shortfall | undefined {
+): UnmetRequirement | undefined {
   if (known === undefined) return 'nothing-known';
   const { record } = known.sealed;
   if (record.kind === 'vacancy') return 'vacant';

@@ -7,7 +7,7 @@
 import { Backoff, TokenBucket } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { AttemptLog } from '../base/attempts.ts';
-import { paceTuning as tuning } from '../base/tuning.ts';
+import { delayTuning as tuning } from '../base/tuning.ts';
 import type { Delays } from '../base/tuning.ts';
 
 /** The inputs that decide when a search asks one more member. */
@@ -20,7 +20,7 @@ export interface Hedge {
   readonly timeoutMs: number;
 }
 
-export class Pace {
+export class AdaptiveDelays {
   readonly #delays: Delays;
   readonly #isHedgeFixed: boolean;
   readonly #isTimeoutFixed: boolean;

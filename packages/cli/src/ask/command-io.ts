@@ -48,7 +48,7 @@ import { findLocalMember, openElectorPorts } from './local-member.ts';
 import { findStalledStage } from './stalled-stage.ts';
 
 /** How commands reach the cluster and show its answers. Tests substitute their own implementation. */
-export interface Asking {
+export interface CommandIo {
   readonly transport: (
     options: SecurityOptions & { pinnedTo?: string; isCommand?: boolean },
   ) => Transport & OperatorTransport;
@@ -60,7 +60,7 @@ export interface Asking {
   readonly screen: Screen;
 }
 
-export const overGrpc: Asking = {
+export const overGrpc: CommandIo = {
   transport: createGrpcTransport,
   openPorts: openElectorPorts,
   findStalledStage,
@@ -198,7 +198,7 @@ export interface Connection {
 }
 
 /** @throws ProcessError `BAD_CONFIGURATION`, whose message names the file and the remedy. */
-export function connect({ transport }: Asking, options: SecurityChoice): Connection {
+export function connect({ transport }: CommandIo, options: SecurityChoice): Connection {
   const { tls, trust: trustedKeys } = openKeyFiles(options);
   const { addressMap, insecure } = options;
   return {
@@ -233,7 +233,7 @@ export function pagingMsOf({ isTimeoutDefault }: ClientChoice): number {
  * of this machine, returns that elector's address instead.
  */
 export async function localMembers(
-  { openPorts: others, transport }: Asking,
+  { openPorts: others, transport }: CommandIo,
   { insecure, timeoutMs }: Omit<ClientChoice, 'join'>,
   { tls }: Connection,
   usual: readonly string[] = usualMembers,
@@ -253,12 +253,12 @@ export async function localMembers(
  * placeholder name `any`.
  */
 export async function openClient(
-  asking: Asking,
+  io: CommandIo,
   options: ClientChoice,
-  connection = connect(asking, options),
+  connection = connect(io, options),
 ): Promise<Client> {
   const { election = 'any', join: named } = options;
-  const seeds = named.length > 0 ? named : await localMembers(asking, options, connection);
+  const seeds = named.length > 0 ? named : await localMembers(io, options, connection);
   const { addressMap, transport, trustedKeys } = connection;
   const pagingMs = pagingMsOf(options);
   const given = { seeds, election, addressMap, transport, trustedKeys, optionNames, pagingMs };

@@ -5,7 +5,7 @@
 import type { HeldRecord, LeaderClaim, Version } from '@herald/core';
 
 /** Why a record was refused after the known one arrived. */
-export interface Refusal {
+export interface RecordRefusal {
   /** `set-back` means that etcd has lost its history. `objection` means that the record itself was not acceptable. */
   readonly kind: 'set-back' | 'objection';
   /** The cause and the remedy, for people. */
@@ -23,7 +23,7 @@ export function setBackIn(
   older: LeaderClaim,
   issuedAtMs: number,
   known: HeldRecord,
-): Refusal | undefined {
+): RecordRefusal | undefined {
   // A leader that has lost its lease withdraws its record by a renewal without validity, which may come late.
   if (older.validityMs === 0 || issuedAtMs < known.appliedAtMs + overlapMs) return undefined;
   const seen = known.sealed.record.version;
@@ -40,13 +40,13 @@ export function setBackIn(
 export function explainLeaderless(
   election: string,
   usual: string,
-  refusal: Refusal | undefined,
+  refusal: RecordRefusal | undefined,
 ): string {
   return refusal?.kind === 'set-back'
     ? `the epochs of ${election} have gone back: ${refusal.text}`
     : withRefusal(usual, refusal);
 }
 
-export function withRefusal(message: string, refusal: Refusal | undefined): string {
+export function withRefusal(message: string, refusal: RecordRefusal | undefined): string {
   return refusal === undefined ? message : `${message}. Also, ${refusal.text}`;
 }
