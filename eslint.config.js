@@ -303,6 +303,9 @@ export default defineConfig([
           'newlines-between': 'ignore',
         },
       ],
+      'import-x/no-duplicates': ['error', { 'prefer-inline': true }],
+      // `import { type A }` would still load the module.
+      '@typescript-eslint/no-import-type-side-effects': 'error',
       'no-restricted-syntax': ['error', ...habits],
       eqeqeq: 'error',
       '@typescript-eslint/consistent-type-imports': [

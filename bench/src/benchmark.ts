@@ -6,13 +6,19 @@ import { setMaxListeners } from 'node:events';
 import { accessSync, constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { startLab, Terminal } from '@herald/lab';
-import type { Lab, LabOptions, Leaderships } from '@herald/lab';
-import { defineCommand, parsedBy, ProcessError, wholeNumber } from '@herald/program';
-import type { Command, ListedCommand, OptionTable, ParsedOptions } from '@herald/program';
+import { startLab, Terminal, type Lab, type LabOptions, type Leaderships } from '@herald/lab';
+import {
+  defineCommand,
+  parsedBy,
+  ProcessError,
+  wholeNumber,
+  type Command,
+  type ListedCommand,
+  type OptionTable,
+  type ParsedOptions,
+} from '@herald/program';
 import { findEtcd } from '@herald/testbed';
-import { circumstancesOf, markdownTable, tableOf } from './figures.ts';
-import type { FigureRows, Table } from './figures.ts';
+import { circumstancesOf, markdownTable, tableOf, type FigureRows, type Table } from './figures.ts';
 
 /**
  * The shutdown time limit, which is long because hundreds of processes and connections have to end.

@@ -6,14 +6,19 @@ import { realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { formatMs, labDefaults, spreadOf } from '@herald/lab';
-import type { Spread } from '@herald/lab';
+import { formatMs, labDefaults, spreadOf, type Spread } from '@herald/lab';
 import { parsedBy } from '@herald/program';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually, openEtcd, startEtcd, temporaryFolder, TestbedError } from '@herald/testbed';
-import type { EtcdCluster, TlsFiles } from '@herald/testbed';
-import { countOption, defineBenchmark } from './benchmark.ts';
-import type { BenchContext } from './benchmark.ts';
+import {
+  eventually,
+  openEtcd,
+  startEtcd,
+  temporaryFolder,
+  TestbedError,
+  type EtcdCluster,
+  type TlsFiles,
+} from '@herald/testbed';
+import { countOption, defineBenchmark, type BenchContext } from './benchmark.ts';
 import { leaderWriter } from './etcd-ways.ts';
 import { grouped, median, tableOf, withRange } from './figures.ts';
 import { Followers } from './followers.ts';

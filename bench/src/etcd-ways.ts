@@ -4,8 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import type { TlsFiles } from '@herald/testbed';
-import { Election, Etcd3 } from 'etcd3';
-import type { IKeyValue } from 'etcd3';
+import { Election, Etcd3, type IKeyValue } from 'etcd3';
 import { ConnectionPool } from 'etcd3/lib/connection-pool.js';
 
 /** Receives the leader that a user would see; undefined means "unknown". */

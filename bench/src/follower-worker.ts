@@ -3,8 +3,7 @@
  * would report to its user.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { createClient } from '@herald/client';
-import type { Client } from '@herald/client';
+import { createClient, type Client } from '@herald/client';
 import { parseAddress, parseClusterName, parseNodeId, pickSome } from '@herald/core';
 import { addNodeRoutes, createGossipNode } from '@herald/gossip-node';
 import { labNames, readKeys } from '@herald/lab';
@@ -12,10 +11,14 @@ import { monotonicNowMs } from '@herald/program/clock';
 import { startOperationsServer } from '@herald/program/http';
 import { createLogger } from '@herald/program/log';
 import { dialThrough, eventually, serveWorker } from '@herald/testbed';
-import { observeElection, pinToLastHost, watchKeys } from './etcd-ways.ts';
-import type { EtcdTarget, Tell } from './etcd-ways.ts';
-import { allWays } from './ways.ts';
-import type { Way } from './ways.ts';
+import {
+  observeElection,
+  pinToLastHost,
+  watchKeys,
+  type EtcdTarget,
+  type Tell,
+} from './etcd-ways.ts';
+import { allWays, type Way } from './ways.ts';
 
 /** What a follower reported from this moment until its next statement. */
 export interface Statement {

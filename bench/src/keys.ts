@@ -1,6 +1,5 @@
 /** Creates keys, because Herald is measured the way it runs in production. */
-import { runHerald, TestbedError } from '@herald/testbed';
-import type { TlsFiles } from '@herald/testbed';
+import { runHerald, TestbedError, type TlsFiles } from '@herald/testbed';
 
 /** Writes the key folders of a cluster into `folder`: `elector`, `node`, `client` and `operator`. */
 export async function makeKeys(folder: string, ...flags: string[]): Promise<string> {

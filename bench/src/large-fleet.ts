@@ -1,8 +1,7 @@
 /** Simulates fleets that are too large for one machine: how fast a change spreads, and what members send at rest. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { formatMs } from '@herald/lab';
-import { lan, Stage, WireMeter } from '@herald/simulator';
-import type { Latency } from '@herald/simulator';
+import { lan, Stage, WireMeter, type Latency } from '@herald/simulator';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { grouped, median, percent, unknown } from './figures.ts';
 

@@ -17,11 +17,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { defineCommand, ProcessError, text } from '@herald/program';
-import type { ListedCommand } from '@herald/program';
+import { defineCommand, ProcessError, text, type ListedCommand } from '@herald/program';
 import { temporaryFolder } from '@herald/testbed';
-import { requirePromisesKept } from './benchmark.ts';
-import type { BenchReport } from './benchmark.ts';
+import { requirePromisesKept, type BenchReport } from './benchmark.ts';
 import { joined, markdownTable } from './figures.ts';
 
 const marked = /(<!-- table (\w+): (.+?) -->\n)[^]*?(<!-- end of what was measured -->)/g;

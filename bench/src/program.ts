@@ -1,6 +1,5 @@
 /** `npm run bench`: lists the benchmarks, and runs the one that is named. */
-import { heraldVersion } from '@herald/program';
-import type { ProgramDefinition } from '@herald/program';
+import { heraldVersion, type ProgramDefinition } from '@herald/program';
 import { changes } from './changes.ts';
 import { client } from './client/client.ts';
 import { coldStart } from './cold-start.ts';

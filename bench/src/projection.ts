@@ -14,8 +14,7 @@ import { text } from '@herald/program';
 import { lan, simulatedRecord, Simulation } from '@herald/simulator';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { grouped, timeAt } from './figures.ts';
-import { hopCostsIn } from './hop/hop-table.ts';
-import type { HopCosts } from './hop/hop-table.ts';
+import { hopCostsIn, type HopCosts } from './hop/hop-table.ts';
 
 /**
  * The CPU time that etcd needs to notify one watcher. It is a mid-range value measured in plain

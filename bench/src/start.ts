@@ -19,8 +19,8 @@ import {
   startHerald,
   temporaryFolder,
   totalUsage,
+  type ProcessUsage,
 } from '@herald/testbed';
-import type { ProcessUsage } from '@herald/testbed';
 import { channelOptions, insecureChannel, NodeClient } from '@herald/wire';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { median, unknown, withUnit } from './figures.ts';

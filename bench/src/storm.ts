@@ -5,12 +5,10 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { quantile } from '@herald/core';
-import { labNames } from '@herald/lab';
-import type { Lab } from '@herald/lab';
+import { labNames, type Lab } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, startEtcd, TestbedError, totalUsage } from '@herald/testbed';
-import { countOption, defineBenchmark } from './benchmark.ts';
-import type { BenchContext } from './benchmark.ts';
+import { countOption, defineBenchmark, type BenchContext } from './benchmark.ts';
 import { grouped, median, timeAt, withRange, withUnit } from './figures.ts';
 import { Followers } from './followers.ts';
 import type { Way } from './ways.ts';

@@ -1,8 +1,7 @@
 /** A caller in a process of its own. It calls in one way only, so that no other way warms its code. */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { get } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { get, type IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { createClient } from '@herald/client';
@@ -11,8 +10,7 @@ import { parseElectionName } from '@herald/core';
 import { serveWorker } from '@herald/testbed';
 import { channelOptions, dialledHeader, nodeService } from '@herald/wire';
 import { Etcd3 } from 'etcd3';
-import { cluster, election, host, payPath, same, tlsIn } from './setting.ts';
-import type { Target } from './setting.ts';
+import { cluster, election, host, payPath, same, tlsIn, type Target } from './setting.ts';
 
 const callsAtOnce = 8;
 const timeoutMs = 30_000;

@@ -11,8 +11,7 @@ import { countOption, defineBenchmark } from '../benchmark.ts';
 import { median } from '../figures.ts';
 import { allThreadsUs } from '../hop/thread-cpu.ts';
 import { makeKeys } from '../keys.ts';
-import { Stage } from './stage.ts';
-import type { Side } from './stage.ts';
+import { Stage, type Side } from './stage.ts';
 
 const callsPerSlice = 100;
 const firstCalls = 1_000;

@@ -1,16 +1,13 @@
 /** A server that does no work, in a process of its own. */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { RequestListener } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
 import { promisify } from 'node:util';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
-import type { handleUnaryCall } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type handleUnaryCall } from '@grpc/grpc-js';
 import { createElector, leaderGuard } from '@herald/elector';
 import { eventually, serveWorker } from '@herald/testbed';
 import { nodeService } from '@herald/wire';
-import { cluster, election, host, payPath, same, tlsIn } from './setting.ts';
-import type { Target } from './setting.ts';
+import { cluster, election, host, payPath, same, tlsIn, type Target } from './setting.ts';
 
 const portIn = (address: string): number => Number(address.split(':')[1]);
 

@@ -6,12 +6,11 @@ import {
   startProgram,
   takeFreePorts,
   Worker,
+  type Program,
 } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
 import type { CallerWorker, Way } from './caller-worker.ts';
 import type { ServerWorker } from './server-worker.ts';
-import { cluster, election, host } from './setting.ts';
-import type { Target } from './setting.ts';
+import { cluster, election, host, type Target } from './setting.ts';
 
 /** A caller and the server that it calls. */
 export interface Side {

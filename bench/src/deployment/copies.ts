@@ -1,7 +1,6 @@
 /** The running copies of a service, and all work that they and their predecessors have reported. */
 import { fileURLToPath } from 'node:url';
-import { eventually, startProgram } from '@herald/testbed';
-import type { Program, WaitLimits } from '@herald/testbed';
+import { eventually, startProgram, type Program, type WaitLimits } from '@herald/testbed';
 import type { Span } from './costs.ts';
 import type { WorkEvent } from './service.ts';
 

@@ -3,17 +3,19 @@
  * follows each library's manual, so it handles SIGTERM itself only with etcd3.
  */
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type ServerResponse,
+} from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
-import type { handleUnaryCall } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type handleUnaryCall } from '@grpc/grpc-js';
 import { createElector, leaderGuard } from '@herald/elector';
 import { monotonicNowMs } from '@herald/program/clock';
 import { Etcd3 } from 'etcd3';
-import { election, payPath, work } from './service.ts';
-import type { CopyOptions } from './service.ts';
+import { election, payPath, work, type CopyOptions } from './service.ts';
 
 const options = JSON.parse(process.argv[2] ?? '') as CopyOptions;
 const { etcd, id } = options;

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countSpoiled, overlapMs } from './costs.ts';
-import type { Span } from './costs.ts';
+import { countSpoiled, overlapMs, type Span } from './costs.ts';
 
 function span(process: number, beginMs: number, endMs: number, more: Partial<Span> = {}): Span {
   return { process, kind: 'piece', id: `${beginMs}`, beginMs, endMs, isComplete: true, ...more };

@@ -1,13 +1,10 @@
 import { formatMs } from '@herald/lab';
 import { oneOf } from '@herald/program';
-import { countOption, defineBenchmark } from '../benchmark.ts';
-import type { BenchContext } from '../benchmark.ts';
-import { grouped, stacked } from '../figures.ts';
-import type { Table } from '../figures.ts';
+import { countOption, defineBenchmark, type BenchContext } from '../benchmark.ts';
+import { grouped, stacked, type Table } from '../figures.ts';
 import { brokenInDeployment } from '../promises.ts';
 import { grpcStub, observer, withLeader } from './fronts.ts';
-import { restartInTurn } from './rolling-restart.ts';
-import type { Setting } from './rolling-restart.ts';
+import { restartInTurn, type Setting } from './rolling-restart.ts';
 import { eventNames } from './routes/events.ts';
 import { measureRoutes } from './routes/measure-routes.ts';
 

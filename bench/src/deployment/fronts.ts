@@ -3,11 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { createClient, NotLeaderError } from '@herald/client';
 import { leaderChannel } from '@herald/client/grpc';
-import { eventually } from '@herald/testbed';
-import type { WaitLimits } from '@herald/testbed';
+import { eventually, type WaitLimits } from '@herald/testbed';
 import { Etcd3 } from 'etcd3';
-import { election, payPath } from './service.ts';
-import type { CopyOptions } from './service.ts';
+import { election, payPath, type CopyOptions } from './service.ts';
 
 export interface Front {
   /** Resolves with the answer, and rejects if the call has failed. */

@@ -7,12 +7,9 @@ import { eventually, startEtcd, takeFreePorts, temporaryFolder } from '@herald/t
 import type { BenchContext } from '../benchmark.ts';
 import { makeKeys } from '../keys.ts';
 import { Copies } from './copies.ts';
-import { countSpoiled, overlapMs } from './costs.ts';
-import type { Span } from './costs.ts';
-import { firstCall } from './fronts.ts';
-import type { OpenFront } from './fronts.ts';
-import { workMs } from './service.ts';
-import type { CopyOptions } from './service.ts';
+import { countSpoiled, overlapMs, type Span } from './costs.ts';
+import { firstCall, type OpenFront } from './fronts.ts';
+import { workMs, type CopyOptions } from './service.ts';
 
 const copyCount = 3;
 const callEveryMs = 20;

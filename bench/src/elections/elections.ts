@@ -6,12 +6,25 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs } from '@herald/lab';
 import { oneOf } from '@herald/program';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
-import { countOption, defineBenchmark } from '../benchmark.ts';
-import type { BenchContext } from '../benchmark.ts';
-import { grouped, median, percent, sum, tableOf, unknown, withUnit } from '../figures.ts';
-import type { Table } from '../figures.ts';
+import {
+  eventually,
+  startEtcd,
+  startProgram,
+  temporaryFolder,
+  type EtcdServer,
+  type Program,
+} from '@herald/testbed';
+import { countOption, defineBenchmark, type BenchContext } from '../benchmark.ts';
+import {
+  grouped,
+  median,
+  percent,
+  sum,
+  tableOf,
+  unknown,
+  withUnit,
+  type Table,
+} from '../figures.ts';
 import { buildGoProgram } from '../go-program.ts';
 import { makeKeys } from '../keys.ts';
 import { costsAtRest, electionNames, ElectionsCluster, ttlSeconds, warmUp } from './fleet.ts';

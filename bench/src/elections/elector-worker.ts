@@ -2,8 +2,7 @@
  * A process with electors: either one that campaigns in many elections, like a service with many
  * shards, or many small ones.
  */
-import { createElector } from '@herald/elector';
-import type { Elector } from '@herald/elector';
+import { createElector, type Elector } from '@herald/elector';
 import { serveWorker } from '@herald/testbed';
 
 export interface ElectorPlan {

@@ -5,12 +5,10 @@
 import { createGrpcTransport } from '@herald/client';
 import { parseAddress, parseElectionName } from '@herald/core';
 import { eventually, temporaryFolder, TestbedError } from '@herald/testbed';
-import { countOption, defineBenchmark } from '../benchmark.ts';
-import type { BenchContext } from '../benchmark.ts';
+import { countOption, defineBenchmark, type BenchContext } from '../benchmark.ts';
 import { grouped, percent, tableOf, unknown, withUnit } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
-import { costsAtRest, electionNames, ElectionsCluster, warmUp } from './fleet.ts';
-import type { RestCost } from './fleet.ts';
+import { costsAtRest, electionNames, ElectionsCluster, warmUp, type RestCost } from './fleet.ts';
 import { publisherCount, Publishers } from './publishers.ts';
 
 export const services = defineBenchmark({

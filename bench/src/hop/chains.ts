@@ -4,10 +4,14 @@
  * receivers, so all use the same half of grpc-js for the same work.
  */
 import { EventEmitter, once } from 'node:events';
-import { parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderRecord, Version } from '@herald/core';
-import { createGossipNode } from '@herald/gossip-node';
-import type { GossipNode, GossipNodeOptions } from '@herald/gossip-node';
+import {
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  type LeaderRecord,
+  type Version,
+} from '@herald/core';
+import { createGossipNode, type GossipNode, type GossipNodeOptions } from '@herald/gossip-node';
 import { labNames } from '@herald/lab';
 import { timeLimit } from '@herald/program/clock';
 import { eventually, startHerald, TestbedError, Worker } from '@herald/testbed';

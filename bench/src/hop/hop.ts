@@ -16,8 +16,13 @@ import { temporaryFolder } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import { grouped, median, tableOf, unknown } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
-import { startBareChain, startHeraldChain } from './chains.ts';
-import type { Chain, News, Workbench } from './chains.ts';
+import {
+  startBareChain,
+  startHeraldChain,
+  type Chain,
+  type News,
+  type Workbench,
+} from './chains.ts';
 import { hopTable } from './hop-table.ts';
 import { allThreadsUs, mainThreadUs } from './thread-cpu.ts';
 

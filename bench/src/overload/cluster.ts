@@ -2,8 +2,7 @@
  * The members in the outage benchmark: two copies of a service with an embedded elector, and
  * optionally nodes.
  */
-import { limitCpu, startHerald, Worker } from '@herald/testbed';
-import type { CpuLimit, Program } from '@herald/testbed';
+import { limitCpu, startHerald, Worker, type CpuLimit, type Program } from '@herald/testbed';
 import { keyVariables } from '../keys.ts';
 import type { HeldLeadership } from './recovery.ts';
 import type { ServiceWorker } from './service-worker.ts';

@@ -14,17 +14,14 @@ import { formatMs, labNames } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { startEtcd, temporaryFolder } from '@herald/testbed';
 import type { BenchContext } from '../benchmark.ts';
-import { grouped, timeWithin } from '../figures.ts';
-import type { Table } from '../figures.ts';
+import { grouped, timeWithin, type Table } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
 import { brokenInOutage } from '../promises.ts';
 import { Cluster } from './cluster.ts';
 import type { CrowdCounts } from './crowd-worker.ts';
 import { Crowd } from './crowd.ts';
-import { growthOf } from './growth.ts';
-import type { Growth } from './growth.ts';
-import { recoveryOf } from './recovery.ts';
-import type { Recovery } from './recovery.ts';
+import { growthOf, type Growth } from './growth.ts';
+import { recoveryOf, type Recovery } from './recovery.ts';
 
 const coresOfCopy = 0.25;
 /** The connections of the last clients settle before the limit begins. */

@@ -10,12 +10,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
 import { TestbedError, totalUsage } from '@herald/testbed';
 import type { BenchContext } from '../benchmark.ts';
-import { grouped, timeWithin, withUnit } from '../figures.ts';
-import type { Table } from '../figures.ts';
+import { grouped, timeWithin, withUnit, type Table } from '../figures.ts';
 import { brokenInStall } from '../promises.ts';
 import { growthOf } from './growth.ts';
-import { backAtRestMs, coresBetween } from './resting-load.ts';
-import type { CpuSample } from './resting-load.ts';
+import { backAtRestMs, coresBetween, type CpuSample } from './resting-load.ts';
 
 /** The number of worker processes. One of them is frozen. */
 export const processes = 4;

@@ -2,8 +2,16 @@
  * Draws a change of leader spreading through a fleet in slow motion, as an animated SVG for light
  * and dark backgrounds.
  */
-import { addLink, describeWave, dotsOf, pointAt, polarOf, waveOf } from '@herald/page';
-import type { Census, Dot } from '@herald/page';
+import {
+  addLink,
+  describeWave,
+  dotsOf,
+  pointAt,
+  polarOf,
+  waveOf,
+  type Census,
+  type Dot,
+} from '@herald/page';
 
 const size = { width: 760, height: 520 };
 const centre = { x: 380, y: 245 };

@@ -4,11 +4,9 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import { waveOf } from '@herald/page';
-import type { Census } from '@herald/page';
+import { waveOf, type Census } from '@herald/page';
 import { createLogger } from '@herald/program/log';
-import { Controls, labNames, LabPage, startLab } from '@herald/lab';
-import type { Lab } from '@herald/lab';
+import { Controls, labNames, LabPage, startLab, type Lab } from '@herald/lab';
 import { howToGetBrowser, launchBrowser } from '@herald/lab/test-support';
 import { drawWave } from './draw-wave.ts';
 

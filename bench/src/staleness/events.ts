@@ -1,7 +1,6 @@
 /** The faults that hit the leader and the observing machine. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { labDefaults } from '@herald/lab';
-import type { Lab } from '@herald/lab';
+import { labDefaults, type Lab } from '@herald/lab';
 import type { EtcdMember } from '@herald/testbed';
 
 /** What an event may touch. All of it is restored afterwards. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { events } from './events.ts';
-import type { StalenessEvent } from './events.ts';
+import { events, type StalenessEvent } from './events.ts';
 import { findBreaches, judge } from './judge.ts';
 import type { Way } from '../ways.ts';
 import { plotStaleness } from './plot.ts';

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BenchContext } from '../benchmark.ts';
-import { events } from './events.ts';
-import type { StalenessEvent } from './events.ts';
-import { findBreaches } from './judge.ts';
-import type { StalenessVerdict } from './judge.ts';
+import { events, type StalenessEvent } from './events.ts';
+import { findBreaches, type StalenessVerdict } from './judge.ts';
 import { measureStaleness } from './watch-event.ts';
 
 /** One run proves nothing on a busy machine, while a real bug in Herald shows in every run. */

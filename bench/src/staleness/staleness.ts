@@ -1,8 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { countOption, defineBenchmark, fileOption } from '../benchmark.ts';
 import { median, tableOf, unknown } from '../figures.ts';
-import { allWays, ways } from '../ways.ts';
-import type { Way } from '../ways.ts';
+import { allWays, ways, type Way } from '../ways.ts';
 import { events } from './events.ts';
 import { findBreaches } from './judge.ts';
 import { plotStaleness } from './plot.ts';

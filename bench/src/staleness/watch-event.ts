@@ -3,8 +3,7 @@
  * waits for a healthy cluster before each event, and decides when the observation ends.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { labNames } from '@herald/lab';
-import type { Lab } from '@herald/lab';
+import { labNames, type Lab } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
   Switchboard,
@@ -13,15 +12,14 @@ import {
   eventually,
   startEtcd,
   takeFreePorts,
+  type EtcdMember,
 } from '@herald/testbed';
-import type { EtcdMember } from '@herald/testbed';
 import type { BenchContext } from '../benchmark.ts';
 import { startFollowers } from '../followers.ts';
 import type { ObserverPlace } from '../follower-worker.ts';
 import { allWays } from '../ways.ts';
 import type { StalenessScene, StalenessEvent } from './events.ts';
-import { judge } from './judge.ts';
-import type { StalenessVerdict } from './judge.ts';
+import { judge, type StalenessVerdict } from './judge.ts';
 
 /** Herald's clients may watch two nodes, and others must remain. */
 const nodes = 5;

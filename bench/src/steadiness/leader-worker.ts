@@ -4,8 +4,7 @@ import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promi
 import { Etcd3 } from 'etcd3';
 import { messageOf } from '@herald/core';
 import { createElector } from '@herald/elector';
-import { serveWorker } from '@herald/testbed';
-import type { EtcdUser } from '@herald/testbed';
+import { serveWorker, type EtcdUser } from '@herald/testbed';
 import type { Outcome } from './outcomes.ts';
 
 /** What a production etcd asks of its clients. */

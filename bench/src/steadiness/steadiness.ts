@@ -10,15 +10,16 @@ import {
   TcpProxy,
   temporaryFolder,
   Worker,
+  type EtcdCluster,
+  type EtcdServer,
+  type NetworkCondition,
+  type TlsFiles,
 } from '@herald/testbed';
-import type { EtcdCluster, EtcdServer, NetworkCondition, TlsFiles } from '@herald/testbed';
-import { countOption, defineBenchmark } from '../benchmark.ts';
-import type { BenchContext } from '../benchmark.ts';
+import { countOption, defineBenchmark, type BenchContext } from '../benchmark.ts';
 import { tableOf } from '../figures.ts';
 import { buildGoProgram } from '../go-program.ts';
 import { makeEtcdKeys } from '../keys.ts';
-import { events, trialMs } from './events.ts';
-import type { Scene, SteadinessEvent } from './events.ts';
+import { events, trialMs, type Scene, type SteadinessEvent } from './events.ts';
 import type { Access, LeaderWorker } from './leader-worker.ts';
 import { cellOf } from './outcomes.ts';
 

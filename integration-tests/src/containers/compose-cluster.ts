@@ -4,8 +4,13 @@ import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { startProgram, takeFreePorts, temporaryFolder } from '@herald/testbed';
-import type { EndedProgram, Program } from '@herald/testbed';
+import {
+  startProgram,
+  takeFreePorts,
+  temporaryFolder,
+  type EndedProgram,
+  type Program,
+} from '@herald/testbed';
 import { ownBuild } from '../deploy/earlier-build.ts';
 
 /** The time limit of any command, with room for building the images on a busy machine. */

@@ -9,8 +9,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { eventually } from '@herald/testbed';
-import type { EndedProgram, Program } from '@herald/testbed';
+import { eventually, type EndedProgram, type Program } from '@herald/testbed';
 import type { ComposeCluster } from './compose-cluster.ts';
 
 /** With room for sixty containers that start on a busy machine. */

@@ -7,8 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createClient, HeraldClientError } from '@herald/client';
 import { eventually } from '@herald/testbed';
-import { findCompose, prepareCompose } from './compose-cluster.ts';
-import type { Container } from './compose-cluster.ts';
+import { findCompose, prepareCompose, type Container } from './compose-cluster.ts';
 import { openPage } from './compose-page.ts';
 
 const election = 'payments';

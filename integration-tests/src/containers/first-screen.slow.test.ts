@@ -4,8 +4,13 @@ import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { howToGetBrowser, launchBrowser } from '@herald/lab/test-support';
-import { eventually, runProgram, startProgram, temporaryFolder } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import {
+  eventually,
+  runProgram,
+  startProgram,
+  temporaryFolder,
+  type Program,
+} from '@herald/testbed';
 import { ownBuild } from '../deploy/earlier-build.ts';
 import { findCompose } from './compose-cluster.ts';
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { judge, judgeCrontabs, toSpans } from './checks.ts';
-import type { Span } from './checks.ts';
+import { judge, judgeCrontabs, toSpans, type Span } from './checks.ts';
 import type { Entry } from './programs/journal.ts';
 
 /** Copy `a` serves a call beside its loop, and hands over to `b`. */

@@ -1,6 +1,5 @@
 /** Judges a day by the records of the callers and the service. Herald's own reports play no part. */
-import { callLimitMs } from './programs/journal.ts';
-import type { Activity, Entry } from './programs/journal.ts';
+import { callLimitMs, type Activity, type Entry } from './programs/journal.ts';
 
 export interface Span extends Activity {
   readonly startMs: number;

@@ -2,8 +2,7 @@
  * Puts a machine at a distance by delaying the packets that it sends, handshakes included. A TCP proxy would accept
  * connections for a closed port, and many kernels lack netem. The relay is in Python, because Node has no `ioctl`.
  */
-import { startProgram } from '@herald/testbed';
-import type { Machine, Program } from '@herald/testbed';
+import { startProgram, type Machine, type Program } from '@herald/testbed';
 
 /** Reads packets from the interface `distance`, and writes them back later. The kernel then forwards them. */
 const relay = `

@@ -1,11 +1,16 @@
 /** All processes of a day, and the events that happen to them. */
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { eventually, startProgram, TcpBalancer } from '@herald/testbed';
-import type { EndedProgram, OwnNetwork, Program } from '@herald/testbed';
+import {
+  eventually,
+  startProgram,
+  TcpBalancer,
+  type EndedProgram,
+  type OwnNetwork,
+  type Program,
+} from '@herald/testbed';
 import { isOk } from '../deploy/service.ts';
-import { toSpans } from './checks.ts';
-import type { Span, StopRequest } from './checks.ts';
+import { toSpans, type Span, type StopRequest } from './checks.ts';
 import { addRoundTrip } from './distance.ts';
 import type { Ground, Place } from './ground.ts';
 import type { DayEvent, Setting } from './plan.ts';
@@ -13,8 +18,7 @@ import { untilPresented } from './presented.ts';
 import type { CallersOptions, Habit } from './programs/callers.ts';
 import type { CopyOptions } from './programs/copy.ts';
 import type { CrontabOptions } from './programs/crontab.ts';
-import { election, nowMs } from './programs/journal.ts';
-import type { Entry } from './programs/journal.ts';
+import { election, nowMs, type Entry } from './programs/journal.ts';
 import { servicePorts } from './programs/service.ts';
 import { Replicas } from './replicas.ts';
 

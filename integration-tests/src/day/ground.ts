@@ -1,8 +1,14 @@
 /** What the programs of a day stand on: machines, keys and etcd. */
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { runProgram, startEtcd, temporaryFolder } from '@herald/testbed';
-import type { EtcdMember, Machine, OwnNetwork } from '@herald/testbed';
+import {
+  runProgram,
+  startEtcd,
+  temporaryFolder,
+  type EtcdMember,
+  type Machine,
+  type OwnNetwork,
+} from '@herald/testbed';
 import { keysOf, removeCertificates } from '../production/keys.ts';
 import { etcdEndpoints, prefix, seedList, startProduction } from '../production/production.ts';
 import type { EtcdAccess } from './programs/service.ts';

@@ -6,12 +6,10 @@ import { join } from 'node:path';
 import { ownNetwork } from '@herald/testbed';
 import { vacancies } from '../observer/judge.ts';
 import { StatusObserver } from '../observer/observer.ts';
-import { judge, judgeCrontabs } from './checks.ts';
-import type { Span, Verdict, Violation } from './checks.ts';
+import { judge, judgeCrontabs, type Span, type Verdict, type Violation } from './checks.ts';
 import { DayFleet, heraldScript } from './fleet.ts';
 import { plainGround, productionGround } from './ground.ts';
-import { describeEvent } from './plan.ts';
-import type { DayPlan } from './plan.ts';
+import { describeEvent, type DayPlan } from './plan.ts';
 import { nowMs } from './programs/journal.ts';
 
 const violationsShownMax = 3;

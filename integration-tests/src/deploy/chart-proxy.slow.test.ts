@@ -2,13 +2,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import type { RequestListener } from 'node:http';
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, type RequestListener } from 'node:http';
+import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { describe, test, type TestContext } from 'node:test';
 import {
   eventually,
   ownNetwork,
@@ -17,8 +14,8 @@ import {
   startProgram,
   temporaryFolder,
   totalUsage,
+  type Program,
 } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
 import { render } from './chart.ts';
 import { checkPort, servicePort } from './haproxy.ts';
 import { whyMissing } from './tools.ts';

@@ -4,8 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { processLimits } from '@herald/program/embedding';
-import { render } from './chart.ts';
-import type { Container } from './chart.ts';
+import { render, type Container } from './chart.ts';
 import { deployFolder, whyMissing } from './tools.ts';
 
 const skip = (await whyMissing('helm', 'version')) ?? false;

@@ -1,9 +1,13 @@
 /** Members on one etcd whose builds change in turn, and the promises that all such fleets keep. */
 import { Leaderships } from '@herald/lab';
-import { patienceMs, startHerald, takeFreePorts } from '@herald/testbed';
-import type { LogLine, Program } from '@herald/testbed';
-import { ownBuild, programOf } from './earlier-build.ts';
-import type { Build } from './earlier-build.ts';
+import {
+  patienceMs,
+  startHerald,
+  takeFreePorts,
+  type LogLine,
+  type Program,
+} from '@herald/testbed';
+import { ownBuild, programOf, type Build } from './earlier-build.ts';
 
 /** A member that keeps its name and ports when its build changes. */
 export interface Slot {

@@ -15,8 +15,8 @@ import {
   startProgram,
   takeFreePorts,
   temporaryFolder,
+  type Program,
 } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
 import { startService } from './service.ts';
 import { deployFolder, whyMissing } from './tools.ts';
 

@@ -6,8 +6,7 @@
  *   http-copy ID ETCD HOST ELECTION   with an elector and a guard of its own
  */
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createElector, leaderGuard } from '@herald/elector';

@@ -6,12 +6,10 @@
  * election is stuck until an elector of this build deletes the stray. This build must not lead while the stray exists,
  * because the other build would take that for a lost history.
  */
-import { eventually, runHerald, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, runHerald, startEtcd, type EtcdServer } from '@herald/testbed';
 import type { History } from '@herald/wire';
 import type { Build } from './earlier-build.ts';
-import { Fleet, takeSlots } from './fleet.ts';
-import type { FleetOutcome, Slot } from './fleet.ts';
+import { Fleet, takeSlots, type FleetOutcome, type Slot } from './fleet.ts';
 import { commitOf, hasHistory } from './releases.ts';
 
 const elections = ['payments', 'mail', 'nightly'];

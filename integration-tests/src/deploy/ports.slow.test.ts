@@ -11,8 +11,8 @@ import {
   startHerald,
   startProgram,
   temporaryFolder,
+  type Program,
 } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
 import { parse } from 'yaml';
 import { listedPorts, openPorts } from './ports.ts';
 import { deployFolder } from './tools.ts';

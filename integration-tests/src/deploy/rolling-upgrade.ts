@@ -14,13 +14,11 @@ import {
   startEtcd,
   startProgram,
   temporaryFolder,
+  type Program,
 } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
 import type { CallerReport } from './caller.ts';
-import { programOf } from './earlier-build.ts';
-import type { Build } from './earlier-build.ts';
-import { Fleet, takeSlots } from './fleet.ts';
-import type { FleetOutcome, Slot } from './fleet.ts';
+import { programOf, type Build } from './earlier-build.ts';
+import { Fleet, takeSlots, type FleetOutcome, type Slot } from './fleet.ts';
 import { isOk, startService } from './service.ts';
 import { findWrongAnswers } from './wrong-answers.ts';
 

@@ -1,11 +1,8 @@
 /** Fleets of this build and a released one. One fleet is upgraded and rolled back, and one stays mixed. */
 import assert from 'node:assert/strict';
-import { after, before, describe, it } from 'node:test';
-import type { TestContext } from 'node:test';
-import { temporaryFolder } from '@herald/testbed';
-import type { TemporaryFolder } from '@herald/testbed';
-import { buildCommit, hasCommit, ownBuild } from './earlier-build.ts';
-import type { Build } from './earlier-build.ts';
+import { after, before, describe, it, type TestContext } from 'node:test';
+import { temporaryFolder, type TemporaryFolder } from '@herald/testbed';
+import { buildCommit, hasCommit, ownBuild, type Build } from './earlier-build.ts';
 import { rollMixedFleet } from './mixed-fleet.ts';
 import type { ReleasedBuild } from './releases.ts';
 import { upgradeWhileCalled } from './rolling-upgrade.ts';

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findWrongAnswers } from './wrong-answers.ts';
-import type { Answer, ElectorLogs } from './wrong-answers.ts';
+import { findWrongAnswers, type Answer, type ElectorLogs } from './wrong-answers.ts';
 
 const logs: ElectorLogs = {
   leaderships: [

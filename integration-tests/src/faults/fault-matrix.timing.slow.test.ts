@@ -12,8 +12,7 @@
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { clusterKinds } from '../test-support/cluster.ts';
-import type { Cluster, ClusterKind } from '../test-support/cluster.ts';
+import { clusterKinds, type Cluster, type ClusterKind } from '../test-support/cluster.ts';
 import { runRow } from './fault-row.ts';
 import { faultRows } from './fault-rows.ts';
 import { makeRows } from './make-rows.ts';

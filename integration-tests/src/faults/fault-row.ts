@@ -7,10 +7,13 @@ import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
 import { runHerald } from '@herald/testbed';
 import { vacancies } from '../observer/judge.ts';
-import { StatusObserver } from '../observer/observer.ts';
-import type { Sight } from '../observer/observer.ts';
-import { election } from '../test-support/cluster.ts';
-import type { Cluster, ClusterKind, ElectorTraits } from '../test-support/cluster.ts';
+import { StatusObserver, type Sight } from '../observer/observer.ts';
+import {
+  election,
+  type Cluster,
+  type ClusterKind,
+  type ElectorTraits,
+} from '../test-support/cluster.ts';
 import { longestVacancyMs } from '../test-support/leaderships.ts';
 import type { TestProcess } from '../test-support/test-process.ts';
 import type { Verdict } from '../test-support/witness.ts';

@@ -1,9 +1,7 @@
 /** Registers rows of the fault matrix as tests that run one after another on one cluster. */
 import { after, afterEach, before, describe, it } from 'node:test';
-import { Cluster } from '../test-support/cluster.ts';
-import type { ClusterOptions } from '../test-support/cluster.ts';
-import { assertPromisesHeld, runObservedRow } from './fault-row.ts';
-import type { FaultRow } from './fault-row.ts';
+import { Cluster, type ClusterOptions } from '../test-support/cluster.ts';
+import { assertPromisesHeld, runObservedRow, type FaultRow } from './fault-row.ts';
 
 /** @param more further tests on the same cluster */
 export function makeRows(

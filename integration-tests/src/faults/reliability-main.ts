@@ -9,8 +9,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { circumstancesOf } from '@herald/bench';
 import { readFlags } from '@herald/testbed';
 import { Cluster, clusterKinds, ttlSeconds } from '../test-support/cluster.ts';
-import { describeOutcome, runRow } from './fault-row.ts';
-import type { RowOutcome } from './fault-row.ts';
+import { describeOutcome, runRow, type RowOutcome } from './fault-row.ts';
 import { faultRows } from './fault-rows.ts';
 import { withTable } from './reliability-table.ts';
 

@@ -2,8 +2,7 @@
  * Builds the table of docs/RELIABILITY.md from the outcomes of the rows. The table is written between two markers, and
  * the rest of the document is left unchanged.
  */
-import { markdownTable, median } from '@herald/bench';
-import type { Circumstances } from '@herald/bench';
+import { markdownTable, median, type Circumstances } from '@herald/bench';
 import type { RowOutcome } from './fault-row.ts';
 
 const beginMarker = '<!-- measured: npm run reliability -->';

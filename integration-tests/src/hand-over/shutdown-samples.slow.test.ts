@@ -8,8 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
-import { createClient } from '@herald/client';
-import type { Election } from '@herald/client';
+import { createClient, type Election } from '@herald/client';
 import { leaderChannel } from '@herald/client/grpc';
 import {
   eventually,
@@ -18,8 +17,9 @@ import {
   startProgram,
   takeFreePorts,
   temporaryFolder,
+  type EtcdServer,
+  type Program,
 } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const callers = 8;

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { createElector } from '@herald/elector';
-import type { Elector } from '@herald/elector';
+import { createElector, type Elector } from '@herald/elector';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 
 const page = await readFile(new URL('../../../docs/reference/elector.md', import.meta.url), 'utf8');

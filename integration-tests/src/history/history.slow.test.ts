@@ -14,8 +14,8 @@ import {
   startEtcd,
   startHerald,
   TcpProxy,
+  type Program,
 } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
 import type { ListedLeadership } from '@herald/wire';
 
 /** An elector reads the clock once for its log and once for the history, and may be preempted in between. */

@@ -1,7 +1,6 @@
 /** One copy of a program with many jobs, written as a user would. It reports the start and the end of each run. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { createElector } from '@herald/elector';
-import type { DueRun } from '@herald/elector';
+import { createElector, type DueRun } from '@herald/elector';
 
 const [id = '', etcd = '', jobCount = '1'] = process.argv.slice(2);
 const elections = Array.from({ length: Number(jobCount) }, (_, index) => `job-${index + 1}`);

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import { eventually, startEtcd, startHerald, temporaryFolder, type Program } from '@herald/testbed';
 import { buildCommit, hasCommit, programOf } from '../deploy/earlier-build.ts';
 import { commitOf } from '../deploy/releases.ts';
 

@@ -7,8 +7,13 @@ import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { seededRandom } from '@herald/core';
-import { eventually, startEtcd, startProgram } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
+import {
+  eventually,
+  startEtcd,
+  startProgram,
+  type EtcdServer,
+  type Program,
+} from '@herald/testbed';
 
 const minutes = Number(process.env['JOB_TEST_MINUTES'] ?? 3);
 const seed = Number(process.env['JOB_TEST_SEED'] ?? 1);

@@ -1,8 +1,14 @@
 /** The etcd of `npm run test:integration`: a container if Docker runs, and otherwise the program. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { eventually, findImage, patienceMs, startTestEtcd, takeFreePorts } from '@herald/testbed';
-import type { TestEtcd } from '@herald/testbed';
+import {
+  eventually,
+  findImage,
+  patienceMs,
+  startTestEtcd,
+  takeFreePorts,
+  type TestEtcd,
+} from '@herald/testbed';
 import { GenericContainer, Wait } from 'testcontainers';
 
 const execute = promisify(execFile);

@@ -5,15 +5,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { after, before, describe, it } from 'node:test';
-import type { TestContext } from 'node:test';
-import { createClient } from '@herald/client';
-import type { Client, LeaderResult } from '@herald/client';
-import { eventually, patienceMs, startHerald, takeFreePorts } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import { after, before, describe, it, type TestContext } from 'node:test';
+import { createClient, type Client, type LeaderResult } from '@herald/client';
+import { eventually, patienceMs, startHerald, takeFreePorts, type Program } from '@herald/testbed';
 import { Etcd3 } from 'etcd3';
-import { createElector, leaderGuard } from 'herald';
-import type { Elector } from 'herald';
+import { createElector, leaderGuard, type Elector } from 'herald';
 import { startChosenEtcd } from './chosen-etcd.ts';
 
 const election = 'payments';

@@ -5,8 +5,13 @@
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
-import { Client, credentials, Server, ServerCredentials } from '@grpc/grpc-js';
-import type { handleUnaryCall } from '@grpc/grpc-js';
+import {
+  Client,
+  credentials,
+  Server,
+  ServerCredentials,
+  type handleUnaryCall,
+} from '@grpc/grpc-js';
 import { createClient } from '@herald/client';
 import { leaderChannel } from '@herald/client/grpc';
 import {

@@ -1,10 +1,8 @@
 /** Electors that know a real etcd of three members by host names, which the system's resolver looks up. */
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
-import { after, test } from 'node:test';
-import type { TestContext } from 'node:test';
-import { eventually, heraldProgram, ownNetwork, startEtcd } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import { after, test, type TestContext } from 'node:test';
+import { eventually, heraldProgram, ownNetwork, startEtcd, type Program } from '@herald/testbed';
 import { openHosts } from '@herald/testbed/hosts';
 
 const network = ownNetwork();

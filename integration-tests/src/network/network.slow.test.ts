@@ -14,8 +14,9 @@ import {
   startEtcd,
   startHerald,
   temporaryFolder,
+  type Machine,
+  type Program,
 } from '@herald/testbed';
-import type { Machine, Program } from '@herald/testbed';
 
 const network = ownNetwork();
 const port = 7410;

@@ -5,8 +5,7 @@ import { once } from 'node:events';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
-import { loadSync } from '@grpc/proto-loader';
-import type { ServiceDefinition } from '@grpc/proto-loader';
+import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
 import { eventually, heraldProgram, ownNetwork, startEtcd } from '@herald/testbed';
 import { openHosts } from '@herald/testbed/hosts';
 

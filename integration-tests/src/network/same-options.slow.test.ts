@@ -3,12 +3,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { after, before, test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@herald/client';
-import { createElector } from '@herald/elector';
-import type { Elector, ElectorOptions } from '@herald/elector';
+import { createElector, type Elector, type ElectorOptions } from '@herald/elector';
 import {
   eventually,
   ownNetwork,
@@ -17,8 +15,11 @@ import {
   startHerald,
   startProgram,
   temporaryFolder,
+  type EtcdServer,
+  type Machine,
+  type Program,
+  type TemporaryFolder,
 } from '@herald/testbed';
-import type { EtcdServer, Machine, Program, TemporaryFolder } from '@herald/testbed';
 
 const network = ownNetwork();
 const copyProgram = fileURLToPath(

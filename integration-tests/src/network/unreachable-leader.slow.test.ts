@@ -4,8 +4,15 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { eventually, ownNetwork, runHerald, startEtcd, startHerald } from '@herald/testbed';
-import type { Machine, Program } from '@herald/testbed';
+import {
+  eventually,
+  ownNetwork,
+  runHerald,
+  startEtcd,
+  startHerald,
+  type Machine,
+  type Program,
+} from '@herald/testbed';
 
 const network = ownNetwork();
 

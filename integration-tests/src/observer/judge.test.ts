@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { findsNothingElse, findWrongVerdicts, vacancies } from './judge.ts';
-import type { Answer, Truth } from './judge.ts';
+import {
+  findsNothingElse,
+  findWrongVerdicts,
+  vacancies,
+  type Answer,
+  type Truth,
+} from './judge.ts';
 
 const [well, noted] = [
   '3 members: 3 live\n\nAll is well.\n',

@@ -6,8 +6,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually } from '@herald/testbed';
-import type { EndedProgram } from '@herald/testbed';
+import { eventually, type EndedProgram } from '@herald/testbed';
 import {
   describeAnswer,
   documentedWaitMs,
@@ -15,8 +14,11 @@ import {
   liesIn,
   findsNothingElse,
   unreportedMsMax,
+  type Answer,
+  type Period,
+  type Trouble,
+  type WrongVerdict,
 } from './judge.ts';
-import type { Answer, Period, Trouble, WrongVerdict } from './judge.ts';
 
 /** Each question starts a process. At this pace, the observer takes about a tenth of a core. */
 const watchPauseMs = 4_000;

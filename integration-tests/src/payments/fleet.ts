@@ -14,8 +14,8 @@ import {
   startProgram,
   takeFreePorts,
   temporaryFolder,
+  type Program,
 } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
 import { withPostgres } from './postgres.ts';
 
 const example = fileURLToPath(new URL('../../../examples/payments', import.meta.url));

@@ -9,8 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { WebSocket } from 'ws';
 import { messageOf } from '@herald/core';
 import { eventually, runHerald, runProgram, startProgram } from '@herald/testbed';
-import { pay, withFleet } from './fleet.ts';
-import type { Copy, PaymentsFleet } from './fleet.ts';
+import { pay, withFleet, type Copy, type PaymentsFleet } from './fleet.ts';
 import { addLedger, isHeld, keysOf, noteSent, overlapsIn } from './ledger.ts';
 import { findPostgres, postgresAdvice } from './postgres.ts';
 

@@ -1,8 +1,7 @@
 /** `npm run example`: runs three copies of `examples/payments`, and pays once a second until Ctrl-C. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '@herald/core';
-import { pay, withFleet } from './fleet.ts';
-import type { PaymentsFleet } from './fleet.ts';
+import { pay, withFleet, type PaymentsFleet } from './fleet.ts';
 import { findPostgres, postgresAdvice } from './postgres.ts';
 
 const postgres = findPostgres();

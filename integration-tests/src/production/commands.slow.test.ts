@@ -5,8 +5,14 @@
 import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { after, test } from 'node:test';
-import { eventually, heraldProgram, ownNetwork, runUntil } from '@herald/testbed';
-import type { EndedProgram, Program } from '@herald/testbed';
+import {
+  eventually,
+  heraldProgram,
+  ownNetwork,
+  runUntil,
+  type EndedProgram,
+  type Program,
+} from '@herald/testbed';
 import type { Host } from '@herald/testbed/hosts';
 import { keysOf } from './keys.ts';
 import {

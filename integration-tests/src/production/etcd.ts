@@ -1,6 +1,5 @@
 /** The etcd of the production setting: three hosts, the flags of docs/SETUP.md, and the users of docs/ETCD.md. */
-import { EtcdMember } from '@herald/testbed';
-import type { EndedProgram, TlsFiles } from '@herald/testbed';
+import { EtcdMember, type EndedProgram, type TlsFiles } from '@herald/testbed';
 import type { Host } from '@herald/testbed/hosts';
 import { keysOf } from './keys.ts';
 

@@ -6,8 +6,7 @@
  * prefix are not the defaults. Clocks differ, and each list of addresses starts with a machine that does not answer.
  */
 import type { OwnNetwork } from '@herald/testbed';
-import { openHosts } from '@herald/testbed/hosts';
-import type { Host, Hosts } from '@herald/testbed/hosts';
+import { openHosts, type Host, type Hosts } from '@herald/testbed/hosts';
 import { clientUrl, etcdPort, ProductionEtcd } from './etcd.ts';
 import { ProductionKeys } from './keys.ts';
 

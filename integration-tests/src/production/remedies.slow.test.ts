@@ -6,8 +6,13 @@
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { after, afterEach, before, test } from 'node:test';
-import { eventually, heraldProgram, ownNetwork } from '@herald/testbed';
-import type { EndedProgram, Program } from '@herald/testbed';
+import {
+  eventually,
+  heraldProgram,
+  ownNetwork,
+  type EndedProgram,
+  type Program,
+} from '@herald/testbed';
 import type { Host } from '@herald/testbed/hosts';
 import { clientUrl, etcdPort } from './etcd.ts';
 import { keysOf } from './keys.ts';

@@ -7,13 +7,17 @@ import { once } from 'node:events';
 import { readdir, readFile } from 'node:fs/promises';
 import type { OutgoingHttpHeaders } from 'node:http2';
 import { after, before, describe, it } from 'node:test';
-import { createClient } from '@herald/client';
-import type { LeaderResult } from '@herald/client';
+import { createClient, type LeaderResult } from '@herald/client';
 import { limits } from '@herald/core';
-import { eventually, patienceMs, startEtcd, startHerald } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
-import { Attacker, field, framed, hello, numberField } from '../test-support/attacker.ts';
-import type { AttackedMember } from '../test-support/attacker.ts';
+import { eventually, patienceMs, startEtcd, startHerald, type EtcdServer } from '@herald/testbed';
+import {
+  Attacker,
+  field,
+  framed,
+  hello,
+  numberField,
+  type AttackedMember,
+} from '../test-support/attacker.ts';
 
 const election = 'payments';
 const cluster = 'hostile';

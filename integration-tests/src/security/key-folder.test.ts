@@ -8,8 +8,14 @@ import { createElector } from '@herald/elector';
 import { CertificateAuthority } from '@herald/certs';
 import { createLogger } from '@herald/program/log';
 import { eventually, patienceMs, startEtcd, temporaryFolder } from '@herald/testbed';
-import { generateKeyPair, keyFileNames, KeyFiles, keyPathsIn, partyPathsIn } from '@herald/wire';
-import type { KeyFile } from '@herald/wire';
+import {
+  generateKeyPair,
+  keyFileNames,
+  KeyFiles,
+  keyPathsIn,
+  partyPathsIn,
+  type KeyFile,
+} from '@herald/wire';
 import { materialOf } from '../test-support/tls-party.ts';
 
 type Texts = { readonly [File in KeyFile]?: string };

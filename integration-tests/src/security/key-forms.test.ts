@@ -21,8 +21,9 @@ import {
   openCredentials,
   partyPathsIn,
   TlsKeeper,
+  type KeyFile,
+  type TlsMaterial,
 } from '@herald/wire';
-import type { KeyFile, TlsMaterial } from '@herald/wire';
 import { ask, materialOf, startMember, unchecked, uriOf } from '../test-support/tls-party.ts';
 
 type Saved = string | Buffer;

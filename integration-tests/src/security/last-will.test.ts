@@ -7,8 +7,7 @@ import { join } from 'node:path';
 import { it } from 'node:test';
 import { parseClusterName } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
-import { startHerald } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import { startHerald, type Program } from '@herald/testbed';
 import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
 import { etcdUser, startGuardedEtcd } from '../test-support/guarded-etcd.ts';
 

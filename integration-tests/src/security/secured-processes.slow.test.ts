@@ -6,14 +6,17 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, it } from 'node:test';
-import { createClient, createTrustSet } from '@herald/client';
-import type { Client, LeaderResult } from '@herald/client';
-import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
+import { createClient, createTrustSet, type Client, type LeaderResult } from '@herald/client';
+import { parseClusterName, parseElectionName, parseNodeId, type LeaderRecord } from '@herald/core';
 import { Liar } from '@herald/member/test-support/liar';
 import { eventually, patienceMs, runHerald } from '@herald/testbed';
-import { createRecordSigner, decodeRecord, encodeRecord, generateKeyPair } from '@herald/wire';
-import type { TrustSet } from '@herald/wire';
+import {
+  createRecordSigner,
+  decodeRecord,
+  encodeRecord,
+  generateKeyPair,
+  type TrustSet,
+} from '@herald/wire';
 import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
 import { etcdUser } from '../test-support/guarded-etcd.ts';
 import { httpOf, SecuredCluster } from '../test-support/secured-cluster.ts';

@@ -4,16 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { connect, createServer as createTlsServer, TLSSocket } from 'node:tls';
 import { before, test } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
 import { CertificateAuthority } from '@herald/certs';
 import { parseAddress } from '@herald/core';
 import { createAskElector } from '@herald/gossip-node';
-import type { Member } from '@herald/member';
-import { MemberError } from '@herald/member';
+import { MemberError, type Member } from '@herald/member';
 import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { channelOptions, NodeClient, TlsKeeper, WireError } from '@herald/wire';
 import {

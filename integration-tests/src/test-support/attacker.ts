@@ -2,12 +2,14 @@
  * Tools for sending malicious input: HTTP/2 without gRPC, hand-written protobuf, and raw sockets. The tests decide what
  * is sent.
  */
-import { connect as connectHttp2 } from 'node:http2';
-import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2';
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
-import { patienceMs } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import {
+  connect as connectHttp2,
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  type OutgoingHttpHeaders,
+} from 'node:http2';
+import { connect, type Socket } from 'node:net';
+import { patienceMs, type Program } from '@herald/testbed';
 
 /** Where a process is reached. */
 export interface AttackedMember {

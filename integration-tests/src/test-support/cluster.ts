@@ -8,8 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { writeClusterKeys } from '@herald/certs';
 import { joinAddress, messageOf, parseClusterName, parseNodeId } from '@herald/core';
-import { createClient, createOperator, HeraldClientError } from '@herald/client';
-import type { Operator } from '@herald/client';
+import { createClient, createOperator, HeraldClientError, type Operator } from '@herald/client';
 import { compareTokens } from '@herald/elector';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
@@ -19,11 +18,13 @@ import {
   Switchboard,
   takeFreePorts,
   temporaryFolder,
+  type EtcdProxy,
+  type EtcdServer,
+  type EtcdUser,
+  type TemporaryFolder,
 } from '@herald/testbed';
-import type { EtcdProxy, EtcdServer, EtcdUser, TemporaryFolder } from '@herald/testbed';
 import type { ElectionStatus, StepDownResponse } from '@herald/wire';
-import { connectEtcdPersistently } from './programs/etcd-client.ts';
-import type { EtcdClient } from './programs/etcd-client.ts';
+import { connectEtcdPersistently, type EtcdClient } from './programs/etcd-client.ts';
 import type { ElectorPlan, NodeProcessPlan, Report, SeenLeadership } from './programs/protocol.ts';
 import { TestProcess } from './test-process.ts';
 import { Witness } from './witness.ts';

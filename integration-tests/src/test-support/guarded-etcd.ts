@@ -1,6 +1,5 @@
 /** An etcd that requires authentication: TLS with client certificates, and users with passwords. */
-import { startEtcd } from '@herald/testbed';
-import type { EtcdServer, TlsFiles } from '@herald/testbed';
+import { startEtcd, type EtcdServer, type TlsFiles } from '@herald/testbed';
 import type { TemporaryCertificates } from './temporary-certificates.ts';
 
 /** A user with access to Herald's keys. */

@@ -2,10 +2,8 @@
  * Checks the client's acknowledged writes against the entries in etcd. Each acknowledged write must exist, and no
  * leader may have written after a later leader.
  */
-import { compareTokens } from '@herald/elector';
-import type { FencingToken } from '@herald/elector';
-import { formatWriter } from './programs/protocol.ts';
-import type { AcknowledgedWrite } from './programs/protocol.ts';
+import { compareTokens, type FencingToken } from '@herald/elector';
+import { formatWriter, type AcknowledgedWrite } from './programs/protocol.ts';
 
 /** An entry with the token of the leader that wrote it. */
 export interface LedgerEntry extends FencingToken {

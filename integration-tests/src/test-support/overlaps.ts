@@ -3,8 +3,7 @@
  * leader's deadline is still ahead, and no elector can know that immediately. This file checks what is still promised
  * in that case: a leader stops as soon as its elector hears of a successor.
  */
-import { compareTokens } from '@herald/elector';
-import type { FencingToken } from '@herald/elector';
+import { compareTokens, type FencingToken } from '@herald/elector';
 import type { AppliedRecord, SeenLeadership } from './programs/protocol.ts';
 
 interface TokenArrival {

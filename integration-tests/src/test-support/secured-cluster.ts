@@ -6,14 +6,18 @@ import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createOperator } from '@herald/client';
 import { parseClusterName, parseNodeId } from '@herald/core';
-import type { TlsFiles } from '@herald/testbed';
-import { eventually, patienceMs, runHerald, startHerald } from '@herald/testbed';
-import type { EndedProgram, Program } from '@herald/testbed';
-import { TlsKeeper } from '@herald/wire';
-import type { ElectionStatus, KeyPairPem, PeerRole } from '@herald/wire';
+import {
+  eventually,
+  patienceMs,
+  runHerald,
+  startHerald,
+  type TlsFiles,
+  type EndedProgram,
+  type Program,
+} from '@herald/testbed';
+import { TlsKeeper, type ElectionStatus, type KeyPairPem, type PeerRole } from '@herald/wire';
 import { TemporaryCertificates, tlsFlags } from './temporary-certificates.ts';
-import { etcdUser, startGuardedEtcd } from './guarded-etcd.ts';
-import type { GuardedEtcd } from './guarded-etcd.ts';
+import { etcdUser, startGuardedEtcd, type GuardedEtcd } from './guarded-etcd.ts';
 
 /** Turns off the plain text that tests use by default. */
 const env = { HERALD_INSECURE: '' };

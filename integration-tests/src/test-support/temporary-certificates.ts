@@ -1,13 +1,10 @@
 /** Certificates for tests, in a temporary folder that is removed when the process exits. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CertificateAuthority } from '@herald/certs';
-import type { CertificateRequest } from '@herald/certs';
+import { CertificateAuthority, type CertificateRequest } from '@herald/certs';
 import type { ClusterName, NodeId } from '@herald/core';
-import { temporaryFolder } from '@herald/testbed';
-import type { TemporaryFolder, TlsFiles } from '@herald/testbed';
-import { formatPeerIdentity } from '@herald/wire';
-import type { PeerRole, TlsMaterial } from '@herald/wire';
+import { temporaryFolder, type TemporaryFolder, type TlsFiles } from '@herald/testbed';
+import { formatPeerIdentity, type PeerRole, type TlsMaterial } from '@herald/wire';
 
 /** One party's certificate, as contents for this process and as files for other processes. */
 export interface Issued {

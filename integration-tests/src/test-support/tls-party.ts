@@ -1,11 +1,21 @@
 /** Parties of a cluster with certificates, in the test's own process: keepers, members, callers. */
-import { credentials } from '@grpc/grpc-js';
-import type { ChannelCredentials } from '@grpc/grpc-js';
+import { credentials, type ChannelCredentials } from '@grpc/grpc-js';
 import type { CertificateAuthority, CertificateRequest } from '@herald/certs';
-import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { ClusterName, LeaderRecord, Role } from '@herald/core';
-import { createMember, nodeServiceHandlers } from '@herald/member';
-import type { Member, MemberLogger, MemberOptions } from '@herald/member';
+import {
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  type ClusterName,
+  type LeaderRecord,
+  type Role,
+} from '@herald/core';
+import {
+  createMember,
+  nodeServiceHandlers,
+  type Member,
+  type MemberLogger,
+  type MemberOptions,
+} from '@herald/member';
 import {
   addElectorService,
   addNodeService,
@@ -13,8 +23,11 @@ import {
   ElectorClient,
   NodeClient,
   TlsKeeper,
+  type ElectorHandlers,
+  type LeaderAnswer,
+  type PeerRole,
+  type TlsMaterial,
 } from '@herald/wire';
-import type { ElectorHandlers, LeaderAnswer, PeerRole, TlsMaterial } from '@herald/wire';
 
 export const tlsCluster: ClusterName = parseClusterName('tls-tests');
 

@@ -2,24 +2,22 @@
  * Collects and checks all reports during a fault: each elector's view of its own leadership, the answers that every
  * node and every loop of the client got, and the fate of each acknowledged write. It causes no faults itself.
  */
-import { compareTokens } from '@herald/elector';
-import type { FencingToken } from '@herald/elector';
+import { compareTokens, type FencingToken } from '@herald/elector';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { EtcdClient } from './programs/etcd-client.ts';
-import { ledgerPrefix, parseWriter } from './programs/protocol.ts';
-import type {
-  AcknowledgedWrite,
-  FailedCall,
-  Report,
-  SeenLeadership,
-  VerifiedLeader,
+import {
+  ledgerPrefix,
+  parseWriter,
+  type AcknowledgedWrite,
+  type FailedCall,
+  type Report,
+  type SeenLeadership,
+  type VerifiedLeader,
 } from './programs/protocol.ts';
 import { ForwardOnly } from './forward-only.ts';
 import { Overlaps } from './overlaps.ts';
-import { findBrokenLeaderships } from './leaderships.ts';
-import type { Excuse } from './leaderships.ts';
-import { findBrokenWrites } from './ledger-check.ts';
-import type { LedgerEntry } from './ledger-check.ts';
+import { findBrokenLeaderships, type Excuse } from './leaderships.ts';
+import { findBrokenWrites, type LedgerEntry } from './ledger-check.ts';
 
 /**
  * How late after its deadline a call may end. Timers fire late on two busy cores, so this only detects calls that never

@@ -2,13 +2,16 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
-import { createServer } from 'node:net';
-import type { Server } from 'node:net';
-import { after, before, describe, it } from 'node:test';
-import type { TestContext } from 'node:test';
+import { createServer, type Server } from 'node:net';
+import { after, before, describe, it, type TestContext } from 'node:test';
 import { createClient } from '@herald/client';
-import { createElector, createRecordSigner, leaderGuard } from '@herald/elector';
-import type { Elector, ElectorOptions } from '@herald/elector';
+import {
+  createElector,
+  createRecordSigner,
+  leaderGuard,
+  type Elector,
+  type ElectorOptions,
+} from '@herald/elector';
 import {
   eventually,
   listenOnLoopback,
@@ -16,12 +19,11 @@ import {
   portOf,
   startEtcd,
   TcpProxy,
+  type EtcdServer,
 } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
 import { channelOptions, generateKeyPair, NodeClient } from '@herald/wire';
 import { Registry } from 'prom-client';
-import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
-import type { Issued } from '../test-support/temporary-certificates.ts';
+import { TemporaryCertificates, type Issued } from '../test-support/temporary-certificates.ts';
 import { keeperOf, leaderRecord, startMember, tlsCluster } from '../test-support/tls-party.ts';
 
 async function listen(t: TestContext, server: Server): Promise<string> {

@@ -1,10 +1,14 @@
 /** Counts the members that real electors visit. Their tables are filled with members that do not run. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { createClient } from '@herald/client';
-import { memberState, parseNodeId } from '@herald/core';
-import type { Address, Input, MemberRecord } from '@herald/core';
+import {
+  memberState,
+  parseNodeId,
+  type Address,
+  type Input,
+  type MemberRecord,
+} from '@herald/core';
 import { Engine } from '@herald/core/engine';
 import { createElector } from '@herald/elector';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';

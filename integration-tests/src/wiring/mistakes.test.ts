@@ -1,8 +1,7 @@
 /** The client names the cause of a newcomer's mistake. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createClient } from '@herald/client';
-import type { ClientOptions } from '@herald/client';
+import { createClient, type ClientOptions } from '@herald/client';
 import { createElector } from '@herald/elector';
 import { patienceMs, startEtcd, takeFreePorts } from '@herald/testbed';
 

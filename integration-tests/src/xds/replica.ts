@@ -1,7 +1,6 @@
 /** A service that stock clients call, and that counts their calls. */
 import { Server, ServerCredentials } from '@grpc/grpc-js';
-import { parseAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { parseAddress, type Address } from '@herald/core';
 import { patienceMs } from '@herald/testbed';
 import { askPath } from './stock-clients.ts';
 

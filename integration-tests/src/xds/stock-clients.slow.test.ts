@@ -1,10 +1,8 @@
 /** Stock gRPC clients follow a leader by xDS, without any code of Herald. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
-import { createGossipNode } from '@herald/gossip-node';
-import type { GossipNode } from '@herald/gossip-node';
+import { parseClusterName, parseElectionName, parseNodeId, type LeaderRecord } from '@herald/core';
+import { createGossipNode, type GossipNode } from '@herald/gossip-node';
 import { spreadOf } from '@herald/lab';
 import { eventually, patienceMs, temporaryFolder } from '@herald/testbed';
 import { whyMissing } from '../deploy/tools.ts';

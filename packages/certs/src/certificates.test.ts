@@ -9,8 +9,7 @@ import { heraldWith, runHere } from '@herald/program/test-support';
 import { temporaryFolder } from '@herald/testbed';
 import { parseSigningKey, parseTrustedKeys, TlsKeeper, trustedKeysMax } from '@herald/wire';
 import { certsCommand } from './certs.ts';
-import { writeClusterKeys } from './cluster-keys.ts';
-import type { ClusterKeysOptions } from './cluster-keys.ts';
+import { writeClusterKeys, type ClusterKeysOptions } from './cluster-keys.ts';
 
 const dayMs = 24 * 3_600_000;
 const validForMs = 90 * dayMs;

@@ -11,8 +11,7 @@ import {
   text,
   wholeNumber,
 } from '@herald/program';
-import { writeClusterKeys } from './cluster-keys.ts';
-import type { HolderFolder } from './cluster-keys.ts';
+import { writeClusterKeys, type HolderFolder } from './cluster-keys.ts';
 
 const dayMs = 24 * 3_600_000;
 

@@ -10,8 +10,7 @@ import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto'
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { dirname, join } from 'node:path';
-import { parseNodeId } from '@herald/core';
-import type { ClusterName, NodeId } from '@herald/core';
+import { parseNodeId, type ClusterName, type NodeId } from '@herald/core';
 import { describeError, ProcessError, whyNotWritable } from '@herald/program';
 import {
   formatPeerIdentity,
@@ -20,10 +19,16 @@ import {
   textIn,
   trustedKeysMax,
   WireError,
+  type PeerRole,
 } from '@herald/wire';
-import type { PeerRole } from '@herald/wire';
-import { backdatedMs, CertificateAuthority, isNamedAs } from './authority.ts';
-import type { CertificateRequest, IssuedCertificate, Lifetime } from './authority.ts';
+import {
+  backdatedMs,
+  CertificateAuthority,
+  isNamedAs,
+  type CertificateRequest,
+  type IssuedCertificate,
+  type Lifetime,
+} from './authority.ts';
 
 export interface ClusterKeysOptions {
   readonly folder: string;

@@ -1,6 +1,11 @@
 /** `herald completion` generates a completion script for a shell from the definitions of the commands. */
-import { defineCommand, flagsOf, ProcessError } from '@herald/program';
-import type { Command, ListedCommand } from '@herald/program';
+import {
+  defineCommand,
+  flagsOf,
+  ProcessError,
+  type Command,
+  type ListedCommand,
+} from '@herald/program';
 
 export const completionCommand = (commands: readonly ListedCommand[]) =>
   defineCommand({

@@ -6,8 +6,14 @@ import { parseNodeId } from '@herald/core';
 import type { Condition, HandOver, JobInfo, ListedLeadership } from '@herald/wire';
 import { jobJson, leaderJson } from './json-fields.ts';
 import { toLine } from './output.ts';
-import { clusterOf, election, leading, never, run } from './test-support/memory-cluster.ts';
-import type { Cluster } from './test-support/memory-cluster.ts';
+import {
+  clusterOf,
+  election,
+  leading,
+  never,
+  run,
+  type Cluster,
+} from './test-support/memory-cluster.ts';
 
 /** A copy in which every object has one more field. Metadata is left alone, because its keys are the user's. */
 function withExtra<Value>(value: Value): Value {

@@ -5,10 +5,14 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Registry } from 'prom-client';
-import { eventually, runHerald, startEtcd, temporaryFolder } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
-import { createElector } from './index.ts';
-import type { Elector, ElectorOptions } from './index.ts';
+import {
+  eventually,
+  runHerald,
+  startEtcd,
+  temporaryFolder,
+  type EtcdServer,
+} from '@herald/testbed';
+import { createElector, type Elector, type ElectorOptions } from './index.ts';
 
 const require = createRequire(import.meta.url);
 const loadedByHerald = Object.keys(require.cache).filter((path) => path.includes('prom-client'));

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters, styleText } from 'node:util';
 import { fc } from '@herald/testbed/properties';
-import { formatTable, listNames, toLine } from './output.ts';
-import type { Screen } from './output.ts';
+import { formatTable, listNames, toLine, type Screen } from './output.ts';
 
 const screenOf = (columns: number): Screen => ({
   size: { columns, rows: 24 },

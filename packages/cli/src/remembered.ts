@@ -5,8 +5,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describeError, ProcessError, whyNotWritable } from '@herald/program';
-import type { Environment } from '@herald/program';
+import { describeError, ProcessError, whyNotWritable, type Environment } from '@herald/program';
 
 const names = ['HERALD_JOIN', 'HERALD_KEYS'] as const;
 export type Remembered = Partial<Record<(typeof names)[number], string>>;

@@ -3,8 +3,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { defineCommand, listOf, onOff, ProcessError, text } from '@herald/program';
 import { address, join } from './ask/command-io.ts';
-import { readRemembered, remember, rememberedIn } from './remembered.ts';
-import type { Remembered } from './remembered.ts';
+import { readRemembered, remember, rememberedIn, type Remembered } from './remembered.ts';
 
 export const useCommand = defineCommand({
   name: 'use',

@@ -1,11 +1,14 @@
 /** Tests that Herald survives any value that a program's callback throws, and any wrong option of a public call. */
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { describe, test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { format } from 'node:util';
-import { createClient, createGrpcTransport, createOperator } from '@herald/client';
-import type { ClientHooks } from '@herald/client';
+import {
+  createClient,
+  createGrpcTransport,
+  createOperator,
+  type ClientHooks,
+} from '@herald/client';
 import { leaderChannel, registerHeraldResolver } from '@herald/client/grpc';
 import { createTestTier, VirtualClock } from '@herald/client/testing';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';

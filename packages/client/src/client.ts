@@ -1,6 +1,5 @@
 /** The client. It has one `LeaderCache` and one `Monitor` for each election, and all of them share its connections. */
-import { ifAny, ifGiven, takeFunction, takeObject } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { ifAny, ifGiven, takeFunction, takeObject, type ElectionName } from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
 import { parseAddressMap } from './leader/address-map.ts';
 import {
@@ -9,13 +8,14 @@ import {
   parseElection,
   parseSeeds,
   unlessFalse,
+  type CallOptions,
+  type ClientOptions,
+  type CommandOptions,
 } from './options/client-options.ts';
-import type { CallOptions, ClientOptions, CommandOptions } from './options/client-options.ts';
 import { systemClock } from './base/clock.ts';
 import type { Election } from './election.ts';
 import { FollowedElection } from './followed-election.ts';
-import { EndpointPool } from './discovery/endpoints.ts';
-import type { EndpointInfo } from './discovery/endpoints.ts';
+import { EndpointPool, type EndpointInfo } from './discovery/endpoints.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { SecurityOptions } from './options/security-options.ts';
 import { safeHooks } from './hooks.ts';

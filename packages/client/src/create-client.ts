@@ -1,17 +1,14 @@
 /** Creates clients and operators for Node. They use gRPC unless another transport is given. */
 import { ifAny, takeFunction, takeObject } from '@herald/core';
-import { optionCheck, refuseMisnamed } from '@herald/wire';
-import type { Credentials } from '@herald/wire';
-import { createClientOver } from './client.ts';
-import type { Client } from './client.ts';
+import { optionCheck, refuseMisnamed, type Credentials } from '@herald/wire';
+import { createClientOver, type Client } from './client.ts';
 import type { ClientOptions } from './options/client-options.ts';
 import { checked, invalid } from './errors.ts';
 import { openSecurity } from './grpc/grpc-security.ts';
 import type { SecurityOptions } from './options/security-options.ts';
 import { createGrpcTransportOver } from './grpc/grpc-transport.ts';
 import { readGrpcFailure } from './grpc/grpc-work-failure.ts';
-import { createOperatorOver } from './operator.ts';
-import type { Operator, OperatorOptions } from './operator.ts';
+import { createOperatorOver, type Operator, type OperatorOptions } from './operator.ts';
 import type { OperatorTransport, Transport } from './transport.ts';
 import { firstOf, tolerant } from './call/work-failure.ts';
 import { securityNames } from './options/option-names.ts';

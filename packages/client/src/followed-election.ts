@@ -1,11 +1,25 @@
 /** Implements the calls of one election, and decides whether a call is answered from the cache or has to wait. */
-import { ifAny, isSameChange, takeFunction, validForMs, withJson } from '@herald/core';
-import type { Address, ElectionName, Version } from '@herald/core';
+import {
+  ifAny,
+  isSameChange,
+  takeFunction,
+  validForMs,
+  withJson,
+  type Address,
+  type ElectionName,
+  type Version,
+} from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { atLeader, failedCall } from './work/at-leader.ts';
 import type { TryEnd } from './call/retry-policy.ts';
-import { anyLeader, LeaderCache, unmetRequirement, transitMs } from './leader/leader-cache.ts';
-import type { KnownRecord, Requirement } from './leader/leader-cache.ts';
+import {
+  anyLeader,
+  LeaderCache,
+  unmetRequirement,
+  transitMs,
+  type KnownRecord,
+  type Requirement,
+} from './leader/leader-cache.ts';
 import { PendingCall } from './call/call.ts';
 import { askInTurn } from './discovery/ask-in-turn.ts';
 import type { Election } from './election.ts';
@@ -15,33 +29,34 @@ import {
   parseRequirement,
   parseBoolean,
   unlessFalse,
-} from './options/client-options.ts';
-import type {
-  CallOptions,
-  ConvergenceOptions,
-  GetLeaderOptions,
-  WatchLeaderOptions,
-  WithLeaderOptions,
+  type CallOptions,
+  type ConvergenceOptions,
+  type GetLeaderOptions,
+  type WatchLeaderOptions,
+  type WithLeaderOptions,
 } from './options/client-options.ts';
 import type { CancelTimer } from './base/clock.ts';
 import { checked, HeraldClientError } from './errors.ts';
-import type { CallStart } from './hooks.ts';
 import { createFetch } from './http/fetch.ts';
 import type { LeaderFetch } from './http/request.ts';
-import { safeHook } from './hooks.ts';
+import { safeHook, type CallStart } from './hooks.ts';
 import { LeaderWatch } from './leader/leader-watch.ts';
 import { successorDueInMs } from './leader/signs-of-life.ts';
 import { Monitor } from './discovery/monitor.ts';
 import { onAbort } from './base/on-abort.ts';
 import type { ClientParts, Followed } from './work/followed.ts';
-import { fromCache, leaderResult, leaderUpdate } from './leader/results.ts';
-import type { LeaderResult, LeaderUpdate } from './leader/results.ts';
+import {
+  fromCache,
+  leaderResult,
+  leaderUpdate,
+  type LeaderResult,
+  type LeaderUpdate,
+} from './leader/results.ts';
 import { TimeLimit } from './call/time-limit.ts';
 import type { TransportCall } from './transport.ts';
 import { clientLimits, countTuning, defaults } from './base/tuning.ts';
 import { reportTrouble, warnOfSilence } from './work/watch-trouble.ts';
-import { observeRefusal, runAt } from './work/work.ts';
-import type { HeardRecord, OwnWork, Work } from './work/work.ts';
+import { observeRefusal, runAt, type HeardRecord, type OwnWork, type Work } from './work/work.ts';
 import { checkNames } from './options/option-names.ts';
 
 const noOptions: GetLeaderOptions = {};

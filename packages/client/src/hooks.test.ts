@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 import type { Attempt } from './base/attempts.ts';
-import { safeHook } from './hooks.ts';
+import {
+  safeHook,
+  type CallEnd,
+  type CallObserver,
+  type CallStart,
+  type ClientHooks,
+} from './hooks.ts';
 import type { LeaderUpdate } from './leader/results.ts';
 import { claim, failureOf, fixture, vacancy } from './test-support/fixture.ts';
 

@@ -2,8 +2,7 @@
  * The hooks through which a program observes its client, for metrics and traces. They do not affect what the client
  * does, and a hook that is not set costs nothing.
  */
-import { takeFunction } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { takeFunction, type ElectionName } from '@herald/core';
 import { safeHook as withReport, warnOfFailure } from '@herald/wire';
 import type { Attempt } from './base/attempts.ts';
 import { checked } from './errors.ts';

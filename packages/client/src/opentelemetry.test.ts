@@ -1,8 +1,18 @@
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { test } from 'node:test';
-import { ROOT_CONTEXT, context, createNoopMeter, trace } from '@opentelemetry/api';
-import type { Attributes, Context, ContextManager, Meter, Span, Tracer } from '@opentelemetry/api';
+import {
+  ROOT_CONTEXT,
+  context,
+  createNoopMeter,
+  trace,
+  type Attributes,
+  type Context,
+  type ContextManager,
+  type Meter,
+  type Span,
+  type Tracer,
+} from '@opentelemetry/api';
 import { openTelemetryHooks } from './opentelemetry.ts';
 import { claim, failureOf, fixture } from './test-support/fixture.ts';
 

@@ -5,8 +5,17 @@
  * Each call that is not answered from the cache gets a span, with an event for each attempt. The work of `withLeader`
  * runs within that span. Metrics have no endpoints or epochs as attributes, so their number of series stays bounded.
  */
-import { SpanKind, SpanStatusCode, context, metrics, trace } from '@opentelemetry/api';
-import type { Attributes, Meter, Span, Tracer } from '@opentelemetry/api';
+import {
+  SpanKind,
+  SpanStatusCode,
+  context,
+  metrics,
+  trace,
+  type Attributes,
+  type Meter,
+  type Span,
+  type Tracer,
+} from '@opentelemetry/api';
 import { messageOf, tryRead } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type { Attempt } from './base/attempts.ts';

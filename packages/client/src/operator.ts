@@ -12,27 +12,30 @@ import {
   takeObject,
   takeText,
   withJson,
+  type Address,
+  type ElectionName,
+  type WholeNumber,
 } from '@herald/core';
-import type { Address, ElectionName, WholeNumber } from '@herald/core';
-import { optionCheck } from '@herald/wire';
-import type {
-  JobInfo,
-  JobList,
-  OptionCheck,
-  RaiseLineageResponse,
-  RecordCheck,
-  StatusResponse,
-  StepDownResponse,
+import {
+  optionCheck,
+  type JobInfo,
+  type JobList,
+  type OptionCheck,
+  type RaiseLineageResponse,
+  type RecordCheck,
+  type StatusResponse,
+  type StepDownResponse,
 } from '@herald/wire';
 import { forgetAddresses, withSlowName } from '@herald/wire/look-up-host';
-import { AttemptLog } from './base/attempts.ts';
-import { ask } from './call/question.ts';
-import type { Question } from './call/question.ts';
-import type { Attempt } from './base/attempts.ts';
-import { parseCall, parseElection, parseBoolean } from './options/client-options.ts';
-import type { CallOptions } from './options/client-options.ts';
-import { sleep, systemClock } from './base/clock.ts';
-import type { Clock } from './base/clock.ts';
+import { AttemptLog, type Attempt } from './base/attempts.ts';
+import { ask, type Question } from './call/question.ts';
+import {
+  parseCall,
+  parseElection,
+  parseBoolean,
+  type CallOptions,
+} from './options/client-options.ts';
+import { sleep, systemClock, type Clock } from './base/clock.ts';
 import { checkTrusted } from './work/confirm.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { OperatorTransport, TransportCall } from './transport.ts';

@@ -2,10 +2,8 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { once } from 'node:events';
-import { createServer, isIP } from 'node:net';
-import type { AddressInfo } from 'node:net';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { createServer, isIP, type AddressInfo } from 'node:net';
+import { test, type TestContext } from 'node:test';
 import { parseAddress, splitAddress } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import {

@@ -4,8 +4,16 @@
  */
 import { EventEmitter } from 'node:events';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually, heraldProgram, startProgram, TestbedError } from '@herald/testbed';
-import type { CutOffOrder, LogLine, Program, ProgramExit } from '@herald/testbed';
+import {
+  eventually,
+  heraldProgram,
+  startProgram,
+  TestbedError,
+  type CutOffOrder,
+  type LogLine,
+  type Program,
+  type ProgramExit,
+} from '@herald/testbed';
 import { Leaderships } from './leaderships.ts';
 
 /** Log lines that are kept for the error message if an elector ends. */

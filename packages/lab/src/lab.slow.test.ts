@@ -4,11 +4,9 @@ import { access } from 'node:fs/promises';
 import { after, before, it } from 'node:test';
 import { createLogger } from '@herald/program/log';
 import { eventually, patienceMs, processRuns } from '@herald/testbed';
-import { Controls } from './dev/controls.ts';
-import type { ActionName, Target } from './dev/controls.ts';
+import { Controls, type ActionName, type Target } from './dev/controls.ts';
 import { LabPage } from './dev/page.ts';
-import { startLab } from './lab.ts';
-import type { Lab } from './lab.ts';
+import { startLab, type Lab } from './lab.ts';
 
 const limits = { timeoutMs: patienceMs };
 const [nodes, electors] = [4, 3];

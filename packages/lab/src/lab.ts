@@ -4,8 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createClient, createOperator } from '@herald/client';
-import type { Client, ClientOptions } from '@herald/client';
+import { createClient, createOperator, type Client, type ClientOptions } from '@herald/client';
 import { parseClusterName, parseNodeId } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { LogLevel } from '@herald/program/log';
@@ -17,19 +16,16 @@ import {
   temporaryFolder,
   TestbedError,
   totalUsage,
+  type EtcdCluster,
+  type EtcdKey,
 } from '@herald/testbed';
-import type { EtcdCluster, EtcdKey } from '@herald/testbed';
 import { writeClusterKeys } from '@herald/certs';
-import { Electors } from './electors.ts';
-import type { PublishedChange } from './electors.ts';
+import { Electors, type PublishedChange } from './electors.ts';
 import { labNames } from './names.ts';
 import { Nodes } from './nodes.ts';
-import { electorSecurityFlags, readKeys } from './security.ts';
-import type { KeysFolder } from './security.ts';
-import { startService } from './service.ts';
-import type { LabService } from './service.ts';
-import { spreadOf } from './statistics.ts';
-import type { Spread } from './statistics.ts';
+import { electorSecurityFlags, readKeys, type KeysFolder } from './security.ts';
+import { startService, type LabService } from './service.ts';
+import { spreadOf, type Spread } from './statistics.ts';
 
 /**
  * The lab waits this long before it asks the workers about a change. Asking while the change is

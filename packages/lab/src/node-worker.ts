@@ -10,15 +10,13 @@ import {
   parseClusterName,
   parseElectionName,
   parseNodeId,
+  type Version,
 } from '@herald/core';
-import type { Version } from '@herald/core';
-import { addNodeRoutes, createGossipNode } from '@herald/gossip-node';
-import type { GossipNode } from '@herald/gossip-node';
+import { addNodeRoutes, createGossipNode, type GossipNode } from '@herald/gossip-node';
 import { gossipService } from '@herald/wire';
-import { createLogger } from '@herald/program/log';
+import { createLogger, type Logger, type LogLevel } from '@herald/program/log';
 import { monotonicNowMs } from '@herald/program/clock';
 import { startOperationsServer } from '@herald/program/http';
-import type { Logger, LogLevel } from '@herald/program/log';
 import {
   bytesWritten,
   countHandshakes,
@@ -27,8 +25,7 @@ import {
   watchConnections,
 } from '@herald/testbed';
 import { labNames } from './names.ts';
-import { readKeys } from './security.ts';
-import type { KeysFolder, PartyKeys } from './security.ts';
+import { readKeys, type KeysFolder, type PartyKeys } from './security.ts';
 
 export interface NodePlan {
   readonly nodeId: string;

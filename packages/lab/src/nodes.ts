@@ -2,8 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { defaultTuning, parseAddress, pickSome, splitAddress } from '@herald/core';
 import type { LogLevel } from '@herald/program/log';
-import { TestbedError, Worker, eventually } from '@herald/testbed';
-import type { ProgramExit } from '@herald/testbed';
+import { TestbedError, Worker, eventually, type ProgramExit } from '@herald/testbed';
 import type {
   Arrival,
   LiveAndGone,

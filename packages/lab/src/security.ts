@@ -1,7 +1,6 @@
 /** The credentials of a lab's processes: a folder of keys for each, or none. */
 import { join } from 'node:path';
-import { openCredentials } from '@herald/wire';
-import type { RecordCheck, TlsKeeper } from '@herald/wire';
+import { openCredentials, type RecordCheck, type TlsKeeper } from '@herald/wire';
 
 /** The folder that `herald certs` would write; undefined in plain text. */
 export type KeysFolder = string | undefined;

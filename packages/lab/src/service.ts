@@ -3,8 +3,7 @@
  * in the lab's process, and asks its elector as a service beside `herald elector` does.
  */
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { timeLimit } from '@herald/program/clock';

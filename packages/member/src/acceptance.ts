@@ -3,8 +3,7 @@
  * certificate or cluster name was rejected. A connection that merely ended does not make its peer a
  * stranger, because a busy member ends connections too.
  */
-import { limits } from '@herald/core';
-import type { Address } from '@herald/core';
+import { limits, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 
 export class Acceptance {

@@ -4,18 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { limits } from '@herald/core';
-import type { LinkId } from '@herald/core';
+import { limits, type LinkId } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import { fc } from '@herald/testbed/properties';
 import type { IncomingFrame } from '@herald/wire';
 import { Admission, hostOf, peerLimits } from './admission.ts';
 import type { FrameStream } from './link-stream.ts';
-import type { MemberLogger } from './options.ts';
-import { silentLogger } from './options.ts';
+import { silentLogger, type MemberLogger } from './options.ts';
 import { listenPortOf, startMember } from './test-support/members.ts';
 
 /** The part of a socket that `Admission` uses. */

@@ -8,8 +8,7 @@
  * Rule P6.4: Connections are bounded per address and in total, from the moment that they are accepted.
  */
 import type { Socket } from 'node:net';
-import { limits, plainPeer, splitAddress, TokenBucket } from '@herald/core';
-import type { LinkId } from '@herald/core';
+import { limits, plainPeer, splitAddress, TokenBucket, type LinkId } from '@herald/core';
 import { LogThrottle } from '@herald/wire';
 import type { MemberLogger } from './options.ts';
 

@@ -1,16 +1,12 @@
 /** Tests the limits on unread answers, with a raw HTTP/2 client. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect } from 'node:http2';
-import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import { createServer, type Socket } from 'node:net';
 import { it } from 'node:test';
-import { ServerCredentials, status } from '@grpc/grpc-js';
-import type { sendUnaryData } from '@grpc/grpc-js';
+import { ServerCredentials, status, type sendUnaryData } from '@grpc/grpc-js';
 import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
-import { AnsweringServer } from './answering-server.ts';
-import type { AnswerBounds } from './answering-server.ts';
+import { AnsweringServer, type AnswerBounds } from './answering-server.ts';
 
 /** More than HTTP/2's flow control lets through unread. */
 const answerBytes = 200_000;

@@ -7,16 +7,17 @@
  * is disconnected. Members are listed in pages of at most 500.
  */
 import type { EventEmitter } from 'node:events';
-import { Server, status } from '@grpc/grpc-js';
-import type {
-  deserialize,
-  handleUnaryCall,
-  Metadata,
-  sendUnaryData,
-  serialize,
-  ServerOptions,
-  ServerUnaryCall,
-  UntypedHandleCall,
+import {
+  Server,
+  status,
+  type deserialize,
+  type handleUnaryCall,
+  type Metadata,
+  type sendUnaryData,
+  type serialize,
+  type ServerOptions,
+  type ServerUnaryCall,
+  type UntypedHandleCall,
 } from '@grpc/grpc-js';
 import { toServiceError } from '@herald/wire';
 import { serverError } from './refusals.ts';

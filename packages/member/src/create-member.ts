@@ -1,7 +1,6 @@
 /** Starts a member. Its port is opened first, since others have to be told the address. */
 import type { AddressInfo, Socket } from 'node:net';
-import { ServerCredentials } from '@grpc/grpc-js';
-import type { Server } from '@grpc/grpc-js';
+import { ServerCredentials, type Server } from '@grpc/grpc-js';
 import { ownHost, parseAddress } from '@herald/core';
 import { channelOptions, safeLogger } from '@herald/wire';
 import { Admission } from './admission.ts';
@@ -9,8 +8,7 @@ import { AnsweringServer } from './answering-server.ts';
 import { nowMs } from './clock.ts';
 import { listenOn } from './listen.ts';
 import { Member } from './member.ts';
-import { silentLogger } from './options.ts';
-import type { MemberSettings } from './options.ts';
+import { silentLogger, type MemberSettings } from './options.ts';
 import { QuestionQueue } from './question-queue.ts';
 import { isName, SeedNames } from './seed-names.ts';
 import { warnOfSlowLookUps } from './slow-look-ups.ts';

@@ -1,8 +1,7 @@
 /** The ids of members that were given none. */
 import { hostname } from 'node:os';
 import { isMainThread, threadId } from 'node:worker_threads';
-import { limits, parseNodeId } from '@herald/core';
-import type { NodeId } from '@herald/core';
+import { limits, parseNodeId, type NodeId } from '@herald/core';
 
 /**
  * The id of a member without a configured one: host name and port, so that it stays the same after a restart.

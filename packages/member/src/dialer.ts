@@ -3,10 +3,15 @@
  * the channel is connected, so that the delay of the first frame does not include connecting.
  */
 import { connect, isIP } from 'node:net';
-import { connectivityState } from '@grpc/grpc-js';
-import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { splitAddress } from '@herald/core';
-import type { Address, CloseCause, Effect, LinkId, CertifiedIdentity } from '@herald/core';
+import { connectivityState, type ClientDuplexStream } from '@grpc/grpc-js';
+import {
+  splitAddress,
+  type Address,
+  type CloseCause,
+  type Effect,
+  type LinkId,
+  type CertifiedIdentity,
+} from '@herald/core';
 import {
   GossipClient,
   channelOptions,
@@ -14,10 +19,12 @@ import {
   insecureChannel,
   tlsFailureOf,
   memberFactsIn,
+  type ReceivedMessage,
+  type SentMessage,
+  type TlsFailureCode,
+  dropOldest,
 } from '@herald/wire';
-import type { ReceivedMessage, SentMessage, TlsFailureCode } from '@herald/wire';
 import { lookUpWithoutTimeout, socketLookup, whyNoAddress } from '@herald/wire/look-up-host';
-import { dropOldest } from '@herald/wire';
 import { dialedStream } from './grpc-streams.ts';
 import type { FrameStream } from './link-stream.ts';
 import type { FrameCounter } from './frame-counter.ts';

@@ -1,6 +1,5 @@
 /** Counts the frames and bytes of all links. */
-import { gossipService } from '@herald/wire';
-import type { ReceivedMessage, SentMessage } from '@herald/wire';
+import { gossipService, type ReceivedMessage, type SentMessage } from '@herald/wire';
 
 export interface FrameCounts {
   readonly framesSent: number;

@@ -2,11 +2,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
-import { createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import { it } from 'node:test';
-import { parseAddress, parseClusterName } from '@herald/core';
-import type { LinkId } from '@herald/core';
+import { parseAddress, parseClusterName, type LinkId } from '@herald/core';
 import { eventually, portOf } from '@herald/testbed';
 import { tlsFailureOf } from '@herald/wire';
 import { JoinLog } from './join-log.ts';

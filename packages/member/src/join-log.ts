@@ -3,8 +3,16 @@
  * once for an address. It is logged again only if a different cause occurred there in between, or a
  * link to that address came up.
  */
-import { idTakenWording, limits, noGreeting } from '@herald/core';
-import type { Address, CloseCause, Effect, LinkId, MemberView } from '@herald/core';
+import {
+  idTakenWording,
+  limits,
+  noGreeting,
+  type Address,
+  type CloseCause,
+  type Effect,
+  type LinkId,
+  type MemberView,
+} from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import {
   dropOldest,
@@ -16,8 +24,7 @@ import {
 import { slowLookUpAdvice } from '@herald/wire/look-up-host';
 import { Acceptance } from './acceptance.ts';
 import { nowMs } from './clock.ts';
-import { localFailure } from './dialer.ts';
-import type { DialFailure } from './dialer.ts';
+import { localFailure, type DialFailure } from './dialer.ts';
 import type { MemberLogger } from './options.ts';
 
 /** A new member learns of the others within this time after its first link. */

@@ -1,9 +1,15 @@
 /** What a member answers when it is asked for a leader, or for its elections. */
-import { ageMs, isBehind, recordStatus } from '@herald/core';
-import type { Address, ElectionName, LinkView, Version } from '@herald/core';
+import {
+  ageMs,
+  isBehind,
+  recordStatus,
+  type Address,
+  type ElectionName,
+  type LinkView,
+  type Version,
+} from '@herald/core';
 import type { Engine } from '@herald/core/engine';
-import { answerFieldsOf } from '@herald/wire';
-import type { KnownElection, LeaderAnswer } from '@herald/wire';
+import { answerFieldsOf, type KnownElection, type LeaderAnswer } from '@herald/wire';
 
 const membersToAskMax = 5;
 

@@ -1,11 +1,23 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { CloseCause, PushFrame } from '@herald/core';
-import { Batches, encodeRecord, gossipService, pushesProtocol } from '@herald/wire';
-import type { IncomingFrame, ReceivedMessage, SentMessage } from '@herald/wire';
-import { LinkStream, closeGraceMs, controlQueueMax } from './link-stream.ts';
-import type { FrameStream } from './link-stream.ts';
+import {
+  limits,
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  type CloseCause,
+  type PushFrame,
+} from '@herald/core';
+import {
+  Batches,
+  encodeRecord,
+  gossipService,
+  pushesProtocol,
+  type IncomingFrame,
+  type ReceivedMessage,
+  type SentMessage,
+} from '@herald/wire';
+import { LinkStream, closeGraceMs, controlQueueMax, type FrameStream } from './link-stream.ts';
 import { leaderRecord } from './test-support/members.ts';
 
 class BlockableStream implements FrameStream {

@@ -5,13 +5,14 @@
  * little memory and never causes a backlog.
  */
 import type { CloseCause, Frame } from '@herald/core';
-import { pushesProtocol, PushQueue } from '@herald/wire';
-import type {
-  Batches,
-  IncomingFrame,
-  PushesFrame,
-  ReceivedMessage,
-  SentMessage,
+import {
+  pushesProtocol,
+  PushQueue,
+  type Batches,
+  type IncomingFrame,
+  type PushesFrame,
+  type ReceivedMessage,
+  type SentMessage,
 } from '@herald/wire';
 
 /**

@@ -4,20 +4,23 @@
  * without a trusted signature.
  */
 import type { Server } from '@grpc/grpc-js';
-import { TokenBucket } from '@herald/core';
-import type { CloseCause, Effect, Frame, Input, LinkId, CertifiedIdentity } from '@herald/core';
-import { gossipService } from '@herald/wire';
-import type { Batches, IncomingFrame } from '@herald/wire';
-import { hostOf, peerLimits } from './admission.ts';
-import type { Admission } from './admission.ts';
+import {
+  TokenBucket,
+  type CloseCause,
+  type Effect,
+  type Frame,
+  type Input,
+  type LinkId,
+  type CertifiedIdentity,
+} from '@herald/core';
+import { gossipService, type Batches, type IncomingFrame } from '@herald/wire';
+import { hostOf, peerLimits, type Admission } from './admission.ts';
 import { nowMs } from './clock.ts';
-import { Dialer } from './dialer.ts';
-import type { DialFailure } from './dialer.ts';
+import { Dialer, type DialFailure } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 import { acceptedStream } from './grpc-streams.ts';
 import type { JoinLog } from './join-log.ts';
-import { LinkStream } from './link-stream.ts';
-import type { FrameStream } from './link-stream.ts';
+import { LinkStream, type FrameStream } from './link-stream.ts';
 import type { MemberLogger } from './options.ts';
 import type { RecordGate } from './record-gate.ts';
 import type { Gatekeeper } from './tls/index.ts';

@@ -3,8 +3,7 @@
  * why it cannot listen.
  */
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { Server } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { hostToListenOn, joinAddress } from '@herald/core';
 import { localFailures } from '@herald/wire';
 import { MemberError } from './errors.ts';

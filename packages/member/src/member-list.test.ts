@@ -1,9 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { memberState, parseAddress, parseNodeId, seededRandom } from '@herald/core';
-import type { Address, Contact, MemberView, NodeId, Role } from '@herald/core';
-import { nodeService } from '@herald/wire';
-import type { MemberList } from '@herald/wire';
+import {
+  memberState,
+  parseAddress,
+  parseNodeId,
+  seededRandom,
+  type Address,
+  type Contact,
+  type MemberView,
+  type NodeId,
+  type Role,
+} from '@herald/core';
+import { nodeService, type MemberList } from '@herald/wire';
 import { MemberLists } from './member-list.ts';
 import { testCluster } from './test-support/members.ts';
 

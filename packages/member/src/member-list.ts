@@ -5,8 +5,14 @@
  * Rule P13.7: The size of a sample does not grow with the fleet. Nor does its cost for the member, which indexes its
  * members again only after they have changed. A takeover, a hand-over, a lookup and a scrape never list the fleet.
  */
-import { pickSomeInPlace } from '@herald/core';
-import type { Address, ClusterName, MemberView, NodeId, Random } from '@herald/core';
+import {
+  pickSomeInPlace,
+  type Address,
+  type ClusterName,
+  type MemberView,
+  type NodeId,
+  type Random,
+} from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import type { ListMembersRequest, MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { Twins } from './twins.ts';

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { connect, createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { describe, it } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
 import {
@@ -9,11 +8,12 @@ import {
   parseAddress,
   parseNodeId,
   protocolVersions,
+  type Frame,
+  type HeldRecord,
+  type Version,
 } from '@herald/core';
-import type { Frame, HeldRecord, Version } from '@herald/core';
 import { eventually, listenOnLoopback } from '@herald/testbed';
-import { GossipClient, channelOptions } from '@herald/wire';
-import type { IncomingFrame, LeaderAnswer } from '@herald/wire';
+import { GossipClient, channelOptions, type IncomingFrame, type LeaderAnswer } from '@herald/wire';
 import { MemberError } from './errors.ts';
 import type { Member } from './member.ts';
 import {

@@ -1,19 +1,28 @@
 /** The node service of real members, asked over gRPC on loopback. */
 import assert from 'node:assert/strict';
 import { connect as connectHttp2 } from 'node:http2';
-import { connect, createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { credentials, status } from '@grpc/grpc-js';
-import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
-import { parseAddress } from '@herald/core';
-import type { parseElectionName } from '@herald/core';
+import { credentials, status, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
+import { parseAddress, type parseElectionName } from '@herald/core';
 import { eventually, listenOnLoopback } from '@herald/testbed';
-import { addNodeService, channelOptions, NodeClient, nodeService } from '@herald/wire';
-import type { GetLeaderRequest, LeaderAnswer, ListMembersRequest, MemberList } from '@herald/wire';
+import {
+  addNodeService,
+  channelOptions,
+  NodeClient,
+  nodeService,
+  type GetLeaderRequest,
+  type LeaderAnswer,
+  type ListMembersRequest,
+  type MemberList,
+} from '@herald/wire';
 import type { Member } from './member.ts';
-import { nodeServiceHandlers, nodeWatchesMax, watchSilenceMs } from './node-service.ts';
-import type { NodeServiceOptions } from './node-service.ts';
+import {
+  nodeServiceHandlers,
+  nodeWatchesMax,
+  watchSilenceMs,
+  type NodeServiceOptions,
+} from './node-service.ts';
 import type { MemberOptions } from './create-member.ts';
 import {
   leaderRecord,

@@ -2,12 +2,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type { ClientUnaryCall, ServerInterceptor, ServiceError } from '@grpc/grpc-js';
+import {
+  credentials,
+  Server,
+  ServerCredentials,
+  status,
+  type ClientUnaryCall,
+  type ServerInterceptor,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { parseNodeId } from '@herald/core';
 import { eventually } from '@herald/testbed';
-import { addNodeService, answerFieldsOf, channelOptions, NodeClient } from '@herald/wire';
-import type { LeaderAnswer } from '@herald/wire';
+import {
+  addNodeService,
+  answerFieldsOf,
+  channelOptions,
+  NodeClient,
+  type LeaderAnswer,
+} from '@herald/wire';
 import { silentLogger } from './options.ts';
 import { questionLimits, QuestionQueue } from './question-queue.ts';
 import { testCluster, testElection } from './test-support/members.ts';

@@ -6,8 +6,13 @@
  * Rule P13.5: A crowd of clients cannot occupy the event loop so much that the lease or the user's service suffers.
  * Only their new `GetLeader` and `WatchLeader` calls wait. In plain text, an operator counts as a client.
  */
-import { Metadata, ServerInterceptingCall, status } from '@grpc/grpc-js';
-import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
+import {
+  Metadata,
+  ServerInterceptingCall,
+  status,
+  type ServerInterceptingCallInterface,
+  type ServerInterceptor,
+} from '@grpc/grpc-js';
 import { LogThrottle, nodeService } from '@herald/wire';
 import type { MemberLogger } from './options.ts';
 import { unchanged } from './unchanged-call.ts';

@@ -2,8 +2,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { parseClusterName, parseElectionName } from '@herald/core';
-import type { LeaderRecord, SealedRecord } from '@herald/core';
+import {
+  parseClusterName,
+  parseElectionName,
+  type LeaderRecord,
+  type SealedRecord,
+} from '@herald/core';
 import { eventually } from '@herald/testbed';
 import {
   createRecordSigner,
@@ -11,8 +15,10 @@ import {
   decodeRecord,
   encodeRecord,
   generateKeyPair,
+  type RecordObjection,
+  type RecordSigner,
+  type TrustSet,
 } from '@herald/wire';
-import type { RecordObjection, RecordSigner, TrustSet } from '@herald/wire';
 import type { Member } from './member.ts';
 import { Liar, pushOf } from './test-support/liar.ts';
 import { leaderRecord, startMember, testCluster, testElection } from './test-support/members.ts';

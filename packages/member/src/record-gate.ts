@@ -9,10 +9,20 @@
  * Rule P7.8: The records of a batch skip their own checks only if they all name one trusted key, which has signed their
  * exact bytes and signatures (`Batches`). A forged batch ends the link, and none of its records counts.
  */
-import { isSameChange } from '@herald/core';
-import type { ElectionName, HeldRecord, LinkId, SealedRecord } from '@herald/core';
-import type { Batches, PushesFrame, RecordCheck, RecordObjection } from '@herald/wire';
-import { LogThrottle } from '@herald/wire';
+import {
+  isSameChange,
+  type ElectionName,
+  type HeldRecord,
+  type LinkId,
+  type SealedRecord,
+} from '@herald/core';
+import {
+  LogThrottle,
+  type Batches,
+  type PushesFrame,
+  type RecordCheck,
+  type RecordObjection,
+} from '@herald/wire';
 import type { MemberLogger } from './options.ts';
 
 export type RecordsRefused = Readonly<Record<RecordObjection, number>>;

@@ -1,6 +1,5 @@
 /** Errors for callers that a member does not serve now. They can come back later, or ask another member. */
-import { status } from '@grpc/grpc-js';
-import type { ServerErrorResponse } from '@grpc/grpc-js';
+import { status, type ServerErrorResponse } from '@grpc/grpc-js';
 
 export const stoppingError = serverError(status.UNAVAILABLE, 'this member is stopping');
 

@@ -7,8 +7,7 @@
  * Rule K8: If a host name in `--join` has several addresses, all of them are tried. A host is dialled as it is written,
  * even if its name, such as `dns` or `unix`, has a special meaning in gRPC. With keys, members listen on IPv4 and IPv6.
  */
-import { isIP } from 'node:net';
-import type { AddressInfo } from 'node:net';
+import { isIP, type AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
@@ -19,8 +18,8 @@ import {
   joinAddress,
   parseAddress,
   splitAddress,
+  type Address,
 } from '@herald/core';
-import type { Address } from '@herald/core';
 import { lookUpWithoutTimeout, ofOwnFamilies } from '@herald/wire/look-up-host';
 import type { Member } from './member.ts';
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseElectionName } from '@herald/core';
-import type { Census, ElectionName } from '@herald/core';
+import { parseElectionName, type Census, type ElectionName } from '@herald/core';
 import { MemberError } from './errors.ts';
 import { SharedCounts } from './shared-counts.ts';
 import { leaderRecord, testElection } from './test-support/members.ts';

@@ -2,8 +2,7 @@
  * Counts which members have applied a change. Callers that ask while a count runs, or within a second after it, share
  * its result, so clients cannot keep the whole fleet busy.
  */
-import { isSameChange } from '@herald/core';
-import type { Census, ElectionName, Version } from '@herald/core';
+import { isSameChange, type Census, type ElectionName, type Version } from '@herald/core';
 import { MemberError } from './errors.ts';
 
 const sharedForMs = 1000;

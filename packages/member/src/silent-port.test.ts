@@ -1,5 +1,4 @@
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
 import { eventually, listenOnLoopback } from '@herald/testbed';

@@ -5,8 +5,7 @@ import type { Admission } from './admission.ts';
 import type { FrameCounts } from './frame-counter.ts';
 import type { LinkStreams } from './link-streams.ts';
 import type { RecordGate, RecordsRefused } from './record-gate.ts';
-import { noGateRefusals } from './tls/index.ts';
-import type { Gatekeeper, GateRefusals } from './tls/index.ts';
+import { noGateRefusals, type Gatekeeper, type GateRefusals } from './tls/index.ts';
 import type { Watchers } from './watchers.ts';
 
 export interface MemberStats extends FrameCounts {

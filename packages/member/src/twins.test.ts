@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseAddress, parseNodeId } from '@herald/core';
-import type { Contact } from '@herald/core';
+import { parseAddress, parseNodeId, type Contact } from '@herald/core';
 import { Twins } from './twins.ts';
 
 const at = (host: string, generation: number): Contact => ({

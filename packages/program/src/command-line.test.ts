@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { parseAddress, parseNodeId } from '@herald/core';
-import type { NodeId } from '@herald/core';
+import { parseAddress, parseNodeId, type NodeId } from '@herald/core';
 import { readCommandLine } from './command-line.ts';
-import type { Environment } from './command.ts';
-import { defineOptions } from './command.ts';
-import type { ParsedOptions } from './command.ts';
+import { defineOptions, type Environment, type ParsedOptions } from './command.ts';
 import {
   durationMs,
   httpEndpoint,

@@ -4,14 +4,15 @@
  */
 import { assert, describeGiven, nearestName, splitAtCommas } from '@herald/core';
 import type { z } from 'zod';
-import { flagName, valueName } from './command.ts';
-import type {
-  Command,
-  CommandOption,
-  Environment,
-  OptionProblem,
-  OptionTable,
-  ParsedOptions,
+import {
+  flagName,
+  valueName,
+  type Command,
+  type CommandOption,
+  type Environment,
+  type OptionProblem,
+  type OptionTable,
+  type ParsedOptions,
 } from './command.ts';
 
 export type CommandLine<Table extends OptionTable> =

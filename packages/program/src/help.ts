@@ -1,6 +1,5 @@
 /** The texts of `--help`: options under their headings, each with variable and default, within 80 columns. */
-import { flagName, operandsOf, valueName } from './command.ts';
-import type { Command, CommandOption } from './command.ts';
+import { flagName, operandsOf, valueName, type Command, type CommandOption } from './command.ts';
 import { processLimits } from './limits.ts';
 import { exitCodeHelp } from './process-error.ts';
 

@@ -11,13 +11,12 @@ import {
   takeOneOf,
   takeWholeNumber,
   takeBoolean,
+  type NumberRange,
 } from '@herald/core';
-import type { NumberRange } from '@herald/core';
 import { z } from 'zod';
 import { takeEndpoint } from './endpoint.ts';
 import { processLimits } from './limits.ts';
-import { isHostAlone, parseListenAddress } from './listen-address.ts';
-import type { ListenAddress } from './listen-address.ts';
+import { isHostAlone, parseListenAddress, type ListenAddress } from './listen-address.ts';
 import { takeOwnAddress } from './own-address.ts';
 
 /**

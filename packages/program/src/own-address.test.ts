@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import type { NetworkInterfaceInfo } from 'node:os';
 import { test } from 'node:test';
 import type { InvalidValueError } from '@herald/core';
-import { takeOwnAddress } from './own-address.ts';
-import type { Interfaces } from './own-address.ts';
+import { takeOwnAddress, type Interfaces } from './own-address.ts';
 
 function ofVersion4(address: string, internal = false): NetworkInterfaceInfo {
   const netmask = '255.255.0.0';

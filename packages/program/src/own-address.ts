@@ -4,10 +4,14 @@
  * configuration. If there are several addresses, none is chosen, because a wrong one would only be noticed when
  * others dial it.
  */
-import { networkInterfaces } from 'node:os';
-import type { NetworkInterfaceInfo } from 'node:os';
-import { dialableHost, InvalidValueError, parseAddress, takeAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { networkInterfaces, type NetworkInterfaceInfo } from 'node:os';
+import {
+  dialableHost,
+  InvalidValueError,
+  parseAddress,
+  takeAddress,
+  type Address,
+} from '@herald/core';
 
 /** What `os.networkInterfaces` returns. */
 export type Interfaces = Readonly<Partial<Record<string, readonly NetworkInterfaceInfo[]>>>;

@@ -8,8 +8,7 @@ import { constants, fstatSync, openSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { processLimits } from './limits.ts';
 import { isJournal, withPriority } from './log/journal.ts';
-import { openLogDestination } from './log/log-sink.ts';
-import type { OpenLog } from './log/log-sink.ts';
+import { openLogDestination, type OpenLog } from './log/log-sink.ts';
 import { aborted } from './process-scope.ts';
 
 const descriptors = { stdout: 1, stderr: 2 } as const;

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseListenAddress } from './listen-address.ts';
-import { takeAdvertised, takeServiceAddress } from './reachable.ts';
-import type { NetworkOptions } from './reachable.ts';
+import { takeAdvertised, takeServiceAddress, type NetworkOptions } from './reachable.ts';
 
 function networkOf(listen: string, more: Partial<NetworkOptions> = {}): NetworkOptions {
   return { listen: parseListenAddress(listen), others: [], insecure: true, ...more };

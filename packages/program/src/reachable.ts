@@ -6,10 +6,10 @@ import {
   joinAddress,
   ownHost,
   takeDestination,
+  type Address,
+  type Warn,
 } from '@herald/core';
-import type { Address, Warn } from '@herald/core';
-import { isHostAlone } from './listen-address.ts';
-import type { ListenAddress } from './listen-address.ts';
+import { isHostAlone, type ListenAddress } from './listen-address.ts';
 import { takeOwnAddress } from './own-address.ts';
 
 /** Where a member listens, and which addresses it dials. */

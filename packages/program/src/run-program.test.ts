@@ -5,8 +5,7 @@ import { closeSync, constants, openSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { describe, test, type TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import {
@@ -17,8 +16,10 @@ import {
   portOf,
   startProgram,
   temporaryFolder,
+  type EndedProgram,
+  type Output,
+  type Program,
 } from '@herald/testbed';
-import type { EndedProgram, Output, Program } from '@herald/testbed';
 import { sampleCommand } from './test-support/sample-command.ts';
 import { processLimits } from './limits.ts';
 import { programOf } from './run-program.ts';

@@ -11,18 +11,21 @@ import type { Logger } from 'pino';
 import { nearestName, visibleJson } from '@herald/core';
 import { readCommandLine, quoteGiven } from './command-line.ts';
 import type { Command, Environment, OptionProblem } from './command.ts';
-import { commandHelp, programHelp } from './help.ts';
-import type { NamedCommand } from './help.ts';
+import { commandHelp, programHelp, type NamedCommand } from './help.ts';
 import { processLimits } from './limits.ts';
 import type { LogDestination } from './log/log-sink.ts';
 import { silentLogger } from './log/log-levels.ts';
 import { monotonicNowMs } from './clock.ts';
-import { describeError, exitCodeOf, exitCodes, ProcessError } from './process-error.ts';
-import type { ExitCode } from './process-error.ts';
+import {
+  describeError,
+  exitCodeOf,
+  exitCodes,
+  ProcessError,
+  type ExitCode,
+} from './process-error.ts';
 import { ProcessOutput } from './process-output.ts';
 import { ProcessScope } from './process-scope.ts';
-import { claimUnit } from './systemd.ts';
-import type { Unit } from './systemd.ts';
+import { claimUnit, type Unit } from './systemd.ts';
 
 /** A command in the list of a program. It is loaded only when it is called, because some take a while to load. */
 export interface ListedCommand extends NamedCommand {

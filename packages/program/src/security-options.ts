@@ -5,8 +5,16 @@
  * with certificates or keys, and the string `'false'` does not set it. Only `--xds-listen`, on loopback, is exempt.
  */
 import { existsSync } from 'node:fs';
-import { describeMissingKeys, KeyFiles, keyPathsIn, partyPathsIn } from '@herald/wire';
-import type { EtcdPaths, FileReport, KeyFile, KeyPaths } from '@herald/wire';
+import {
+  describeMissingKeys,
+  KeyFiles,
+  keyPathsIn,
+  partyPathsIn,
+  type EtcdPaths,
+  type FileReport,
+  type KeyFile,
+  type KeyPaths,
+} from '@herald/wire';
 import type { OptionProblem } from './command.ts';
 import { onOff, text } from './option-schemas.ts';
 import { describeError, ProcessError } from './process-error.ts';

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { seededRandom } from '@herald/core';
-import type { Frame, PushFrame } from '@herald/core';
+import { seededRandom, type Frame, type PushFrame } from '@herald/core';
 
 import { corruptor } from './corruption.ts';
 import { simulatedRecord } from './records.ts';

@@ -2,10 +2,16 @@
  * Members that forward a forged record instead of the genuine one. Each forgery has an epoch that
  * would win everywhere and for ever if it were accepted.
  */
-import { parseClusterName, pickOne } from '@herald/core';
-import type { Frame, LeaderRecord, PushFrame, Random, SealedRecord } from '@herald/core';
-import { decodeRecord, encodeRecord } from '@herald/wire';
-import type { PushesFrame, RecordSigner } from '@herald/wire';
+import {
+  parseClusterName,
+  pickOne,
+  type Frame,
+  type LeaderRecord,
+  type PushFrame,
+  type Random,
+  type SealedRecord,
+} from '@herald/core';
+import { decodeRecord, encodeRecord, type PushesFrame, type RecordSigner } from '@herald/wire';
 import { electorSigner, simulatedCluster, simulatedSigner } from './signing.ts';
 
 /** What arrives when this member sends `frame`. */

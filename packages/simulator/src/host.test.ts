@@ -10,8 +10,7 @@ import type { Effect, Input } from '@herald/core';
 import { uniformLatency } from './latency.ts';
 import type { SimulatedMember, SimulationObserver } from './observer.ts';
 import { simulatedRecord } from './records.ts';
-import { Simulation } from './simulation.ts';
-import type { SimulationOptions } from './simulation.ts';
+import { Simulation, type SimulationOptions } from './simulation.ts';
 
 interface Step {
   readonly atMs: number;

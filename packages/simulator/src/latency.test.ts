@@ -4,8 +4,7 @@ import { describe, it } from 'node:test';
 
 import { quantile, seededRandom } from '@herald/core';
 
-import { lan, uniformLatency, wan } from './latency.ts';
-import type { Latency } from './latency.ts';
+import { lan, uniformLatency, wan, type Latency } from './latency.ts';
 
 function streams(latency: Latency): number[] {
   const random = seededRandom(1);

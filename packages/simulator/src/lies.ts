@@ -5,8 +5,13 @@
  * address that is claimed for it. Up to 256 invented members for each of the liar's links are listed for up to half a
  * minute, and delay real newcomers. Invented dead members stay until they are forgotten, or displaced by live ones.
  */
-import { memberState, parseAddress, parseNodeId } from '@herald/core';
-import type { MemberRecord, MembersFrame } from '@herald/core';
+import {
+  memberState,
+  parseAddress,
+  parseNodeId,
+  type MemberRecord,
+  type MembersFrame,
+} from '@herald/core';
 import type { Simulation } from './simulation.ts';
 
 /** Forges a record from the genuine one. */

@@ -5,13 +5,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { linkId, seededRandom } from '@herald/core';
-import type { Frame } from '@herald/core';
+import { linkId, seededRandom, type Frame } from '@herald/core';
 
-import { lan, wan } from './latency.ts';
-import type { Latency } from './latency.ts';
-import { Network, home, streamGivesUpMs } from './network.ts';
-import type { Delivery, StreamEnd } from './network.ts';
+import { lan, wan, type Latency } from './latency.ts';
+import { Network, home, streamGivesUpMs, type Delivery, type StreamEnd } from './network.ts';
 
 const away = 1;
 const prune: Frame = { kind: 'prune' };

@@ -11,14 +11,12 @@ import {
   runCommandLine,
   text,
   wholeNumber,
+  type ProgramDefinition,
 } from '@herald/program';
-import type { ProgramDefinition } from '@herald/program';
 import type { GuestScenario } from './guest-scenario.ts';
 import { reportOf } from './json-report.ts';
-import { play, playGuest, verdictOf } from './run.ts';
-import type { SimulationResult } from './run.ts';
-import { scenarioNames, scenarios } from './scenarios/index.ts';
-import type { ScenarioName } from './scenarios/index.ts';
+import { play, playGuest, verdictOf, type SimulationResult } from './run.ts';
+import { scenarioNames, scenarios, type ScenarioName } from './scenarios/index.ts';
 
 type Guests = Readonly<Record<string, GuestScenario>>;
 

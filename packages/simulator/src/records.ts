@@ -2,8 +2,7 @@
  * Records for simulations. They are encoded and signed as an elector would do it, with real bytes
  * and signatures.
  */
-import { parseElectionName, parseNodeId } from '@herald/core';
-import type { ElectionName, SealedRecord } from '@herald/core';
+import { parseElectionName, parseNodeId, type ElectionName, type SealedRecord } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { electorSigner } from './signing.ts';
 

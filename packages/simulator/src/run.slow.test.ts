@@ -7,8 +7,7 @@ import { runHere } from '@herald/program/test-support';
 import { temporaryFolder } from '@herald/testbed';
 import { BrokenPromise } from './checks/broken-promise.ts';
 import { programWith } from './program.ts';
-import { verdictOf } from './run.ts';
-import type { SimulationResult } from './run.ts';
+import { verdictOf, type SimulationResult } from './run.ts';
 import { scenarioNames } from './scenarios/index.ts';
 import { duration, share } from './wording.ts';
 

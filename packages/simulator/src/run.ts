@@ -1,13 +1,10 @@
 /** Plays one scenario on one cluster from one seed, and reports how it ended. */
-import { seededRandom } from '@herald/core';
-import type { EngineTuning } from '@herald/core';
+import { seededRandom, type EngineTuning } from '@herald/core';
 import { describeBreak } from './checks/broken-promise.ts';
 import type { GuestScenario } from './guest-scenario.ts';
-import { scenarios } from './scenarios/index.ts';
-import type { ScenarioName } from './scenarios/index.ts';
+import { scenarios, type ScenarioName } from './scenarios/index.ts';
 import type { Scenario } from './scenarios/scenario.ts';
-import { Stage } from './stage.ts';
-import type { Figures } from './stage.ts';
+import { Stage, type Figures } from './stage.ts';
 
 export interface SimulationPlan {
   readonly scenario: ScenarioName;

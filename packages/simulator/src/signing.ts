@@ -3,10 +3,8 @@
  * Keys are derived from numbers, so that a replay has the same bytes.
  */
 import { createPrivateKey, createPublicKey } from 'node:crypto';
-import { parseClusterName } from '@herald/core';
-import type { ClusterName } from '@herald/core';
-import { createRecordSigner, createTrustSet } from '@herald/wire';
-import type { RecordSigner } from '@herald/wire';
+import { parseClusterName, type ClusterName } from '@herald/core';
+import { createRecordSigner, createTrustSet, type RecordSigner } from '@herald/wire';
 
 export const simulatedCluster = parseClusterName('simulated');
 

@@ -3,8 +3,14 @@
  * and which electors publish that. etcd itself never fails here, and is on the `home` side
  * (`network.ts`). An elector that is dead, paused or on another side sees nothing and cannot lead.
  */
-import { formatVersion, parseNodeId } from '@herald/core';
-import type { ElectionName, LeaderRecord, SealedRecord, Version } from '@herald/core';
+import {
+  formatVersion,
+  parseNodeId,
+  type ElectionName,
+  type LeaderRecord,
+  type SealedRecord,
+  type Version,
+} from '@herald/core';
 import { home } from './network.ts';
 import { simulatedElection, simulatedLeaseMs, simulatedRecord } from './records.ts';
 import type { Simulation } from './simulation.ts';

@@ -2,27 +2,28 @@
  * A cluster of engines under virtual time. It runs the events from the network, the members' timers
  * and the scenario in order. All randomness comes from one seed, so the seed replays the run.
  */
-import { memberState, parseAddress, parseNodeId, seededRandom } from '@herald/core';
-import type {
-  Address,
-  Contact,
-  EngineTuning,
-  Frame,
-  LinkId,
-  MemberRecord,
-  Random,
-  Role,
-  SealedRecord,
+import {
+  memberState,
+  parseAddress,
+  parseNodeId,
+  seededRandom,
+  type Address,
+  type Contact,
+  type EngineTuning,
+  type Frame,
+  type LinkId,
+  type MemberRecord,
+  type Random,
+  type Role,
+  type SealedRecord,
 } from '@herald/core';
 import { Engine } from '@herald/core/engine';
 import type { Batches, PushesFrame, RecordObjection } from '@herald/wire';
 import type { Received } from './corruption.ts';
 import { EventQueue } from './event-queue.ts';
 import type { BatchForgery, Forgery } from './forgery.ts';
-import { Host, closed } from './host.ts';
-import type { HostEnvironment } from './host.ts';
-import { lan } from './latency.ts';
-import type { Latency } from './latency.ts';
+import { Host, closed, type HostEnvironment } from './host.ts';
+import { lan, type Latency } from './latency.ts';
 import { MemberClock } from './member-clock.ts';
 import { Network } from './network.ts';
 import type { SimulatedMember, SimulationObserver } from './observer.ts';

@@ -11,12 +11,13 @@ import {
   pickSome,
   seededRandom,
   quantile,
+  type Census,
+  type ElectionName,
+  type Random,
 } from '@herald/core';
-import type { Census, ElectionName, Random } from '@herald/core';
 import { Agreement } from './checks/agreement.ts';
 import { BoundsCheck } from './checks/bounds-check.ts';
-import { BrokenPromise } from './checks/broken-promise.ts';
-import type { PromiseCode } from './checks/broken-promise.ts';
+import { BrokenPromise, type PromiseCode } from './checks/broken-promise.ts';
 import { HeldRecordsCheck } from './checks/held-records-check.ts';
 import { MemberStatesCheck } from './checks/member-states-check.ts';
 import { RenewalsCheck, renewalsSkewMax } from './checks/renewals-check.ts';
@@ -24,8 +25,7 @@ import { SpreadMeter } from './measures/spread.ts';
 import { WireMeter } from './measures/wire-meter.ts';
 import { simulatedElection } from './records.ts';
 import { SimulatedEtcd } from './simulated-etcd.ts';
-import { Simulation } from './simulation.ts';
-import type { SimulationOptions } from './simulation.ts';
+import { Simulation, type SimulationOptions } from './simulation.ts';
 import { duration, share } from './wording.ts';
 
 /** Members 0 to 2 are electors. */

@@ -2,8 +2,7 @@
  * The fields of an answer that describe a held record: its content, its age and its remaining
  * validity.
  */
-import { ageMs, recordStatus, timestamp, validForMs } from '@herald/core';
-import type { HeldRecord } from '@herald/core';
+import { ageMs, recordStatus, timestamp, validForMs, type HeldRecord } from '@herald/core';
 import type { LeaderAnswer } from './node-messages.ts';
 
 export function answerFieldsOf(

@@ -4,12 +4,10 @@
  * callers.
  */
 import { Metadata } from '@grpc/grpc-js';
-import { InvalidValueError, parseElectionName, withJson } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { InvalidValueError, parseElectionName, withJson, type ElectionName } from '@herald/core';
 import { wireBounds } from './bounds.ts';
 import { WireError } from './errors.ts';
-import { decimalIn, textIn } from './metadata-values.ts';
-import type { MetadataValues } from './metadata-values.ts';
+import { decimalIn, textIn, type MetadataValues } from './metadata-values.ts';
 
 /** The newest leadership that a caller knows of when it calls. */
 export interface Caller {

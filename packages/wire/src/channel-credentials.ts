@@ -1,5 +1,4 @@
-import { credentials } from '@grpc/grpc-js';
-import type { ChannelCredentials } from '@grpc/grpc-js';
+import { credentials, type ChannelCredentials } from '@grpc/grpc-js';
 
 /** Credentials for plain text, which do not authenticate the server. */
 export function insecureChannel(): ChannelCredentials {

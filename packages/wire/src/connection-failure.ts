@@ -4,8 +4,7 @@
  */
 import { messageOf } from '@herald/core';
 import { localFailures, systemErrorIn, wrongPort } from './plain-reason.ts';
-import { tlsFailureOf } from './tls/tls-failure.ts';
-import type { TlsFailureCode } from './tls/tls-failure.ts';
+import { tlsFailureOf, type TlsFailureCode } from './tls/tls-failure.ts';
 
 /** `local` is a fault of this machine. With `certificate-refused`, the other end has sent an alert about ours. */
 export type ConnectionFailure =

@@ -8,8 +8,7 @@ import { limits } from '@herald/core';
 import type { ProtoMessages } from '../generated/messages.js';
 import { wireBounds } from './bounds.ts';
 import { asIs } from './fields.ts';
-import { codecOf, orMalformed, rawCodec } from './proto.ts';
-import type { Malformed, Written } from './proto.ts';
+import { codecOf, orMalformed, rawCodec, type Malformed, type Written } from './proto.ts';
 import { listOf, message } from './schema.ts';
 
 /** The only method; clients call it by this name. */

@@ -20,8 +20,7 @@ import {
 import { conditionList } from './conditions/messages.ts';
 import { leaderAnswer } from './node-messages.ts';
 import { version } from './record-messages.ts';
-import { converted, listOf, message, named, optional, sparse } from './schema.ts';
-import type { ValueOf } from './schema.ts';
+import { converted, listOf, message, named, optional, sparse, type ValueOf } from './schema.ts';
 
 export const confirmRequest = message({
   election: electionName,

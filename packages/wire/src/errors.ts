@@ -3,8 +3,7 @@
  * the field. This file also converts errors to a gRPC status.
  */
 import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
-import { Metadata, status } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
+import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 
 /**
  * - `MALFORMED`: the bytes are not a message of this type, or a required part is missing.

@@ -5,8 +5,11 @@ import {
   parseClusterName,
   parseElectionName,
   parseNodeId,
+  type Address,
+  type ClusterName,
+  type ElectionName,
+  type NodeId,
 } from '@herald/core';
-import type { Address, ClusterName, ElectionName, NodeId } from '@herald/core';
 import { wireBounds } from './bounds.ts';
 import { WireError } from './errors.ts';
 import type { Field } from './schema.ts';

@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { limits, memberState, parseElectionName } from '@herald/core';
-import type { CensusEntry, Contact, Frame, RefuseFrame } from '@herald/core';
+import {
+  limits,
+  memberState,
+  parseElectionName,
+  type CensusEntry,
+  type Contact,
+  type Frame,
+  type RefuseFrame,
+} from '@herald/core';
 import { WireError } from './errors.ts';
 import { decodeFrame, encodeFrame } from './gossip-messages.ts';
 import { decodeMessage } from './link-messages.ts';

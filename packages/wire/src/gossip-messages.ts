@@ -2,16 +2,17 @@
  * The frames that members exchange (`gossip.proto`). A frame from a newer protocol is decoded as
  * `unknown`, to be ignored and counted. A frame that violates a rule is an error.
  */
-import { limits, memberState } from '@herald/core';
-import type {
-  CensusEntry,
-  Contact,
-  DigestFrame,
-  Frame,
-  Liveness,
-  MemberState,
-  PushFrame,
-  RoundFrame,
+import {
+  limits,
+  memberState,
+  type CensusEntry,
+  type Contact,
+  type DigestFrame,
+  type Frame,
+  type Liveness,
+  type MemberState,
+  type PushFrame,
+  type RoundFrame,
 } from '@herald/core';
 import type { ProtoMessages } from '../generated/messages.js';
 import { wireBounds } from './bounds.ts';
@@ -35,12 +36,10 @@ import {
   uint32,
 } from './fields.ts';
 import { ownedCopy } from './owned-copy.ts';
-import { codecOf, rawCodec } from './proto.ts';
-import type { Malformed } from './proto.ts';
+import { codecOf, rawCodec, type Malformed } from './proto.ts';
 import { RecentlyDecoded } from './recently-decoded.ts';
 import { carriedRecord, version } from './record-messages.ts';
-import { converted, kind, listOf, message, optional } from './schema.ts';
-import type { Field } from './schema.ts';
+import { converted, kind, listOf, message, optional, type Field } from './schema.ts';
 
 export const contact: Field<Contact, ProtoMessages['Contact']> = message({
   nodeId,

@@ -2,8 +2,7 @@
 import { limits } from '@herald/core';
 import { optionalTime } from './elector-messages.ts';
 import { counter, detail, electionName, line, nodeId, revision, uint32 } from './fields.ts';
-import { converted, listOf, message, named, optional } from './schema.ts';
-import type { ValueOf } from './schema.ts';
+import { converted, listOf, message, named, optional, type ValueOf } from './schema.ts';
 
 export const historyRequest = message({ election: electionName });
 export type HistoryRequest = ValueOf<typeof historyRequest>;

@@ -6,10 +6,8 @@
  * The target still has the name, so TLS checks the name, and not an address.
  */
 import { isIP } from 'node:net';
-import { experimental, Metadata, status } from '@grpc/grpc-js';
-import type { ChannelOptions } from '@grpc/grpc-js';
-import { lookUpHost } from './look-up-host.ts';
-import type { FindAddresses } from './look-up-host.ts';
+import { experimental, Metadata, status, type ChannelOptions } from '@grpc/grpc-js';
+import { lookUpHost, type FindAddresses } from './look-up-host.ts';
 
 /** The channel option for a `FindAddresses` that takes the place of `lookUpHost`. */
 export const findAddressesOption = 'herald.find_addresses';

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits, parseElectionName, parseNodeId } from '@herald/core';
-import type { PushFrame } from '@herald/core';
+import { limits, parseElectionName, parseNodeId, type PushFrame } from '@herald/core';
 import { decodeMessage, encodeMessage } from './link-messages.ts';
 import { encodeRecord } from './record-messages.ts';
 

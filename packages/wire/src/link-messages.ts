@@ -4,14 +4,11 @@
  * gRPC overhead that does not depend on its size, so a thousand renewals are cheap if they are sent
  * together.
  */
-import { limits } from '@herald/core';
-import type { Frame, PushFrame, SealedRecord } from '@herald/core';
+import { limits, type Frame, type PushFrame, type SealedRecord } from '@herald/core';
 import type { ProtoMessages } from '../generated/messages.js';
 import { within } from './errors.ts';
-import { encodeFrame, frameCodec, push, readFrame } from './gossip-messages.ts';
-import type { IncomingFrame } from './gossip-messages.ts';
-import { codecOf, orMalformed } from './proto.ts';
-import type { Written } from './proto.ts';
+import { encodeFrame, frameCodec, push, readFrame, type IncomingFrame } from './gossip-messages.ts';
+import { codecOf, orMalformed, type Written } from './proto.ts';
 import { signatureOf } from './record-messages.ts';
 
 /** The first version of the protocol that has `PushesFrame`. */

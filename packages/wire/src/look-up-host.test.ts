@@ -1,8 +1,7 @@
 /** When a late look-up is asked for again. `packages/client/src/slow-names.test.ts` tests its users. */
 import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import type * as LookUps from './look-up-host.ts';
 
 let copies = 0;

@@ -10,8 +10,7 @@
  * The guardian of a last will loads this file, so it imports only Node's own modules.
  */
 import { ADDRCONFIG, promises as dns } from 'node:dns';
-import { isIP } from 'node:net';
-import type { LookupFunction } from 'node:net';
+import { isIP, type LookupFunction } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 

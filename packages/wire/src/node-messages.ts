@@ -17,8 +17,16 @@ import {
 import { conditionList } from './conditions/messages.ts';
 import { censusEntry, contact, memberFacts, memberStatus } from './gossip-messages.ts';
 import { carriedRecord, version } from './record-messages.ts';
-import { converted, listOf, message, named, optional, sparse } from './schema.ts';
-import type { Field, ValueOf } from './schema.ts';
+import {
+  converted,
+  listOf,
+  message,
+  named,
+  optional,
+  sparse,
+  type Field,
+  type ValueOf,
+} from './schema.ts';
 
 export const getLeaderRequest = message({
   election: electionName,

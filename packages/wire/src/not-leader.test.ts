@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { credentials, Metadata, Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
-import { limits, parseElectionName, parseNodeId } from '@herald/core';
-import type { Version } from '@herald/core';
+import {
+  credentials,
+  Metadata,
+  Server,
+  ServerCredentials,
+  status,
+  type ServiceError,
+} from '@grpc/grpc-js';
+import { limits, parseElectionName, parseNodeId, type Version } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import {
   addElectorService,
@@ -13,8 +18,8 @@ import {
   notLeaderStatus,
   readCaller,
   readNotLeader,
+  type NotLeader,
 } from './index.ts';
-import type { NotLeader } from './index.ts';
 import { decodeRichStatus, encodeRichStatus } from './rich-status.ts';
 import * as arbitrary from './test-support/arbitraries.ts';
 

@@ -6,18 +6,21 @@
  * Rule P8.3: If any part of a refusal is invalid, all of it is ignored, and the caller sees an ordinary error. The
  * parser never throws, whatever bytes it gets.
  */
-import { Metadata, status } from '@grpc/grpc-js';
-import type { StatusObject } from '@grpc/grpc-js';
-import { InvalidValueError, limits, parseElectionName, withJson } from '@herald/core';
-import type { ElectionName, LeaderClaim } from '@herald/core';
+import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
+import {
+  InvalidValueError,
+  limits,
+  parseElectionName,
+  withJson,
+  type ElectionName,
+  type LeaderClaim,
+} from '@herald/core';
 import { wireBounds } from './bounds.ts';
 import { WireError } from './errors.ts';
 import { inRange } from './fields.ts';
-import { bytesIn, decimalIn, textIn } from './metadata-values.ts';
-import type { MetadataValues } from './metadata-values.ts';
+import { bytesIn, decimalIn, textIn, type MetadataValues } from './metadata-values.ts';
 import { codecOf } from './proto.ts';
-import { carriedRecord } from './record-messages.ts';
-import type { CarriedRecord } from './record-messages.ts';
+import { carriedRecord, type CarriedRecord } from './record-messages.ts';
 import { decodeRichStatus, encodeRichStatus } from './rich-status.ts';
 
 /** A call was refused before it ran, because the server does not lead. */

@@ -2,8 +2,7 @@
  * Warns about unknown options. They are not refused, because existing programs that pass them must
  * keep working.
  */
-import { InvalidValueError, nearestName } from '@herald/core';
-import type { Warn } from '@herald/core';
+import { InvalidValueError, nearestName, type Warn } from '@herald/core';
 
 /**
  * The names of all options. This is an object and not a list, so that the compiler reports a

@@ -1,8 +1,13 @@
 /** Members and clients keep states and records for days, so these must not keep other memory alive. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { memberState, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderClaim } from '@herald/core';
+import {
+  memberState,
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  type LeaderClaim,
+} from '@herald/core';
 import { decodeRecord, encodeRecord } from './record-messages.ts';
 import { encodedState } from './gossip-messages.ts';
 

@@ -5,8 +5,7 @@
  * message at a time, and the records that wait share the next one, so a change does not queue behind other renewals.
  */
 import type { ElectionName, PushFrame } from '@herald/core';
-import { fitsOneMessage, pushBytesMax } from './link-messages.ts';
-import type { PushesFrame } from './link-messages.ts';
+import { fitsOneMessage, pushBytesMax, type PushesFrame } from './link-messages.ts';
 import type { Batches } from './signing/batches.ts';
 
 export class PushQueue {

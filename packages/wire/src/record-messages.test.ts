@@ -1,7 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { Leader, LeaderClaim, LeaderRecord, Version } from '@herald/core';
+import {
+  limits,
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  type Leader,
+  type LeaderClaim,
+  type LeaderRecord,
+  type Version,
+} from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { rawCodec } from './proto.ts';
 import { decodeRecord, encodeRecord } from './record-messages.ts';

@@ -2,8 +2,15 @@
  * Leader records (`record.proto`). A record is encoded once, by the elector that issues it. Members
  * forward those exact bytes, so a received record is never encoded again.
  */
-import { isSameChange, limits } from '@herald/core';
-import type { Leader, LeaderClaim, LeaderRecord, SealedRecord, Version } from '@herald/core';
+import {
+  isSameChange,
+  limits,
+  type Leader,
+  type LeaderClaim,
+  type LeaderRecord,
+  type SealedRecord,
+  type Version,
+} from '@herald/core';
 import type { ProtoMessages } from '../generated/messages.js';
 import { wireBounds } from './bounds.ts';
 import { WireError, within } from './errors.ts';
@@ -22,8 +29,7 @@ import {
 import { ownedCopy } from './owned-copy.ts';
 import { codecOf } from './proto.ts';
 import { RecentlyDecoded } from './recently-decoded.ts';
-import { converted, message, missing, optional, required } from './schema.ts';
-import type { Field } from './schema.ts';
+import { converted, message, missing, optional, required, type Field } from './schema.ts';
 import type { RecordSigner } from './signing/record-signer.ts';
 
 export const version: Field<Version, ProtoMessages['Version']> = message({

@@ -6,8 +6,7 @@ import { limits } from '@herald/core';
 import { wireBounds } from './bounds.ts';
 import { asIs, counter, inRange, line, cappedNumber, metadata } from './fields.ts';
 import { codecOf } from './proto.ts';
-import { converted, listOf, message } from './schema.ts';
-import type { ValueOf } from './schema.ts';
+import { converted, listOf, message, type ValueOf } from './schema.ts';
 
 const { trailersBytesMax } = wireBounds;
 const name = line(limits.nameBytesMax);

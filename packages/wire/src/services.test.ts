@@ -11,20 +11,17 @@ import {
   Server,
   ServerCredentials,
   status,
+  type Client,
+  type ClientDuplexStream,
+  type ClientReadableStream,
+  type MethodDefinition,
+  type requestCallback,
+  type ServerDuplexStream,
+  type ServiceDefinition,
+  type ServiceError,
+  type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import type {
-  Client,
-  ClientDuplexStream,
-  ClientReadableStream,
-  MethodDefinition,
-  requestCallback,
-  ServerDuplexStream,
-  ServiceDefinition,
-  ServiceError,
-  UntypedServiceImplementation,
-} from '@grpc/grpc-js';
-import { limits, parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { Frame } from '@herald/core';
+import { limits, parseClusterName, parseElectionName, parseNodeId, type Frame } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import {
   addElectorService,
@@ -38,8 +35,10 @@ import {
   NodeClient,
   nodeService,
   WireError,
+  type IncomingFrame,
+  type LeaderAnswer,
+  type NodeHandlers,
 } from './index.ts';
-import type { IncomingFrame, LeaderAnswer, NodeHandlers } from './index.ts';
 
 // Field 99 with the nonexistent wire type 7, which is invalid in any message.
 const garbage = Buffer.from([0x9f, 0x06, 0xff, 0x00, 0x13]);

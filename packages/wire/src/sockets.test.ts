@@ -2,16 +2,18 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { createServer as createHttp2Server } from 'node:http2';
-import type { ServerHttp2Stream } from 'node:http2';
-import { connect, createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+import { test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { connectivityState, credentials, status } from '@grpc/grpc-js';
-import type { Client, ServiceError } from '@grpc/grpc-js';
+import {
+  connectivityState,
+  credentials,
+  status,
+  type Client,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { eventually, listenOnLoopback, needsLinux } from '@herald/testbed';
 import { channelOptions } from './channel-options.ts';
 import { NodeClient } from './services.ts';

@@ -9,8 +9,13 @@
  */
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
-import { Channel, connectivityState, experimental } from '@grpc/grpc-js';
-import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
+import {
+  Channel,
+  connectivityState,
+  experimental,
+  type ChannelCredentials,
+  type ChannelOptions,
+} from '@grpc/grpc-js';
 import { withSharedLookUps } from './host-resolver.ts';
 import { lookUpHost, slowLookUpMs } from './look-up-host.ts';
 import { unansweredDial } from './plain-reason.ts';

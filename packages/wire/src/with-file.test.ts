@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@herald/testbed';
-import { withFile } from './with-file.ts';
-import type { OpenFile } from './with-file.ts';
+import { withFile, type OpenFile } from './with-file.ts';
 
 test('a file is closed after its use, also if that fails', async () => {
   await using folder = await temporaryFolder('herald-files');

@@ -7,8 +7,7 @@ import { describe, test } from 'node:test';
 import { Application } from './application.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
-import { lost } from './network.ts';
-import type { Fate } from './network.ts';
+import { lost, type Fate } from './network.ts';
 import {
   candidacyOf,
   election,

@@ -3,12 +3,15 @@
  * elector claims with what etcd holds, so a rule that is broken shows at once, and not only in the
  * rare run in which it causes two leaders.
  */
-import { formatVersion } from '@herald/core';
-import type { ElectionName, FencingToken, LeaderRecord, NodeId } from '@herald/core';
-import { BrokenPromise } from '@herald/simulator';
-import type { PromiseCode } from '@herald/simulator';
-import { nameOf } from './lines.ts';
-import type { Lines } from './lines.ts';
+import {
+  formatVersion,
+  type ElectionName,
+  type FencingToken,
+  type LeaderRecord,
+  type NodeId,
+} from '@herald/core';
+import { BrokenPromise, type PromiseCode } from '@herald/simulator';
+import { nameOf, type Lines } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
 import { compareTokens } from '#src/guard/index';

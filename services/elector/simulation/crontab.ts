@@ -3,18 +3,14 @@
  * `herald once`. The simulation leaves out that command's first read of etcd, which only lets most
  * processes exit without joining the election.
  */
-import { assert } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { assert, type ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import { HandOverChecks } from './hand-over-checks.ts';
 import type { Life, Machine } from './machine.ts';
-import { daySpeed } from './virtual-process.ts';
-import type { ClockErrors } from './virtual-process.ts';
+import { daySpeed, type ClockErrors } from './virtual-process.ts';
 import type { World } from './world.ts';
-import { isElectorError } from '#src/errors';
-import type { ElectorError } from '#src/errors';
-import { Schedule } from '#src/jobs/index';
-import type { DueRun } from '#src/jobs/index';
+import { isElectorError, type ElectorError } from '#src/errors';
+import { Schedule, type DueRun } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
 import { planned } from '#src/term/hand-over-mode';
 

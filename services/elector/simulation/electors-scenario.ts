@@ -11,19 +11,25 @@
  * The gossip between these electors is simplified, and the guardian's process is left out.
  */
 import { seededRandom } from '@herald/core';
-import { BrokenPromise } from '@herald/simulator';
-import type { GuestScenario } from '@herald/simulator';
+import { BrokenPromise, type GuestScenario } from '@herald/simulator';
 import { Application } from './application.ts';
 import { driftMax } from './checks.ts';
 import { checkClockSteps } from './clock-steps.ts';
 import { Crontab } from './crontab.ts';
-import { crontabFaults, faults, foreignTtlSeconds, lateMsMax, needsEtcd, pick } from './faults.ts';
-import type { FaultName, Strike } from './faults.ts';
+import {
+  crontabFaults,
+  faults,
+  foreignTtlSeconds,
+  lateMsMax,
+  needsEtcd,
+  pick,
+  type FaultName,
+  type Strike,
+} from './faults.ts';
 import { checkSteadiness } from './ordinary-events.ts';
 import { findUnrest } from './recovery.ts';
 import type { ClockErrors } from './virtual-process.ts';
-import { World } from './world.ts';
-import type { WorldOptions } from './world.ts';
+import { World, type WorldOptions } from './world.ts';
 import { planned } from '#src/term/hand-over-mode';
 import { pace } from '#src/config';
 

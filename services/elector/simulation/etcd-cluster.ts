@@ -4,8 +4,7 @@
  */
 import type { VirtualTime } from '@herald/simulator';
 import type { ITxnRequest, IWatchCreateRequest, IWatchResponse } from 'etcd3';
-import { EtcdModel } from './etcd-model/index.ts';
-import type { EtcdModelOptions } from './etcd-model/index.ts';
+import { EtcdModel, type EtcdModelOptions } from './etcd-model/index.ts';
 import type { Method, RequestOf, ResponseOf } from '#src/etcd/channel';
 
 /** How often etcd looks for expired leases. */

@@ -2,16 +2,13 @@
  * The faults that can hit electors, and the actions of their applications. Each fault ends by
  * itself.
  */
-import { assert, pickOne } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { assert, pickOne, type ElectionName } from '@herald/core';
 import type { Application } from './application.ts';
 import type { Crontab } from './crontab.ts';
 import type { EtcdSnapshot } from './etcd-model/index.ts';
 import { clusterPath } from './lines.ts';
-import { endpoints } from './machine.ts';
-import type { Machine } from './machine.ts';
-import { lost } from './network.ts';
-import type { Fate } from './network.ts';
+import { endpoints, type Machine } from './machine.ts';
+import { lost, type Fate } from './network.ts';
 import type { World } from './world.ts';
 import { defaults } from '#src/config';
 import type { HandOverMode } from '#src/term/hand-over-mode';

@@ -5,8 +5,18 @@ import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
 import { markKey, readMark } from '#src/lineage/index';
-import { formatTime, jobKey, ordersKey, orderToRun, readJob, readOrders } from '#src/jobs/index';
-import type { DueRun, Order, Orders, Run } from '#src/jobs/index';
+import {
+  formatTime,
+  jobKey,
+  ordersKey,
+  orderToRun,
+  readJob,
+  readOrders,
+  type DueRun,
+  type Order,
+  type Orders,
+  type Run,
+} from '#src/jobs/index';
 
 export interface CheckedRun {
   readonly returned: () => void;

@@ -2,20 +2,16 @@
  * One machine of a simulation. It runs a program with the real elector, and restarts it whenever it
  * ends, unless that program is `herald once`.
  */
-import { parseAddress, parseNodeId } from '@herald/core';
-import type { ElectionName, NodeId } from '@herald/core';
+import { parseAddress, parseNodeId, type ElectionName, type NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import { Network } from './network.ts';
 import type { Surroundings } from './surroundings.ts';
 import { VirtualDisk } from './virtual-disk.ts';
-import { VirtualProcess } from './virtual-process.ts';
-import type { ClockErrors } from './virtual-process.ts';
+import { VirtualProcess, type ClockErrors } from './virtual-process.ts';
 import type { Candidacy } from '#src/candidacy';
 import { isElectorError } from '#src/errors';
-import { startRuntime } from '#src/runtime';
-import type { ElectorRuntime } from '#src/runtime';
-import { takeSettings } from '#src/options/settings';
-import type { GivenOptions } from '#src/options/settings';
+import { startRuntime, type ElectorRuntime } from '#src/runtime';
+import { takeSettings, type GivenOptions } from '#src/options/settings';
 import { noMeter } from '#src/report/meter';
 import { MemoryGossip } from '#src/test-support/memory-gossip';
 

@@ -3,8 +3,7 @@ import { messageOf } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import { pick } from './faults.ts';
 import { endpoints } from './machine.ts';
-import { lost } from './network.ts';
-import type { Disturbance } from './network.ts';
+import { lost, type Disturbance } from './network.ts';
 import type { World } from './world.ts';
 
 /** How long each event lasts, in leases. */

@@ -9,8 +9,7 @@ import { candidacyOf, election, join, newsAt, untilLeads, writes } from './scene
 import { World } from './world.ts';
 import { CheckError } from '#src/campaign/health';
 import { planned } from '#src/term/hand-over-mode';
-import type { DueRun, ScheduleOptions } from '#src/jobs/index';
-import { jobKey, readJob } from '#src/jobs/index';
+import { jobKey, readJob, type DueRun, type ScheduleOptions } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
 import type { GivenOptions } from '#src/options/settings';
 

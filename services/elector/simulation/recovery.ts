@@ -1,6 +1,5 @@
 /** What has to be true some time after the last fault. */
-import { isSameChange, recordStatus } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { isSameChange, recordStatus, type ElectionName } from '@herald/core';
 import type { Application } from './application.ts';
 import type { Crontab } from './crontab.ts';
 import type { World } from './world.ts';

@@ -5,8 +5,7 @@ import { isRead } from './etcd-cluster.ts';
 import type { EtcdSnapshot } from './etcd-model/index.ts';
 import type { Machine } from './machine.ts';
 import type { Call } from './network.ts';
-import { World } from './world.ts';
-import type { WorldOptions } from './world.ts';
+import { World, type WorldOptions } from './world.ts';
 import type { GivenOptions } from '#src/options/settings';
 import type { Candidacy } from '#src/candidacy';
 

@@ -4,12 +4,9 @@ import { describe, test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
 import { checkCostOfSlowEtcd, costOf, slowDown } from './cost.ts';
 import { clusterPath } from './lines.ts';
-import { endpoints } from './machine.ts';
-import type { Machine } from './machine.ts';
-import { lost } from './network.ts';
-import type { Call } from './network.ts';
-import { ordinaryEvents, survive } from './ordinary-events.ts';
-import type { OrdinaryEvent } from './ordinary-events.ts';
+import { endpoints, type Machine } from './machine.ts';
+import { lost, type Call } from './network.ts';
+import { ordinaryEvents, survive, type OrdinaryEvent } from './ordinary-events.ts';
 import { candidacyOf, election, join, reads, threeInLine, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
 

@@ -2,8 +2,7 @@
  * The clock of one simulated process. It drifts, can be paused and killed, and detects a loop that
  * never yields.
  */
-import { BrokenPromise } from '@herald/simulator';
-import type { VirtualTime } from '@herald/simulator';
+import { BrokenPromise, type VirtualTime } from '@herald/simulator';
 import { Clock } from '#src/time/clock';
 
 export interface ClockErrors {

@@ -5,8 +5,14 @@
  * Records reach all other electors within 20 ms, and are repeated once a second. The real gossip has a simulator of its own.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ageMs, parseElectionName, seededRandom } from '@herald/core';
-import type { ElectionName, NodeId, Random } from '@herald/core';
+import {
+  ageMs,
+  parseElectionName,
+  seededRandom,
+  type ElectionName,
+  type NodeId,
+  type Random,
+} from '@herald/core';
 import { BrokenPromise, VirtualTime } from '@herald/simulator';
 import { Checks } from './checks.ts';
 import { EtcdCluster } from './etcd-cluster.ts';

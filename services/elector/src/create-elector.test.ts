@@ -4,8 +4,16 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { monotonicNowMs } from '@herald/program/clock';
-import { bundled, etcdctl, eventually, patienceMs, startEtcd, startProgram } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
+import {
+  bundled,
+  etcdctl,
+  eventually,
+  patienceMs,
+  startEtcd,
+  startProgram,
+  type EtcdServer,
+  type Program,
+} from '@herald/testbed';
 import { createElector, startElector, withVariableHint } from './create-elector.ts';
 import { ElectorError } from './errors.ts';
 import type { ElectorOptions } from './options/options.ts';

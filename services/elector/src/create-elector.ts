@@ -2,28 +2,31 @@
  * `createElector`, the entry point of the library. Starts the parts of an elector in order: first
  * the gossip member, then the runtime that campaigns through it.
  */
-import { takeObject, tryRead } from '@herald/core';
-import type { Warn } from '@herald/core';
+import { takeObject, tryRead, type Warn } from '@herald/core';
 import { register } from '@herald/member/metrics';
-import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
-import type { Member, MemberOptions } from '@herald/member';
+import {
+  createMember,
+  MemberError,
+  nodeServiceHandlers,
+  type Member,
+  type MemberOptions,
+} from '@herald/member';
 import {
   followOwnAddress,
   heraldVersion,
   warnOfLoopbackNames,
   whyNotWritable,
+  type MovableMember,
 } from '@herald/program/embedding';
-import type { MovableMember } from '@herald/program/embedding';
 import {
   addNodeService,
   Conditions,
   safeLogger,
   refuseMisnamed,
   watchKeyFiles,
+  type Credentials,
 } from '@herald/wire';
-import type { Credentials } from '@herald/wire';
-import { onAnyPort, reserveIdForPortZero } from './options/any-port.ts';
-import type { ReservedId } from './options/any-port.ts';
+import { onAnyPort, reserveIdForPortZero, type ReservedId } from './options/any-port.ts';
 import { startRuntime } from './runtime.ts';
 import { processClock } from './time/clock.ts';
 import { closeOnSignal, warnOfWorkerThread } from './hand-over/signals.ts';
@@ -31,8 +34,7 @@ import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument, isElectorError } from './errors.ts';
 import { formatClusterPath } from './campaign/candidate.ts';
-import { CredentialTrial } from './etcd/credential-trial.ts';
-import type { EtcdCredentials } from './etcd/credential-trial.ts';
+import { CredentialTrial, type EtcdCredentials } from './etcd/credential-trial.ts';
 import type { EtcdUser } from './etcd/sign-in.ts';
 import { markKey } from './lineage/index.ts';
 import { ElectorMeter } from './metrics.ts';
@@ -44,8 +46,13 @@ import {
 } from './options/credentials.ts';
 import { warnOfWeakEtcd } from './options/etcd-protection.ts';
 import { ElectorServices } from './service.ts';
-import { takeEtcd, takeSettings } from './options/settings.ts';
-import type { ElectorExtras, ElectorSettings, GivenOptions } from './options/settings.ts';
+import {
+  takeEtcd,
+  takeSettings,
+  type ElectorExtras,
+  type ElectorSettings,
+  type GivenOptions,
+} from './options/settings.ts';
 import { watchElector } from './watch-elector.ts';
 
 /**

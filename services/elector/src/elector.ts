@@ -1,18 +1,22 @@
 /** An elector is a gossip member that campaigns in elections on behalf of a service. */
-import { takeNumber, takeText, tryRead } from '@herald/core';
-import type { Address, ElectionName, NodeId } from '@herald/core';
+import {
+  takeNumber,
+  takeText,
+  tryRead,
+  type Address,
+  type ElectionName,
+  type NodeId,
+} from '@herald/core';
 import type { Member } from '@herald/member';
 import { optionCheck } from '@herald/wire';
-import { modeOf } from './candidacy.ts';
-import type { Candidacy, GracefulOptions } from './candidacy.ts';
+import { modeOf, type Candidacy, type GracefulOptions } from './candidacy.ts';
 import type { GuardedGroup } from './last-will/index.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 // The published declaration of `Elector.history` names this type `EtcdHistory`.
 import type { LineageTracker as EtcdHistory } from './lineage/index.ts';
 import type { ElectorServices } from './service.ts';
-import { ownMode, planned } from './term/hand-over-mode.ts';
-import type { HandOverMode } from './term/hand-over-mode.ts';
+import { ownMode, planned, type HandOverMode } from './term/hand-over-mode.ts';
 import type { Listener } from './hand-over/shutdown.ts';
 
 export interface CloseOptions extends GracefulOptions {

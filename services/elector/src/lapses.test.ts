@@ -14,8 +14,8 @@ import {
   startEtcd,
   startProgram,
   temporaryFolder,
+  type EtcdServer,
 } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
 import { Conditions, generateKeyPair } from '@herald/wire';
 import { createElector, startElector } from './create-elector.ts';
 import type { Elector } from './elector.ts';

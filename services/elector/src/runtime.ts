@@ -4,13 +4,14 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Address, ElectionName } from '@herald/core';
-import { conditionKinds, Conditions } from '@herald/wire';
-import type {
-  History,
-  JobInfo,
-  JobOrderRequest,
-  ListedJob,
-  RaiseLineageRequest,
+import {
+  conditionKinds,
+  Conditions,
+  type History,
+  type JobInfo,
+  type JobOrderRequest,
+  type ListedJob,
+  type RaiseLineageRequest,
 } from '@herald/wire';
 import { formatClusterPath } from './campaign/candidate.ts';
 import type { Campaign } from './campaign/campaign.ts';
@@ -21,8 +22,7 @@ import { PauseKey } from './campaign/pause-key.ts';
 import { processClock } from './time/clock.ts';
 import { defaults } from './config.ts';
 import { Etcd } from './etcd/etcd.ts';
-import { LineageTracker, raiseLineage } from './lineage/index.ts';
-import type { RaiseAnswer } from './lineage/index.ts';
+import { LineageTracker, raiseLineage, type RaiseAnswer } from './lineage/index.ts';
 import { HistoryReaders, HistoryWriter, readHistory } from './history/index.ts';
 import { ElectorJobs } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
@@ -30,10 +30,8 @@ import { noMeter } from './report/meter.ts';
 import type { ElectorExtras, RuntimeSettings } from './options/settings.ts';
 import type { Gossip } from './gossip.ts';
 import { applyPause, leave } from './hand-over/hand-over.ts';
-import { planned } from './term/hand-over-mode.ts';
-import type { HandOverMode } from './term/hand-over-mode.ts';
-import { shutDown } from './hand-over/shutdown.ts';
-import type { Listener } from './hand-over/shutdown.ts';
+import { planned, type HandOverMode } from './term/hand-over-mode.ts';
+import { shutDown, type Listener } from './hand-over/shutdown.ts';
 import { waitForEtcd } from './etcd/wait-for-etcd.ts';
 
 interface RuntimeParts {

@@ -1,19 +1,25 @@
 /** The elector's gRPC API, with a real member and a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { credentials, makeClientConstructor, status } from '@grpc/grpc-js';
-import type { Client, ServiceError } from '@grpc/grpc-js';
+import {
+  credentials,
+  makeClientConstructor,
+  status,
+  type Client,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { parseElectionName } from '@herald/core';
 import { createLogger } from '@herald/program/log';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
-import { channelOptions, ElectorClient, NodeClient } from '@herald/wire';
-import type {
-  ConfirmRequest,
-  ConfirmResponse,
-  LeaderAnswer,
-  StatusResponse,
-  StepDownResponse,
+import { eventually, patienceMs, startEtcd, type EtcdServer } from '@herald/testbed';
+import {
+  channelOptions,
+  ElectorClient,
+  NodeClient,
+  type ConfirmRequest,
+  type ConfirmResponse,
+  type LeaderAnswer,
+  type StatusResponse,
+  type StepDownResponse,
 } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
 import { createElector } from './create-elector.ts';

@@ -2,20 +2,27 @@
  * A cluster of one member, in memory. It keeps the newest record of each election, as every member
  * does, and sends it nowhere. `herald once`, `herald/testing` and the simulation use it.
  */
-import { isBehind, isNewer, isSameChange } from '@herald/core';
-import type {
-  Address,
-  ClusterName,
-  ElectionName,
-  HeldRecord,
-  LeaderRecord,
-  NodeId,
-  Role,
-  Version,
+import {
+  isBehind,
+  isNewer,
+  isSameChange,
+  type Address,
+  type ClusterName,
+  type ElectionName,
+  type HeldRecord,
+  type LeaderRecord,
+  type NodeId,
+  type Role,
+  type Version,
 } from '@herald/core';
 import type { LeaseClock, MemberObserver } from '@herald/member';
-import { answerFieldsOf, encodeRecord } from '@herald/wire';
-import type { LeaderAnswer, MemberList, MemberStanding } from '@herald/wire';
+import {
+  answerFieldsOf,
+  encodeRecord,
+  type LeaderAnswer,
+  type MemberList,
+  type MemberStanding,
+} from '@herald/wire';
 import type { Gossip } from './gossip.ts';
 
 /** Another elector that `members` lists as reachable. */

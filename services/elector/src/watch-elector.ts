@@ -1,9 +1,12 @@
 /** The conditions that follow from an elector's state. They are read from that state, so none outlasts its cause. */
-import { hostOf } from '@herald/core';
-import type { Leader, Warn } from '@herald/core';
+import { hostOf, type Leader, type Warn } from '@herald/core';
 import { isLoopback } from '@herald/program/embedding';
-import { conditionKinds } from '@herald/wire';
-import type { ConditionCode, Conditions, ConditionReport } from '@herald/wire';
+import {
+  conditionKinds,
+  type ConditionCode,
+  type Conditions,
+  type ConditionReport,
+} from '@herald/wire';
 import type { Candidacy } from './candidacy.ts';
 import type { Elector } from './elector.ts';
 import { remedyOfRefusal } from './etcd/etcd-errors.ts';

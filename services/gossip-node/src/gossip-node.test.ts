@@ -1,16 +1,20 @@
 /** Gossip nodes on loopback, asked over gRPC by the standard clients. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Client, credentials, status } from '@grpc/grpc-js';
-import type { ClientReadableStream, MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
+import {
+  Client,
+  credentials,
+  status,
+  type ClientReadableStream,
+  type MethodDefinition,
+  type ServiceDefinition,
+} from '@grpc/grpc-js';
 import { service as healthService } from 'grpc-health-check';
-import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
+import { parseClusterName, parseElectionName, parseNodeId, type LeaderRecord } from '@herald/core';
 import { MemberError } from '@herald/member';
 import { eventually } from '@herald/testbed';
 import { channelOptions, NodeClient } from '@herald/wire';
-import { createGossipNode } from './gossip-node.ts';
-import type { GossipNode, GossipNodeOptions } from './gossip-node.ts';
+import { createGossipNode, type GossipNode, type GossipNodeOptions } from './gossip-node.ts';
 
 const election = parseElectionName('payments');
 

@@ -3,14 +3,18 @@
  * that it is not serving. Then it ends the clients' watches, and finally closes its gossip
  * connections and its server.
  */
-import { createMember, nodeServiceHandlers } from '@herald/member';
-import type { Member, MemberOptions, NodeServiceOptions } from '@herald/member';
+import {
+  createMember,
+  nodeServiceHandlers,
+  type Member,
+  type MemberOptions,
+  type NodeServiceOptions,
+} from '@herald/member';
 import { addReflection } from '@herald/member/reflection';
 import type { Address, NodeId } from '@herald/core';
 import { addNodeService, safeLogger } from '@herald/wire';
 import { NodeHealth } from './health.ts';
-import { addDiscovery } from './xds/index.ts';
-import type { DiscoveryOptions } from './xds/index.ts';
+import { addDiscovery, type DiscoveryOptions } from './xds/index.ts';
 
 export interface GossipNodeOptions
   extends

@@ -7,8 +7,7 @@
  * better, so balancers should send clients there.
  */
 import type { Server } from '@grpc/grpc-js';
-import { HealthImplementation } from 'grpc-health-check';
-import type { ServingStatus } from 'grpc-health-check';
+import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 
 /** How often isolation is checked. It takes seconds until a node counts as isolated. */
 const checkEveryMs = 1_000;

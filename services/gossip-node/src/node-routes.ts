@@ -1,10 +1,8 @@
 /** All HTTP routes of a node: `/v1/…` and the page. */
 import type { AnsweringMember } from '@herald/member';
-import { EventStreams } from '@herald/program/http';
-import type { HttpRoutes } from '@herald/program/http';
+import { EventStreams, type HttpRoutes } from '@herald/program/http';
 import { addLeaderRoutes, addMemberRoutes, addWatchRoute } from './http/index.ts';
-import { addPageRoutes } from './page/index.ts';
-import type { PageMember, PageOptions } from './page/index.ts';
+import { addPageRoutes, type PageMember, type PageOptions } from './page/index.ts';
 
 export type HttpMember = AnsweringMember & PageMember;
 

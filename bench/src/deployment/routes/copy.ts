@@ -3,17 +3,14 @@
  * of a stream is its process id.
  */
 import { once } from 'node:events';
-import { createServer, ServerResponse } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { createServer, ServerResponse, type IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
-import type { handleUnaryCall } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type handleUnaryCall } from '@grpc/grpc-js';
 import { createElector, leaderGuard } from '@herald/elector';
 import { WebSocketServer } from 'ws';
 import { election, payPath, work } from '../service.ts';
-import { grpcElection } from './stage.ts';
-import type { RoutedCopy } from './stage.ts';
+import { grpcElection, type RoutedCopy } from './stage.ts';
 
 const callMs = 10;
 const eventEveryMs = 50;

@@ -11,20 +11,15 @@ import {
   temporaryFolder,
 } from '@herald/testbed';
 import type { BenchContext } from '../../benchmark.ts';
-import { grouped, median, sum, unknown } from '../../figures.ts';
-import type { Table } from '../../figures.ts';
+import { grouped, median, sum, unknown, type Table } from '../../figures.ts';
 import { keyVariables, makeKeys } from '../../keys.ts';
 import { brokenOnRoute } from '../../promises.ts';
 import { Copies } from '../copies.ts';
-import { firstCall } from '../fronts.ts';
-import type { Front } from '../fronts.ts';
-import { events } from './events.ts';
-import type { EventName } from './events.ts';
-import { costOf, isBack } from './outage.ts';
-import type { Call, Cost } from './outage.ts';
+import { firstCall, type Front } from '../fronts.ts';
+import { events, type EventName } from './events.ts';
+import { costOf, isBack, type Call, type Cost } from './outage.ts';
 import { Proxies } from './proxies.ts';
-import { routes } from './routes.ts';
-import type { Route } from './routes.ts';
+import { routes, type Route } from './routes.ts';
 import type { RoutedCopy, Stage } from './stage.ts';
 
 const callEveryMs = 50;

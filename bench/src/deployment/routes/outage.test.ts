@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { costOf, isBack } from './outage.ts';
-import type { Call } from './outage.ts';
+import { costOf, isBack, type Call } from './outage.ts';
 
 const [former, successor] = [1, 2];
 const change = { atMs: 100, former };

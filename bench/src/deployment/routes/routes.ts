@@ -1,12 +1,9 @@
 /** The routes to the leader that the manual offers, and what each must achieve. */
-import { clientOf, paid, stubOf } from '../fronts.ts';
-import type { Front } from '../fronts.ts';
+import { clientOf, paid, stubOf, type Front } from '../fronts.ts';
 import type { EventName } from './events.ts';
 import type { Goal } from './outage.ts';
-import { haproxy, posts, shipped, through } from './proxies.ts';
-import type { Proxies } from './proxies.ts';
-import { grpcElection } from './stage.ts';
-import type { Stage } from './stage.ts';
+import { haproxy, posts, shipped, through, type Proxies } from './proxies.ts';
+import { grpcElection, type Stage } from './stage.ts';
 import { reconnectMs, serverSentEvents, webSocket } from './streams.ts';
 import { xdsClient } from './xds.ts';
 

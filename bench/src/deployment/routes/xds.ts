@@ -3,10 +3,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type * as Grpc from '@grpc/grpc-js';
 import { runProgram, TestbedError } from '@herald/testbed';
-import { payByGrpc } from '../fronts.ts';
-import type { Front } from '../fronts.ts';
-import { grpcElection } from './stage.ts';
-import type { Stage } from './stage.ts';
+import { payByGrpc, type Front } from '../fronts.ts';
+import { grpcElection, type Stage } from './stage.ts';
 
 const packages = ['@grpc/grpc-js-xds@1.14.1', '@grpc/grpc-js@1.14'];
 

@@ -4,8 +4,7 @@ import { Client, credentials } from '@grpc/grpc-js';
 import { createClient, HeraldClientError, NotLeaderError } from '@herald/client';
 import { leaderChannel } from '@herald/client/grpc';
 import { begin, callLimitMs, election } from './journal.ts';
-import { blockTurns, orders } from './service.ts';
-import type { Order } from './service.ts';
+import { blockTurns, orders, type Order } from './service.ts';
 
 export interface CallersOptions {
   readonly seeds: readonly string[];

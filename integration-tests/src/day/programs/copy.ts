@@ -1,17 +1,19 @@
 /** One copy of the service, written as docs/PRODUCTION.md and docs/HANDOVER.md advise. */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type ServerResponse,
+} from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
-import type { handleUnaryCall } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type handleUnaryCall } from '@grpc/grpc-js';
 import { createElector, leaderGuard } from 'herald';
 import { begin, election } from './journal.ts';
-import { blockTurns, orders, servicePorts } from './service.ts';
-import type { EtcdAccess, Order } from './service.ts';
+import { blockTurns, orders, servicePorts, type EtcdAccess, type Order } from './service.ts';
 
 export interface CopyOptions {
   readonly id: string;

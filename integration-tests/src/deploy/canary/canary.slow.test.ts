@@ -4,10 +4,16 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { eventually, ownNetwork, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
-import type { Program, ProgramExit } from '@herald/testbed';
-import { underLoad } from '../systemd/load.ts';
-import type { LoadResult } from '../systemd/load.ts';
+import {
+  eventually,
+  ownNetwork,
+  startEtcd,
+  startProgram,
+  temporaryFolder,
+  type Program,
+  type ProgramExit,
+} from '@herald/testbed';
+import { underLoad, type LoadResult } from '../systemd/load.ts';
 import { deployFolder, runTool, whyMissing } from '../tools.ts';
 import { openOperator } from './operator.ts';
 import { printed } from './printed.ts';

@@ -3,8 +3,13 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { heraldProgram, listenOnLoopback, portOf, startProgram } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import {
+  heraldProgram,
+  listenOnLoopback,
+  portOf,
+  startProgram,
+  type Program,
+} from '@herald/testbed';
 import { saveScripts } from './printed.ts';
 
 export interface Operator extends Disposable {

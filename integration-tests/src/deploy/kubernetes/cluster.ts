@@ -16,8 +16,7 @@
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runProgram, startProgram } from '@herald/testbed';
-import type { Program, ProgramOptions } from '@herald/testbed';
+import { runProgram, startProgram, type Program, type ProgramOptions } from '@herald/testbed';
 
 export interface Cluster {
   readonly kubeconfig: string;

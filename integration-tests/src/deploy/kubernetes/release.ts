@@ -4,10 +4,14 @@
  */
 import { copyFile, mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { eventually, heraldProgram, startEtcd, temporaryFolder } from '@herald/testbed';
-import type { TlsFiles } from '@herald/testbed';
-import { isReady, Namespace, rolloutLimits } from './cluster.ts';
-import type { Cluster, Pod } from './cluster.ts';
+import {
+  eventually,
+  heraldProgram,
+  startEtcd,
+  temporaryFolder,
+  type TlsFiles,
+} from '@herald/testbed';
+import { isReady, Namespace, rolloutLimits, type Cluster, type Pod } from './cluster.ts';
 import type { Page } from './page.ts';
 import type { Call } from './pods/caller.ts';
 import { Terms } from './terms.ts';

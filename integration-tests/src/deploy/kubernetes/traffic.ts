@@ -1,10 +1,8 @@
 /** The callers of a release, in a pod of their own, and what became of each of their calls. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { eventually } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
-import { isReady, rolloutLimits } from './cluster.ts';
-import type { Namespace, Pod } from './cluster.ts';
+import { eventually, type Program } from '@herald/testbed';
+import { isReady, rolloutLimits, type Namespace, type Pod } from './cluster.ts';
 import type { Call } from './pods/caller.ts';
 
 const limits = { timeoutMs: rolloutLimits.timeoutMs };

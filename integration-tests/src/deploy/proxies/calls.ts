@@ -1,11 +1,9 @@
 /** Calls through a proxy, and the comparison of what their callers saw with what the replicas have logged. */
 import { once } from 'node:events';
-import { request } from 'node:http';
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { patienceMs } from '@herald/testbed';
-import type { LogLine } from '@herald/testbed';
+import { patienceMs, type LogLine } from '@herald/testbed';
 import { servicePort, streamHeaders } from '../haproxy.ts';
 import type { Proxy } from './configurations.ts';
 

@@ -2,20 +2,16 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile, stat, writeFile } from 'node:fs/promises';
-import { createServer, get } from 'node:http';
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { createServer, get, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { json, text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
-import { eventually, ownNetwork, startShippedProxy } from '@herald/testbed';
-import type { ShippedProxy } from '@herald/testbed';
-import { checkPort, servicePort, startHaproxy, streamHeaders } from '../haproxy.ts';
-import type { Haproxy } from '../haproxy.ts';
+import { eventually, ownNetwork, startShippedProxy, type ShippedProxy } from '@herald/testbed';
+import { checkPort, servicePort, startHaproxy, streamHeaders, type Haproxy } from '../haproxy.ts';
 import { listedPorts, openPorts } from '../ports.ts';
 import { deployFolder } from '../tools.ts';
-import { whyNotRun } from './configurations.ts';
-import type { Name } from './configurations.ts';
+import { whyNotRun, type Name } from './configurations.ts';
 
 const network = ownNetwork();
 const on = await network.machine('proxy');

@@ -7,12 +7,10 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { deployFolder } from '../tools.ts';
-import { names, namesWithPlain, whyNotRun } from './configurations.ts';
-import type { Edit, Name } from './configurations.ts';
+import { names, namesWithPlain, whyNotRun, type Edit, type Name } from './configurations.ts';
 import type { Limit, Row } from './contract.ts';
 import { etcd } from './site.ts';
-import { Stage } from './stage.ts';
-import type { Lie } from './stage.ts';
+import { Stage, type Lie } from './stage.ts';
 
 const read = (page: string): Promise<string> =>
   readFile(join(deployFolder, '../docs', page), 'utf8');

@@ -1,8 +1,7 @@
 /** The machines and names that the shipped files expect, with an etcd and a name server. The rows of a file share them. */
 import { createSocket } from 'node:dgram';
 import { writeFileSync } from 'node:fs';
-import { ownNetwork, startEtcd } from '@herald/testbed';
-import type { Machine } from '@herald/testbed';
+import { ownNetwork, startEtcd, type Machine } from '@herald/testbed';
 import { decode, encode, RECURSION_AVAILABLE } from 'dns-packet';
 
 export const network = ownNetwork();

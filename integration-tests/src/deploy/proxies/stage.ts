@@ -1,13 +1,27 @@
 /** What one row runs on: a new cluster of two replicas and a node, and new proxies in front of them. */
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
-import { bundled, eventually, startHerald, startProgram } from '@herald/testbed';
-import type { LogLine, Machine, Program } from '@herald/testbed';
+import {
+  bundled,
+  eventually,
+  startHerald,
+  startProgram,
+  type LogLine,
+  type Machine,
+  type Program,
+} from '@herald/testbed';
 import { checkPort, servicePort } from '../haproxy.ts';
-import { answerIn, describeSeen, lieIn, send } from './calls.ts';
-import type { Answer, Call, Order, Seen } from './calls.ts';
-import { startProxy } from './configurations.ts';
-import type { Edit, Name, Proxy } from './configurations.ts';
+import {
+  answerIn,
+  describeSeen,
+  lieIn,
+  send,
+  type Answer,
+  type Call,
+  type Order,
+  type Seen,
+} from './calls.ts';
+import { startProxy, type Edit, type Name, type Proxy } from './configurations.ts';
 import {
   etcd,
   ipv6Of,

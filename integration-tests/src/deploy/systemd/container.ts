@@ -6,8 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { eventually, startProgram } from '@herald/testbed';
-import type { Machine, Program } from '@herald/testbed';
+import { eventually, startProgram, type Machine, type Program } from '@herald/testbed';
 import { ownBuild } from '../earlier-build.ts';
 import { runTool, whyMissing } from '../tools.ts';
 

@@ -4,8 +4,13 @@
  */
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { eventually, heraldProgram, startProgram, temporaryFolder } from '@herald/testbed';
-import type { OwnNetwork } from '@herald/testbed';
+import {
+  eventually,
+  heraldProgram,
+  startProgram,
+  temporaryFolder,
+  type OwnNetwork,
+} from '@herald/testbed';
 import { deployFolder, runTool } from '../tools.ts';
 import { Container } from './container.ts';
 import { writeOperatorFiles } from './manual.ts';

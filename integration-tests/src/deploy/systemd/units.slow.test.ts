@@ -15,8 +15,7 @@ import { printed, saveScripts } from '../canary/printed.ts';
 import { hasCommit } from '../earlier-build.ts';
 import { whyMissing } from '../tools.ts';
 import { whyNoContainers } from './container.ts';
-import { callersUrl, startFleet } from './fleet.ts';
-import type { Host } from './fleet.ts';
+import { callersUrl, startFleet, type Host } from './fleet.ts';
 import { underLoad } from './load.ts';
 import {
   cacheNodeOfArchive,

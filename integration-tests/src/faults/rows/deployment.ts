@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Cluster, ElectorTraits } from '../../test-support/cluster.ts';
 import type { TestProcess } from '../../test-support/test-process.ts';
-import { recoveryFrom } from '../fault-row.ts';
-import type { FaultRow } from '../fault-row.ts';
+import { recoveryFrom, type FaultRow } from '../fault-row.ts';
 
 /** Longer than a change of leader takes, so a leader that does not wait is caught. */
 const workMs = 500;

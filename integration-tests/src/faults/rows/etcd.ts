@@ -4,10 +4,8 @@ import { monotonicNowMs } from '@herald/program/clock';
 import type { EtcdMember } from '@herald/testbed';
 import type { SeenLeadership } from '../../test-support/programs/protocol.ts';
 import { fillUp, makeRoom, writeAndForget } from '../etcd-admin.ts';
-import { ttlMs } from '../../test-support/cluster.ts';
-import type { Cluster } from '../../test-support/cluster.ts';
-import { recoveryFrom } from '../fault-row.ts';
-import type { FaultRow } from '../fault-row.ts';
+import { ttlMs, type Cluster } from '../../test-support/cluster.ts';
+import { recoveryFrom, type FaultRow } from '../fault-row.ts';
 import { electorGone, etcdFull, etcdSilent, passing } from '../sights.ts';
 
 /** The delay in each direction. A reply then takes 2 s, which is the lease time of these tests. */

@@ -1,10 +1,8 @@
 /** Faults of the leader alone. */
 import assert from 'node:assert/strict';
-import { ttlMs } from '../../test-support/cluster.ts';
-import type { Cluster } from '../../test-support/cluster.ts';
+import { ttlMs, type Cluster } from '../../test-support/cluster.ts';
 import type { TestProcess } from '../../test-support/test-process.ts';
-import { recoveryFrom } from '../fault-row.ts';
-import type { FaultRow, Hold } from '../fault-row.ts';
+import { recoveryFrom, type FaultRow, type Hold } from '../fault-row.ts';
 import { electorFrozen, electorGone, etcdSilent } from '../sights.ts';
 
 /** The lease is so long that the test can tell a last will from an expiry, even on a busy machine. */

@@ -2,10 +2,8 @@
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { SeenLeadership } from '../../test-support/programs/protocol.ts';
-import { ttlMs } from '../../test-support/cluster.ts';
-import type { Cluster } from '../../test-support/cluster.ts';
-import { recoveryFrom } from '../fault-row.ts';
-import type { FaultRow } from '../fault-row.ts';
+import { ttlMs, type Cluster } from '../../test-support/cluster.ts';
+import { recoveryFrom, type FaultRow } from '../fault-row.ts';
 import { electorGone } from '../sights.ts';
 
 /** A stalled machine ends a leadership only by chance, while a dependence on the wall clock would end it every time. */

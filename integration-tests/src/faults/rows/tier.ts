@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, lockFile } from '@herald/testbed';
-import { recoveryFrom } from '../fault-row.ts';
-import type { FaultRow } from '../fault-row.ts';
+import { recoveryFrom, type FaultRow } from '../fault-row.ts';
 import { passing } from '../sights.ts';
 
 const stallMs = 3_000;

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { seededRandom } from '@herald/core';
-import { growthOf, isGrowing } from './growth.ts';
-import type { Measure, Reading } from './growth.ts';
+import { growthOf, isGrowing, type Measure, type Reading } from './growth.ts';
 
 const mib = 1024 * 1024;
 

@@ -18,8 +18,7 @@ import { Cluster } from '../../test-support/cluster.ts';
 import type { TestProcess } from '../../test-support/test-process.ts';
 import { describeOutcome, runRow } from '../fault-row.ts';
 import { faultRows } from '../fault-rows.ts';
-import { growthOf, isGrowing, measures } from './growth.ts';
-import type { Reading } from './growth.ts';
+import { growthOf, isGrowing, measures, type Reading } from './growth.ts';
 
 const synopsis = 'npm run soak -- [--minutes N] [--seed N] [--nodes N]';
 const { values } = readFlags(synopsis, {

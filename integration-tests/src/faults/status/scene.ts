@@ -1,11 +1,18 @@
 /** A small cluster of real commands with an etcd of its own, for one fault. `herald status` asks its first member. */
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
-import { runHerald, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
-import type { EndedProgram, EtcdServer, Program, TemporaryFolder } from '@herald/testbed';
+import {
+  runHerald,
+  startEtcd,
+  startHerald,
+  temporaryFolder,
+  type EndedProgram,
+  type EtcdServer,
+  type Program,
+  type TemporaryFolder,
+} from '@herald/testbed';
 import type { Trouble } from '../../observer/judge.ts';
-import { StatusObserver } from '../../observer/observer.ts';
-import type { Sight } from '../../observer/observer.ts';
+import { StatusObserver, type Sight } from '../../observer/observer.ts';
 
 /** etcd's quota. It can be filled in a second. */
 const quotaBytes = 16 * 1024 * 1024;

@@ -2,12 +2,10 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
-import { createElector } from '@herald/elector';
-import type { Elector } from '@herald/elector';
+import { createElector, type Elector } from '@herald/elector';
 import { exitCodes } from '@herald/program';
 import { ProgramHere, runHere } from '@herald/program/test-support';
-import { eventually, patienceMs, startEtcd, startHerald } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd, startHerald, type EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
 
 describe('P12: a leader that hands over', { concurrency: 2 }, () => {

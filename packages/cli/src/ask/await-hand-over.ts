@@ -3,8 +3,7 @@
  * limit fits. The command polls the leader instead, and restarts the time limit whenever the leader reports a hand-over.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HeraldClientError } from '@herald/client';
-import type { Operator } from '@herald/client';
+import { HeraldClientError, type Operator } from '@herald/client';
 import { hostOf } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import type { ElectionStatus, HandOver } from '@herald/wire';

@@ -2,8 +2,13 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { ProgramHere, runHere } from '@herald/program/test-support';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
-import type { EndedProgram, EtcdServer } from '@herald/testbed';
+import {
+  eventually,
+  patienceMs,
+  startEtcd,
+  type EndedProgram,
+  type EtcdServer,
+} from '@herald/testbed';
 import { createProgram } from '../program.ts';
 
 let etcd: EtcdServer;

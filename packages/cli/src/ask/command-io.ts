@@ -4,18 +4,19 @@
  *
  * Rule K4: A command that is given a target tries no other, and the answer to an order names its cluster.
  */
-import { createClient, createGrpcTransport, HeraldClientError } from '@herald/client';
-import type {
-  Client,
-  ClientErrorCode,
-  OperatorTransport,
-  SecurityOptions,
-  TlsKeeper,
-  Transport,
-  TrustSet,
+import {
+  createClient,
+  createGrpcTransport,
+  HeraldClientError,
+  type Client,
+  type ClientErrorCode,
+  type OperatorTransport,
+  type SecurityOptions,
+  type TlsKeeper,
+  type Transport,
+  type TrustSet,
 } from '@herald/client';
-import { parseAddress, parseElectionName, takeDestination } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { parseAddress, parseElectionName, takeDestination, type ElectionName } from '@herald/core';
 import {
   defineOptions,
   durationMs,
@@ -31,18 +32,15 @@ import {
   tlsOptions,
   trustedKeysOption,
   visibleText,
+  type Command,
+  type CommandContext,
+  type Environment,
+  type OptionProblem,
+  type OptionTable,
+  type ParsedOptions,
+  type ProcessErrorCode,
 } from '@herald/program';
-import type {
-  Command,
-  CommandContext,
-  Environment,
-  OptionProblem,
-  OptionTable,
-  ParsedOptions,
-  ProcessErrorCode,
-} from '@herald/program';
-import { standardOutput } from '../output.ts';
-import type { Screen } from '../output.ts';
+import { standardOutput, type Screen } from '../output.ts';
 import { hasFlag, withRemembered } from '../remembered.ts';
 import { findLocalMember, openElectorPorts } from './local-member.ts';
 import { findStalledStage } from './stalled-stage.ts';

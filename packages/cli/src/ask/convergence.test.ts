@@ -1,8 +1,7 @@
 /** The output and exit codes of `herald convergence` and `trace`, against a cluster in memory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseAddress, parseNodeId } from '@herald/core';
-import type { CensusEntry } from '@herald/core';
+import { parseAddress, parseNodeId, type CensusEntry } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { exitCodes } from '@herald/program';
 import { formatConvergence, formatTrace } from './convergence.ts';

@@ -3,14 +3,12 @@
  * trace lists each member under the one from which it received the change. Each answer appears exactly once, even if the
  * answers contradict each other.
  */
-import { formatVersion, isNewer } from '@herald/core';
-import type { Version } from '@herald/core';
+import { formatVersion, isNewer, type Version } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { exitCodes } from '@herald/program';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { convergenceJson } from '../json-fields.ts';
-import { formatTable, toLine } from '../output.ts';
-import type { Screen } from '../output.ts';
+import { formatTable, toLine, type Screen } from '../output.ts';
 import {
   askCommand,
   connect,
@@ -20,8 +18,8 @@ import {
   openClient,
   security,
   timeout,
+  type CommandIo,
 } from './command-io.ts';
-import type { CommandIo } from './command-io.ts';
 import { chooseElection, formatUnheard, runningElections } from './known-elections.ts';
 
 /**

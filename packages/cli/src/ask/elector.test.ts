@@ -4,8 +4,14 @@ import { test } from 'node:test';
 import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
 import type { MemberInfo } from '@herald/wire';
 import { exitCodes } from '@herald/program';
-import { cluster, election, leader, never, run } from '../test-support/memory-cluster.ts';
-import type { Cluster } from '../test-support/memory-cluster.ts';
+import {
+  cluster,
+  election,
+  leader,
+  never,
+  run,
+  type Cluster,
+} from '../test-support/memory-cluster.ts';
 
 /** A cluster whose elector knows its successor at once. */
 function handingOver(): Cluster {

@@ -1,15 +1,12 @@
 /** `herald history` lists the last leaderships of an election, and why they ended. */
 import { parseElectionName } from '@herald/core';
-import { historyRows, historyTitles } from '@herald/core/wording';
-import type { HistoryRow } from '@herald/core/wording';
+import { historyRows, historyTitles, type HistoryRow } from '@herald/core/wording';
 import { etcdProblems } from '@herald/elector/command';
 import { exitCodes, ProcessError } from '@herald/program';
 import type { ListedLeadership } from '@herald/wire';
 import { leadershipJson } from '../json-fields.ts';
-import { formatTable, toLine } from '../output.ts';
-import type { Screen } from '../output.ts';
-import { askCommand, electionFilter, electionToRead } from './command-io.ts';
-import type { CommandIo } from './command-io.ts';
+import { formatTable, toLine, type Screen } from '../output.ts';
+import { askCommand, electionFilter, electionToRead, type CommandIo } from './command-io.ts';
 import { onlyElection } from './known-elections.ts';
 import { askStored, hintFor, namesEtcd, storedOptions, storedVariables } from './stored.ts';
 

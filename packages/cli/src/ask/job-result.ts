@@ -2,8 +2,7 @@
 import { assertNever } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import type { JobInfo, JobRun } from '@herald/wire';
-import { formatTime } from '../output.ts';
-import type { Screen } from '../output.ts';
+import { formatTime, type Screen } from '../output.ts';
 
 /**
  * A job counts as overdue after this long, as in the alert `HeraldJobOverdue`. A failover takes

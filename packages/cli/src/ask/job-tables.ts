@@ -3,8 +3,7 @@ import type { ElectionName } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { describeMisdating } from '@herald/elector/command';
 import type { JobInfo, JobRun, ListedJob } from '@herald/wire';
-import { formatTable, formatTime } from '../output.ts';
-import type { Screen } from '../output.ts';
+import { formatTable, formatTime, type Screen } from '../output.ts';
 import { formatNext, formatResult } from './job-result.ts';
 
 export function formatJob(

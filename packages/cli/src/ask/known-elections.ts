@@ -1,13 +1,10 @@
 /** Finds the elections that exist, for a user who has named none, or one that does not exist. */
-import { HeraldClientError } from '@herald/client';
-import type { Client } from '@herald/client';
-import { parseElectionName } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { HeraldClientError, type Client } from '@herald/client';
+import { parseElectionName, type ElectionName } from '@herald/core';
 import { ProcessError } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import { listNames } from '../output.ts';
-import { openClient } from './command-io.ts';
-import type { CommandIo, ClientChoice, Connection } from './command-io.ts';
+import { openClient, type CommandIo, type ClientChoice, type Connection } from './command-io.ts';
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 

@@ -15,8 +15,8 @@ import {
   openClient,
   security,
   timeout,
+  type CommandIo,
 } from './command-io.ts';
-import type { CommandIo } from './command-io.ts';
 import {
   chooseElection,
   failWithKnown,

@@ -4,8 +4,7 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseAddress, parseElectionName } from '@herald/core';
 import { exitCodes } from '@herald/program';
-import { cluster, leader, raiseAnswer, run } from '../test-support/memory-cluster.ts';
-import type { Cluster } from '../test-support/memory-cluster.ts';
+import { cluster, leader, raiseAnswer, run, type Cluster } from '../test-support/memory-cluster.ts';
 
 test('lineage raise: explains the problem, and raises the lineage only with --yes', async () => {
   const c = cluster();

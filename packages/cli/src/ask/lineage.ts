@@ -4,19 +4,22 @@
  * also waits until the last leader that was elected in etcd's old history is gone.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createOperator, HeraldClientError } from '@herald/client';
-import type { Transport } from '@herald/client';
-import { assertNever, parseAddress } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { createOperator, HeraldClientError, type Transport } from '@herald/client';
+import { assertNever, parseAddress, type ElectionName } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { etcdOptions, etcdProblems } from '@herald/elector/command';
 import { raiseInEtcd } from '@herald/elector/raise-in-etcd';
-import { exitCodes, onOff, ProcessError, wholeNumber } from '@herald/program';
-import type { CommandContext, ParsedOptions } from '@herald/program';
+import {
+  exitCodes,
+  onOff,
+  ProcessError,
+  wholeNumber,
+  type CommandContext,
+  type ParsedOptions,
+} from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { MemberList, RaiseLineageResponse } from '@herald/wire';
-import { raiseJson } from '../json-fields.ts';
-import type { RaiseFacts } from '../json-fields.ts';
+import { raiseJson, type RaiseFacts } from '../json-fields.ts';
 import { formatFacts, toLine } from '../output.ts';
 import { hasFlag } from '../remembered.ts';
 import {
@@ -31,12 +34,11 @@ import {
   openClient,
   security,
   timeout,
+  type CommandIo,
 } from './command-io.ts';
-import type { CommandIo } from './command-io.ts';
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
-import { formatRoute, throughElector } from './route.ts';
-import type { Route } from './route.ts';
+import { formatRoute, throughElector, type Route } from './route.ts';
 import { adviseOnStateFolder, restsOnStateFolder } from './state-folder.ts';
 import { namesEtcd, storedOptions } from './stored.ts';
 

@@ -6,8 +6,7 @@ import { once, setMaxListeners } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Transport } from '@herald/client';
-import { parseAddress, splitAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { parseAddress, splitAddress, type Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 import { electorPorts } from '@herald/program/embedding';
 

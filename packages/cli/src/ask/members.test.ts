@@ -12,8 +12,8 @@ import {
   run,
   screen,
   waiting,
+  type Cluster,
 } from '../test-support/memory-cluster.ts';
-import type { Cluster } from '../test-support/memory-cluster.ts';
 
 test('members: prints a table or JSON', async () => {
   const c = cluster();

@@ -7,10 +7,16 @@ import { counted } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { ProcessError } from '@herald/program';
 import { contactJson, standingJson } from '../json-fields.ts';
-import { formatTable, toLine } from '../output.ts';
-import type { Screen } from '../output.ts';
-import { askCommand, join, json, openClient, security, timeout } from './command-io.ts';
-import type { CommandIo } from './command-io.ts';
+import { formatTable, toLine, type Screen } from '../output.ts';
+import {
+  askCommand,
+  join,
+  json,
+  openClient,
+  security,
+  timeout,
+  type CommandIo,
+} from './command-io.ts';
 import { mapped } from './reach.ts';
 
 const memberOptions = { join, timeoutMs: timeout('5s'), json, ...security } as const;

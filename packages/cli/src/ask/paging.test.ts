@@ -1,12 +1,9 @@
 /** The time limit of commands for a list of members that arrives in pages. The client's clock is virtual. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
-import { createClient, systemClock, VirtualClock } from '@herald/client';
-import type { Transport } from '@herald/client';
+import { test, type TestContext } from 'node:test';
+import { createClient, systemClock, VirtualClock, type Transport } from '@herald/client';
 import { exitCodes } from '@herald/program';
-import { clusterOf, leading, run, waiting } from '../test-support/memory-cluster.ts';
-import type { Cluster } from '../test-support/memory-cluster.ts';
+import { clusterOf, leading, run, waiting, type Cluster } from '../test-support/memory-cluster.ts';
 
 /** A healthy cluster whose node needs these times for the pages of its list. */
 function paging(t: TestContext, pagesMs: readonly number[]): Cluster {

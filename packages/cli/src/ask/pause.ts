@@ -7,15 +7,21 @@ import { toLine } from '../output.ts';
 import { ownIdRemedy } from '../own-id.ts';
 import { electionState, electorState } from '../status/cluster-state.ts';
 import { electorJson, leaderText } from '../status/status.ts';
-import { askCommand, connect, join, json, openClient, security, timeout } from './command-io.ts';
-import type { CommandIo } from './command-io.ts';
+import {
+  askCommand,
+  connect,
+  join,
+  json,
+  openClient,
+  security,
+  timeout,
+  type CommandIo,
+} from './command-io.ts';
 import { awaitHandOver } from './await-hand-over.ts';
 import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
 import { findMember } from './members.ts';
-import { reachElector, seedsOf } from './reach.ts';
-import type { Addressee } from './reach.ts';
-import { formatRoute, routeTo } from './route.ts';
-import type { Route } from './route.ts';
+import { reachElector, seedsOf, type Addressee } from './reach.ts';
+import { formatRoute, routeTo, type Route } from './route.ts';
 
 /**
  * The time limit of each request if `--timeout` is not given. It is longer than that of `step-down`,

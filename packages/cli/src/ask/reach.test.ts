@@ -13,8 +13,8 @@ import {
   startEtcd,
   takeFreePorts,
   TcpBalancer,
+  type EtcdServer,
 } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
 import { connect, overGrpc } from './command-io.ts';
 

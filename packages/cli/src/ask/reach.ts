@@ -9,10 +9,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createOperator } from '@herald/client';
-import type { Client, Operator, OperatorTransport } from '@herald/client';
-import { parseAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { createOperator, type Client, type Operator, type OperatorTransport } from '@herald/client';
+import { parseAddress, type Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 import type { StatusResponse } from '@herald/wire';
 import type { Connection } from './command-io.ts';

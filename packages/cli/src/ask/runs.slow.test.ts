@@ -1,8 +1,7 @@
 /** The list of jobs and the orders of `herald runs`, with real processes around a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { eventually, startEtcd, startHerald } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, startEtcd, startHerald, type EtcdServer } from '@herald/testbed';
 
 /** A job's record with one run, as version 0.2 writes it. */
 function recordOf(year: number, result: object): string {

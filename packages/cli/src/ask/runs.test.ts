@@ -5,8 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { ProgramHere, runHere } from '@herald/program/test-support';
-import { startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { startEtcd, type EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
 
 const run = (due: string, more: object = {}): object => {

@@ -1,16 +1,13 @@
 /** `herald runs` lists jobs, shows the last runs of a job, and sends an operator's requests about a job. */
 import { HeraldClientError } from '@herald/client';
-import { parseElectionName } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { parseElectionName, type ElectionName } from '@herald/core';
 import { describeMisdating, etcdProblems } from '@herald/elector/command';
 import type { StoredInEtcd } from '@herald/elector/ask-etcd';
-import { exitCodes, onOff, ProcessError } from '@herald/program';
-import type { CommandContext } from '@herald/program';
+import { exitCodes, onOff, ProcessError, type CommandContext } from '@herald/program';
 import type { JobInfo, ListedJob } from '@herald/wire';
 import { jobJson } from '../json-fields.ts';
 import { toLine } from '../output.ts';
-import { askCommand, describeClientError } from './command-io.ts';
-import type { CommandIo } from './command-io.ts';
+import { askCommand, describeClientError, type CommandIo } from './command-io.ts';
 import { isOverdue } from './job-result.ts';
 import { formatJob, formatJobList } from './job-tables.ts';
 import { formatRoute } from './route.ts';

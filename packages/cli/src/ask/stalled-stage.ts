@@ -3,8 +3,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { splitAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { splitAddress, type Address } from '@herald/core';
 import type { TlsMaterial } from '@herald/wire';
 import { socketLookup } from '@herald/wire/look-up-host';
 

@@ -1,7 +1,13 @@
 /** `herald step-down`: an operator moves one leadership to a standby. */
 import { parseNodeId } from '@herald/core';
-import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program';
-import type { ParsedOptions } from '@herald/program';
+import {
+  exitCodes,
+  onOff,
+  parsedBy,
+  ProcessError,
+  text,
+  type ParsedOptions,
+} from '@herald/program';
 import type { StatusResponse } from '@herald/wire';
 import { toLine } from '../output.ts';
 import {
@@ -14,13 +20,13 @@ import {
   json,
   openClient,
   security,
+  type CommandIo,
+  type Connection,
 } from './command-io.ts';
-import type { CommandIo, Connection } from './command-io.ts';
 import { awaitHandOver } from './await-hand-over.ts';
 import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
 import { failWithKnown } from './known-elections.ts';
-import { reachElector, seedsOf } from './reach.ts';
-import type { Addressee } from './reach.ts';
+import { reachElector, seedsOf, type Addressee } from './reach.ts';
 import { clusterAt, formatRoute, routeTo } from './route.ts';
 import { awaitSuccessor } from './successor.ts';
 

@@ -3,16 +3,19 @@
  * If no elector runs, as with `herald once`, a command asks etcd directly.
  */
 import { HeraldClientError } from '@herald/client';
-import { assert, hostOf, messageOf, parseAddress, parseClusterName } from '@herald/core';
-import type { ElectionName } from '@herald/core';
-import { askEtcdDirectly } from '@herald/elector/ask-etcd';
-import type { StoredInEtcd } from '@herald/elector/ask-etcd';
+import {
+  assert,
+  hostOf,
+  messageOf,
+  parseAddress,
+  parseClusterName,
+  type ElectionName,
+} from '@herald/core';
+import { askEtcdDirectly, type StoredInEtcd } from '@herald/elector/ask-etcd';
 import { etcdOptions } from '@herald/elector/command';
-import { httpEndpoint, listOf, parsedBy, ProcessError } from '@herald/program';
-import type { CommandContext } from '@herald/program';
+import { httpEndpoint, listOf, parsedBy, ProcessError, type CommandContext } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import type { History } from '@herald/wire';
-import { isUnimplemented } from '@herald/wire';
+import { isUnimplemented, type History } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import {
   connect,
@@ -23,14 +26,12 @@ import {
   openClient,
   security,
   timeout,
+  type CommandIo,
 } from './command-io.ts';
-import type { CommandIo } from './command-io.ts';
 import { formatKnown, runningElections } from './known-elections.ts';
 import { standingOf } from './members.ts';
-import { reachElector, seedsOf } from './reach.ts';
-import type { Reached } from './reach.ts';
-import { routeTo } from './route.ts';
-import type { Route } from './route.ts';
+import { reachElector, seedsOf, type Reached } from './reach.ts';
+import { routeTo, type Route } from './route.ts';
 
 const endpointsMax = 16;
 

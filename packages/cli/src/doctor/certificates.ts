@@ -2,8 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
-import { splitAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { splitAddress, type Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { describeError } from '@herald/program';
 import {
@@ -13,11 +12,11 @@ import {
   isBundle,
   readText,
   WireError,
+  type KeyPaths,
+  type TlsMaterial,
 } from '@herald/wire';
-import type { KeyPaths, TlsMaterial } from '@herald/wire';
 import { socketLookup } from '@herald/wire/look-up-host';
-import { finding } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { finding, type Finding } from './finding.ts';
 
 /** The remedy for each file whose certificate expires. The certificates of `herald certs` do not outlast their CA. */
 const renewals = {

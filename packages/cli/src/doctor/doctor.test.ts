@@ -8,8 +8,7 @@ import { test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { listenOnLoopback, portOf, temporaryFolder } from '@herald/testbed';
 import { checkEnd, checkFiles } from './certificates.ts';
-import { judgeAnswers, judgeEtcd } from './etcd.ts';
-import type { EtcdAnswers, EtcdFacts } from './etcd.ts';
+import { judgeAnswers, judgeEtcd, type EtcdAnswers, type EtcdFacts } from './etcd.ts';
 import { compareClocks } from './members.ts';
 import { checkPort } from './system.ts';
 

@@ -2,8 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { accessSync, constants } from 'node:fs';
 import { HeraldClientError } from '@herald/client';
-import { counted, hostOf, parseAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { counted, hostOf, parseAddress, type Address } from '@herald/core';
 import { etcdAccess, etcdOptions, etcdPathsOf, etcdProblems } from '@herald/elector/command';
 import {
   describeError,
@@ -13,8 +12,9 @@ import {
   keyPathsOf,
   listenAddress,
   listOf,
+  type OptionProblem,
+  type ParsedOptions,
 } from '@herald/program';
-import type { OptionProblem, ParsedOptions } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import { KeyFiles, WireError } from '@herald/wire';
 import {
@@ -29,16 +29,15 @@ import {
   security,
   timeout,
   usualMembers,
+  type CommandIo,
+  type Connection,
 } from '../ask/command-io.ts';
-import type { CommandIo, Connection } from '../ask/command-io.ts';
-import { toLine } from '../output.ts';
-import type { Screen } from '../output.ts';
+import { toLine, type Screen } from '../output.ts';
 import { lookAtCluster } from '../status/cluster-state.ts';
 import { countWarnings, verdictOn } from '../status/verdict.ts';
 import { checkFiles, checkPeerCertificate } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd } from './etcd.ts';
-import { finding, skipped } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { finding, skipped, type Finding } from './finding.ts';
 import { checkMember } from './members.ts';
 import { checkListenNames, checkNames } from './names.ts';
 import { findOwnListeners } from './own-members.ts';

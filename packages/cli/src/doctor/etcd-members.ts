@@ -4,8 +4,7 @@
  */
 import type { EtcdMember } from '@herald/elector/inspect-etcd';
 import { isLoopback } from '@herald/program';
-import { finding, skipped } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { finding, skipped, type Finding } from './finding.ts';
 
 /** The member that answered at a URL, and all members that it knows. */
 export interface EtcdMemberView {

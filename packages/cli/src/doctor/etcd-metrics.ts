@@ -3,10 +3,8 @@
  * may serve them on another port, so no failure here says anything about etcd's health.
  */
 import { once } from 'node:events';
-import { get as getHttp } from 'node:http';
-import type { IncomingMessage } from 'node:http';
-import { get as getHttps } from 'node:https';
-import type { RequestOptions } from 'node:https';
+import { get as getHttp, type IncomingMessage } from 'node:http';
+import { get as getHttps, type RequestOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { socketLookup } from '@herald/wire/look-up-host';
 

@@ -3,20 +3,21 @@
  * reported as not checked.
  */
 import { messageOf } from '@herald/core';
-import { inspectEndpoint, kine, peerPortHint } from '@herald/elector/inspect-etcd';
-import type { EtcdAccess, Inspection } from '@herald/elector/inspect-etcd';
+import {
+  inspectEndpoint,
+  kine,
+  peerPortHint,
+  type EtcdAccess,
+  type Inspection,
+} from '@herald/elector/inspect-etcd';
 import { timeLimit } from '@herald/program/clock';
 import { conditionKinds, readableReason } from '@herald/wire';
 import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
-import { corruptionIn, judgeCorruption } from './etcd-corruption.ts';
-import type { Corruption } from './etcd-corruption.ts';
-import { checkMembersNamed } from './etcd-members.ts';
-import type { EtcdMemberView } from './etcd-members.ts';
-import { downloadMetrics, readMetrics } from './etcd-metrics.ts';
-import type { EtcdMetrics } from './etcd-metrics.ts';
+import { corruptionIn, judgeCorruption, type Corruption } from './etcd-corruption.ts';
+import { checkMembersNamed, type EtcdMemberView } from './etcd-members.ts';
+import { downloadMetrics, readMetrics, type EtcdMetrics } from './etcd-metrics.ts';
 import { isStatusForRootOnly, judgeVersion } from './etcd-versions.ts';
-import { finding, note, skipped } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { finding, note, skipped, type Finding } from './finding.ts';
 
 export interface EtcdQuestions {
   readonly access: EtcdAccess;

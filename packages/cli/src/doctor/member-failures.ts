@@ -3,8 +3,7 @@ import type { ConnectionFailure } from '@herald/wire';
 import { slowLookUpAdvice } from '@herald/wire/look-up-host';
 import type { StalledStage } from '../ask/stalled-stage.ts';
 import { keyRemedies } from '../key-remedies.ts';
-import { finding } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { finding, type Finding } from './finding.ts';
 
 export type MemberFailure = ConnectionFailure | StalledStage | 'slow-name';
 

@@ -1,17 +1,14 @@
 /** Checks that members can be reached, and that their clocks run at the same rate as this machine's. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '@herald/client';
-import { counted, hostOf, messageOf, parseElectionName } from '@herald/core';
-import type { Address } from '@herald/core';
+import { counted, hostOf, messageOf, parseElectionName, type Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
-import { monotonicNowMs, timeLimit } from '@herald/program/clock';
-import type { Timeout } from '@herald/program/clock';
+import { monotonicNowMs, timeLimit, type Timeout } from '@herald/program/clock';
 import { connectionFailureOf } from '@herald/wire';
 import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { CommandIo, Connection } from '../ask/command-io.ts';
 import type { StalledStage } from '../ask/stalled-stage.ts';
-import { finding } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { finding, type Finding } from './finding.ts';
 import { failedMember } from './member-failures.ts';
 
 export interface Questions extends Pick<Connection, 'tls' | 'transport'> {

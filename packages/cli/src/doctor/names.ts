@@ -2,12 +2,10 @@
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { bareHost } from '@herald/core';
-import { warnOfLoopbackNames } from '@herald/program';
-import type { ListenAddress } from '@herald/program';
+import { warnOfLoopbackNames, type ListenAddress } from '@herald/program';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
 import { lookUpWithoutTimeout, slowLookUpAdvice, slowLookUpMs } from '@herald/wire/look-up-host';
-import { finding, note } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { finding, note, type Finding } from './finding.ts';
 
 /** The system waits 5 s for each name server that is down, which is more than the default `--timeout`. */
 const timeoutsPerLookUp = 4;

@@ -1,6 +1,5 @@
 /** Finds the members of this machine, also if they listen only on one of its network addresses. */
-import { parseAddress, splitAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { parseAddress, splitAddress, type Address } from '@herald/core';
 import type { ListenAddress } from '@herald/program';
 import { electorPorts } from '@herald/program/embedding';
 import { groupedBy } from '@herald/wire';

@@ -3,10 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { freemem, networkInterfaces } from 'node:os';
 import { hostToListenOn, joinAddress } from '@herald/core';
-import { isWildcard } from '@herald/program';
-import type { ListenAddress } from '@herald/program';
-import { finding } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { isWildcard, type ListenAddress } from '@herald/program';
+import { finding, type Finding } from './finding.ts';
 
 interface Limit {
   readonly subject: string;

@@ -1,6 +1,11 @@
 /** Reports the certificates of a cluster that have expired, or soon will. */
-import { describeExpiry, endsSoon, groupedBy, renewalRemedy } from '@herald/wire';
-import type { MemberCondition } from '@herald/wire';
+import {
+  describeExpiry,
+  endsSoon,
+  groupedBy,
+  renewalRemedy,
+  type MemberCondition,
+} from '@herald/wire';
 import { listNames } from '../output.ts';
 import type { HeldExpiry } from './certificates.ts';
 import type { ClusterState } from './cluster-state.ts';

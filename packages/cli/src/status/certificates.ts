@@ -1,10 +1,15 @@
 /** Asks members when their certificates expire. Nodes add their conditions, since nothing else asks them. */
 import type { Client } from '@herald/client';
-import { pickSome } from '@herald/core';
-import type { Address } from '@herald/core';
+import { pickSome, type Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
-import { connectionFailureOf, expiriesOf } from '@herald/wire';
-import type { CertificateExpiry, MemberCondition, MemberInfo, MemberList } from '@herald/wire';
+import {
+  connectionFailureOf,
+  expiriesOf,
+  type CertificateExpiry,
+  type MemberCondition,
+  type MemberInfo,
+  type MemberList,
+} from '@herald/wire';
 import type { Connection } from '../ask/command-io.ts';
 import { standingOf } from '../ask/members.ts';
 import { mapped, seedsOf } from '../ask/reach.ts';

@@ -3,10 +3,8 @@
  * answers differ, the leader's own answer counts, or else the newest record.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HeraldClientError } from '@herald/client';
-import type { Client } from '@herald/client';
-import { compareVersions, limits, messageOf } from '@herald/core';
-import type { LeaderClaim, Vacancy } from '@herald/core';
+import { HeraldClientError, type Client } from '@herald/client';
+import { compareVersions, limits, messageOf, type LeaderClaim, type Vacancy } from '@herald/core';
 import { visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type {
@@ -21,18 +19,13 @@ import type {
   StatusResponse,
 } from '@herald/wire';
 import type { Connection } from '../ask/command-io.ts';
-import { membersState, standingOf } from '../ask/members.ts';
-import type { MembersState } from '../ask/members.ts';
+import { membersState, standingOf, type MembersState } from '../ask/members.ts';
 import { mapped, reachElector, seedsOf } from '../ask/reach.ts';
-import { keyFailureOf } from '../key-remedies.ts';
-import type { KeyFailure } from '../key-remedies.ts';
-import { askCertificates } from './certificates.ts';
-import type { CertificatesState } from './certificates.ts';
+import { keyFailureOf, type KeyFailure } from '../key-remedies.ts';
+import { askCertificates, type CertificatesState } from './certificates.ts';
 import { conditionsFromTexts } from './earlier-builds.ts';
-import { settleLeaderships } from './leaderships.ts';
-import type { ReportedLeadership, Report } from './leaderships.ts';
-import { askOtherGroups } from './other-groups.ts';
-import type { OtherGroup } from './other-groups.ts';
+import { settleLeaderships, type ReportedLeadership, type Report } from './leaderships.ts';
+import { askOtherGroups, type OtherGroup } from './other-groups.ts';
 
 /**
  * The command counts the members that know the leader for at most this many elections, and picks

@@ -1,7 +1,12 @@
 /** Turns the conditions that members report into problems and notes. A code needs no entry here to be shown. */
 import { visibleText } from '@herald/program';
-import { groupConditions } from '@herald/wire';
-import type { ConditionCode, ConditionGroup, MemberCondition, Severity } from '@herald/wire';
+import {
+  groupConditions,
+  type ConditionCode,
+  type ConditionGroup,
+  type MemberCondition,
+  type Severity,
+} from '@herald/wire';
 import { listNames } from '../output.ts';
 import { isReportedAsCertificate } from './certificate-problems.ts';
 import type { CandidacyState, ClusterState, ElectorState } from './cluster-state.ts';

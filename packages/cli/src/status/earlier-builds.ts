@@ -1,6 +1,10 @@
 /** Electors before 0.7 have no list of conditions. This makes one from the texts in their status. */
-import { conditionKinds } from '@herald/wire';
-import type { Condition, ConditionCode, ElectionStatus } from '@herald/wire';
+import {
+  conditionKinds,
+  type Condition,
+  type ConditionCode,
+  type ElectionStatus,
+} from '@herald/wire';
 
 interface Texts {
   readonly noLastWillBecause?: string | undefined;

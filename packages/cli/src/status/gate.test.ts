@@ -2,10 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exitCodes } from '@herald/program';
-import { conditionKinds } from '@herald/wire';
-import type { ConditionCode } from '@herald/wire';
-import { clusterOf, election, leading, run, waiting } from '../test-support/memory-cluster.ts';
-import type { Cluster } from '../test-support/memory-cluster.ts';
+import { conditionKinds, type ConditionCode } from '@herald/wire';
+import {
+  clusterOf,
+  election,
+  leading,
+  run,
+  waiting,
+  type Cluster,
+} from '../test-support/memory-cluster.ts';
 
 function clusterWith(code: ConditionCode): Cluster {
   const { network, operator } = clusterOf({ 'elector-a': leading, 'elector-b': waiting });

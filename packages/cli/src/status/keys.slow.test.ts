@@ -6,8 +6,7 @@ import { after, before, test } from 'node:test';
 import { CertificateAuthority, writeClusterKeys } from '@herald/certs';
 import { createClient } from '@herald/client';
 import { parseClusterName } from '@herald/core';
-import { createElector } from '@herald/elector';
-import type { Elector, ElectorOptions } from '@herald/elector';
+import { createElector, type Elector, type ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
 import {
   eventually,
@@ -16,8 +15,9 @@ import {
   startHerald,
   takeFreePorts,
   temporaryFolder,
+  type EtcdServer,
+  type TemporaryFolder,
 } from '@herald/testbed';
-import type { EtcdServer, TemporaryFolder } from '@herald/testbed';
 import { untilStatus } from '../test-support/until-status.ts';
 
 const dayMs = 24 * 3_600_000;

@@ -1,14 +1,11 @@
 /** What users learn about a guardian that cannot be had: in `herald status`, in the log, and without a log. */
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
-import type { TestContext } from 'node:test';
-import { createElector } from '@herald/elector';
-import type { Elector, ElectorOptions } from '@herald/elector';
+import { after, before, test, type TestContext } from 'node:test';
+import { createElector, type Elector, type ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
 import { createLogger } from '@herald/program/log';
 import { runHere } from '@herald/program/test-support';
-import { childrenOf, eventually, patienceMs, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { childrenOf, eventually, patienceMs, startEtcd, type EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
 import { untilStatus } from '../test-support/until-status.ts';
 

@@ -1,13 +1,19 @@
 /** Tests that `herald status` tells two leaders from a hand-over, against electors whose answers are scripted. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseAddress, parseClusterName } from '@herald/core';
-import type { Address } from '@herald/core';
+import { parseAddress, parseClusterName, type Address } from '@herald/core';
 import type { Transport } from '@herald/client';
 import { exitCodes } from '@herald/program';
 import type { MemberInfo, MemberList } from '@herald/wire';
-import { clusterOf, leading, never, run, waiting } from '../test-support/memory-cluster.ts';
-import type { Cluster, Standing } from '../test-support/memory-cluster.ts';
+import {
+  clusterOf,
+  leading,
+  never,
+  run,
+  waiting,
+  type Cluster,
+  type Standing,
+} from '../test-support/memory-cluster.ts';
 
 interface Scene {
   /** The successive answers of `a` and `c`. The last one repeats. `b` is a standby. */

@@ -1,16 +1,19 @@
 /** Tests the commands against real services that share an etcd, but have not joined each other. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
+import { createServer, type AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
-import { createElector } from '@herald/elector';
-import type { Elector } from '@herald/elector';
+import { createElector, type Elector } from '@herald/elector';
 import { exitCodes } from '@herald/program';
 import { runHere } from '@herald/program/test-support';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
-import type { EndedProgram, EtcdServer } from '@herald/testbed';
+import {
+  eventually,
+  patienceMs,
+  startEtcd,
+  type EndedProgram,
+  type EtcdServer,
+} from '@herald/testbed';
 import type { MemberList } from '@herald/wire';
 import { createProgram } from '../program.ts';
 import { untilStatus } from '../test-support/until-status.ts';

@@ -1,12 +1,16 @@
 /** Tests `herald status` against real electors with a copied address, and with many elections. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { createElector } from '@herald/elector';
-import type { Elector, ElectorOptions } from '@herald/elector';
+import { createElector, type Elector, type ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
 import { runHere } from '@herald/program/test-support';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
-import type { EndedProgram, EtcdServer } from '@herald/testbed';
+import {
+  eventually,
+  patienceMs,
+  startEtcd,
+  type EndedProgram,
+  type EtcdServer,
+} from '@herald/testbed';
 import { createProgram } from '../program.ts';
 import { untilStatus } from '../test-support/until-status.ts';
 

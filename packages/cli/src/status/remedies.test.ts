@@ -3,8 +3,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HeraldClientError } from '@herald/client';
 import { parseAddress } from '@herald/core';
-import { clusterOf, leader, leading, never, run, waiting } from '../test-support/memory-cluster.ts';
-import type { Cluster } from '../test-support/memory-cluster.ts';
+import {
+  clusterOf,
+  leader,
+  leading,
+  never,
+  run,
+  waiting,
+  type Cluster,
+} from '../test-support/memory-cluster.ts';
 
 async function statusOf(c: Cluster): Promise<string> {
   const { stdout } = await run(c, ['status', '--join', 'node-1:1', '--json']);

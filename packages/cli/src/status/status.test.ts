@@ -12,8 +12,9 @@ import {
   leading,
   run,
   waiting,
+  type Cluster,
+  type Standing,
 } from '../test-support/memory-cluster.ts';
-import type { Cluster, Standing } from '../test-support/memory-cluster.ts';
 import type { Screen } from '../output.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { formatElections } from './status.ts';

@@ -11,19 +11,22 @@ import {
   openClient,
   security,
   timeout,
+  type CommandIo,
 } from '../ask/command-io.ts';
-import type { CommandIo } from '../ask/command-io.ts';
 import { formatNext, formatResult, isOverdue } from '../ask/job-result.ts';
 import { countMembers } from '../ask/members.ts';
 import { conditionJson, handOverJson, jobJson, selecting } from '../json-fields.ts';
-import { formatTable, formatTime, listNames, toLine } from '../output.ts';
-import type { Screen } from '../output.ts';
+import { formatTable, formatTime, listNames, toLine, type Screen } from '../output.ts';
 import type { HeldExpiry } from './certificates.ts';
-import { lookAtCluster } from './cluster-state.ts';
-import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
+import {
+  lookAtCluster,
+  type CandidacyState,
+  type ClusterState,
+  type ElectionState,
+  type ElectorState,
+} from './cluster-state.ts';
 import type { Note } from './problem.ts';
-import { countWarnings, isGateOpen, verdictOn } from './verdict.ts';
-import type { Verdict } from './verdict.ts';
+import { countWarnings, isGateOpen, verdictOn, type Verdict } from './verdict.ts';
 
 export const statusOptions = {
   join,

@@ -2,12 +2,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import { exitCodes } from '@herald/program';
-import { askCommand, connect, describeClientError, openClient } from '../ask/command-io.ts';
-import type { CommandIo } from '../ask/command-io.ts';
-import { widthOf } from '../output.ts';
-import type { Screen } from '../output.ts';
-import { lookAtCluster } from './cluster-state.ts';
-import type { ClusterState } from './cluster-state.ts';
+import {
+  askCommand,
+  connect,
+  describeClientError,
+  openClient,
+  type CommandIo,
+} from '../ask/command-io.ts';
+import { widthOf, type Screen } from '../output.ts';
+import { lookAtCluster, type ClusterState } from './cluster-state.ts';
 import { otherGroupNotes } from './other-groups.ts';
 import { formatStatus, leaderText, statusLine, statusOptions } from './status.ts';
 import { countWarnings, verdictOn } from './verdict.ts';

@@ -7,8 +7,7 @@
  * deployments are gated on it.
  */
 import { counted } from '@herald/core';
-import { conditionKinds } from '@herald/wire';
-import type { ConditionKind } from '@herald/wire';
+import { conditionKinds, type ConditionKind } from '@herald/wire';
 import type { ClusterState } from './cluster-state.ts';
 import { notesOf } from './notes.ts';
 import type { Note, Problem } from './problem.ts';

@@ -1,8 +1,12 @@
 /** A cluster in memory, and a function that runs command lines against it. */
-import { MemoryNetwork, systemClock } from '@herald/client';
-import type { OperatorTransport, Transport } from '@herald/client';
-import { parseAddress, parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
+import { MemoryNetwork, systemClock, type OperatorTransport, type Transport } from '@herald/client';
+import {
+  parseAddress,
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  type LeaderRecord,
+} from '@herald/core';
 import type {
   JobInfo,
   MemberInfo,

@@ -6,8 +6,7 @@
 import { AttemptLog } from '../base/attempts.ts';
 import type { Requirement } from '../leader/leader-cache.ts';
 import type { CancelTimer, Clock } from '../base/clock.ts';
-import { HeraldClientError } from '../errors.ts';
-import type { ClientErrorCode } from '../errors.ts';
+import { HeraldClientError, type ClientErrorCode } from '../errors.ts';
 import type { CallObserver, CallStart, ClientHooks } from '../hooks.ts';
 import { WorkTrace } from './may-have-run.ts';
 import { abort, onAbort } from '../base/on-abort.ts';

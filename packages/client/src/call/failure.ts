@@ -3,16 +3,12 @@
  * the code. Otherwise the code depends on how the requests failed. The message tells the user what
  * to do.
  */
-import { ageMs, hostOf } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { ageMs, hostOf, type ElectionName } from '@herald/core';
 import { concernsCertificates, namesLocalFailure } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
-import { unmetRequirement } from '../leader/leader-cache.ts';
-import type { KnownRecord } from '../leader/leader-cache.ts';
-import { explainLeaderless, withRefusal } from '../leader/record-refusal.ts';
-import type { RecordRefusal } from '../leader/record-refusal.ts';
-import { unansweredListing } from '../base/attempts.ts';
-import type { Attempt } from '../base/attempts.ts';
+import { unmetRequirement, type KnownRecord } from '../leader/leader-cache.ts';
+import { explainLeaderless, withRefusal, type RecordRefusal } from '../leader/record-refusal.ts';
+import { unansweredListing, type Attempt } from '../base/attempts.ts';
 import type { PendingCall } from './call.ts';
 import type { ClientErrorCode, HeraldClientError, OptionNames } from '../errors.ts';
 

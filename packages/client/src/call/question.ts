@@ -1,7 +1,6 @@
 /** Sends one request to one endpoint with a time-out, and logs whether it was answered, failed or timed out. */
 import type { Attempt, AttemptLog, AttemptOutcome } from '../base/attempts.ts';
-import { startPatientTimer } from '../base/clock.ts';
-import type { Clock } from '../base/clock.ts';
+import { startPatientTimer, type Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
 

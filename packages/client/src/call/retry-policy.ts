@@ -7,10 +7,8 @@
  *   five were followed      ──► after a back-off, whatever becomes known: servers may name each other for ever
  *   the server is busy      ──► not before the time that it asked for, unless a newer leader becomes known
  */
-import { Backoff } from '@herald/core';
-import type { Random } from '@herald/core';
-import { clientLimits, endpointTuning } from '../base/tuning.ts';
-import type { Delays } from '../base/tuning.ts';
+import { Backoff, type Random } from '@herald/core';
+import { clientLimits, endpointTuning, type Delays } from '../base/tuning.ts';
 
 /** The outcome of one attempt at the leader. */
 export type TryEnd<Result> =

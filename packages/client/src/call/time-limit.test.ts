@@ -21,8 +21,7 @@ import {
   startWorld,
 } from '../test-support/tickets.ts';
 import type { OperatorTransport } from '../transport.ts';
-import { NotLeaderError } from './work-failure.ts';
-import type { NotLeaderDetails } from './work-failure.ts';
+import { NotLeaderError, type NotLeaderDetails } from './work-failure.ts';
 
 const validityMs = 600_000;
 const announcement = { epoch: 7n, retryAfterMs: 500 };

@@ -2,8 +2,12 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { listenOnLoopback } from '@herald/testbed';
-import { firstOf, NotLeaderError, readSocketFailure } from './work-failure.ts';
-import type { HttpResponseHead } from './work-failure.ts';
+import {
+  firstOf,
+  NotLeaderError,
+  readSocketFailure,
+  type HttpResponseHead,
+} from './work-failure.ts';
 
 const at = '127.0.0.1:80';
 

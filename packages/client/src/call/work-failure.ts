@@ -3,15 +3,20 @@
  * leadership or the network. Any other error belongs to the work itself. Unless an error proves that nothing was sent
  * or that the leader refused, the work may have run.
  */
-import { brandErrors, ifGiven, parseEpoch, takeNumber, tryRead, withJson } from '@herald/core';
-import type { ElectionName, WholeNumber } from '@herald/core';
-import { readNotLeaderHeaders } from '@herald/wire';
-import type { CarriedRecord, HttpHeaders } from '@herald/wire';
+import {
+  brandErrors,
+  ifGiven,
+  parseEpoch,
+  takeNumber,
+  tryRead,
+  withJson,
+  type ElectionName,
+  type WholeNumber,
+} from '@herald/core';
+import { readNotLeaderHeaders, type CarriedRecord, type HttpHeaders } from '@herald/wire';
 import { checked, HeraldClientError } from '../errors.ts';
-import { peerAt, peerOf, peersIn } from './peers.ts';
-import type { Peer } from './peers.ts';
-import { causesOf, fieldsOf } from '../base/thrown.ts';
-import type { Fields } from '../base/thrown.ts';
+import { peerAt, peerOf, peersIn, type Peer } from './peers.ts';
+import { causesOf, fieldsOf, type Fields } from '../base/thrown.ts';
 
 export interface NotLeaderDetails {
   /**

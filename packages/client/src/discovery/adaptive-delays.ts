@@ -4,11 +4,9 @@
  * Rule P13.3: A client still uses a slow answer, and gives each further request more time, because a late answer is
  * cheaper than another connection. It blames no node for its own pauses. Delays that a program has set are exact.
  */
-import { Backoff, TokenBucket } from '@herald/core';
-import type { Random } from '@herald/core';
+import { Backoff, TokenBucket, type Random } from '@herald/core';
 import type { AttemptLog } from '../base/attempts.ts';
-import { delayTuning as tuning } from '../base/tuning.ts';
-import type { Delays } from '../base/tuning.ts';
+import { delayTuning as tuning, type Delays } from '../base/tuning.ts';
 
 /** The inputs that decide when a search asks one more member. */
 export interface Hedge {

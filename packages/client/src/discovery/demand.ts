@@ -6,10 +6,8 @@
  * After the last call, a watch stays open for as long as the client had been in use, but at least 2 s and at most a
  * minute. An open stream keeps a Node process alive, so a short script would hang.
  */
-import { isNewer } from '@herald/core';
-import type { Version } from '@herald/core';
-import { unmetRequirement } from '../leader/leader-cache.ts';
-import type { LeaderCache, KnownRecord } from '../leader/leader-cache.ts';
+import { isNewer, type Version } from '@herald/core';
+import { unmetRequirement, type LeaderCache, type KnownRecord } from '../leader/leader-cache.ts';
 import type { PendingCall } from '../call/call.ts';
 import { clientLimits, monitorTuning as tuning } from '../base/tuning.ts';
 

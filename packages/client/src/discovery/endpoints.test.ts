@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseAddress, seededRandom } from '@herald/core';
-import type { Address } from '@herald/core';
+import { parseAddress, seededRandom, type Address } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { EndpointPool } from './endpoints.ts';
 import { clientLimits, endpointTuning } from '../base/tuning.ts';

@@ -7,8 +7,7 @@
  * watches, and one to the *spare*, which it asks next. A request costs a tenth of a handshake, and a leader's crash
  * must not make every client dial. `pickSeedAgain` and `adaptiveDelays.ts` limit further connections.
  */
-import { jittered, pickSome } from '@herald/core';
-import type { Address, Random, Role } from '@herald/core';
+import { jittered, pickSome, type Address, type Random, type Role } from '@herald/core';
 import { clientLimits, endpointTuning as tuning } from '../base/tuning.ts';
 
 interface Endpoint {

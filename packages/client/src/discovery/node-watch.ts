@@ -4,16 +4,21 @@
  * because the node is cut off or nobody leads. That alone is no reason to leave the node, or all clients would move at
  * once when a leader dies.
  */
-import { isBehind, isNewer, jittered, LinkClock, messageOf } from '@herald/core';
-import type { Address, Version } from '@herald/core';
+import {
+  isBehind,
+  isNewer,
+  jittered,
+  LinkClock,
+  messageOf,
+  type Address,
+  type Version,
+} from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
 import type { Attempt } from '../base/attempts.ts';
 import type { LeaderCache } from '../leader/leader-cache.ts';
-import { startPatientTimer } from '../base/clock.ts';
-import type { CancelTimer } from '../base/clock.ts';
+import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
 import type { DiscoveryParts } from './parts.ts';
-import { endStream } from './search.ts';
-import type { Found } from './search.ts';
+import { endStream, type Found } from './search.ts';
 import { monitorTuning as tuning } from '../base/tuning.ts';
 
 export interface WatchListener {

@@ -5,16 +5,12 @@
  *
  * Rule P5.1: A client follows a bounded number of hints, and only if they point to something newer than it knows.
  */
-import { isBehind } from '@herald/core';
-import type { Address, ElectionName, Version } from '@herald/core';
+import { isBehind, type Address, type ElectionName, type Version } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
-import { transitMs } from '../leader/leader-cache.ts';
-import type { LeaderCache } from '../leader/leader-cache.ts';
+import { transitMs, type LeaderCache } from '../leader/leader-cache.ts';
 import { AttemptLog } from '../base/attempts.ts';
-import { ask } from '../call/question.ts';
-import type { QuestionEnd } from '../call/question.ts';
-import { startPatientTimer } from '../base/clock.ts';
-import type { CancelTimer } from '../base/clock.ts';
+import { ask, type QuestionEnd } from '../call/question.ts';
+import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
 import type { DiscoveryParts } from './parts.ts';

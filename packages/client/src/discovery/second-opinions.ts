@@ -8,11 +8,9 @@
  * Later opinions share one schedule, which slows down but never stops, and few of them open a connection
  * (`opinionTuning`). It also asks its spare, at a limited rate, if a call fails at the leader that its node names.
  */
-import { TokenBucket } from '@herald/core';
-import type { Address, Random } from '@herald/core';
+import { TokenBucket, type Address, type Random } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
-import { startPatientTimer } from '../base/clock.ts';
-import type { CancelTimer } from '../base/clock.ts';
+import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
 import { endpointTuning, monitorTuning, opinionTuning as tuning } from '../base/tuning.ts';
 

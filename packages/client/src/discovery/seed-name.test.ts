@@ -1,8 +1,7 @@
 /** A seed's name stands for several members, and its channel leads to the first. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseAddress } from '@herald/core';
-import type { Role } from '@herald/core';
+import { parseAddress, type Role } from '@herald/core';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
 import { claim, fixture } from '../test-support/fixture.ts';
 import type { OwnTransport } from '../transport.ts';

@@ -3,14 +3,12 @@
  * knows less than others, from an elector to a node, and from a provisional watch (see
  * `NodeWatch.isProvisional`) to a better one. The monitor runs the searches.
  */
-import { Backoff, isNewer } from '@herald/core';
-import type { Address } from '@herald/core';
+import { Backoff, isNewer, type Address } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
 import type { LeaderCache } from '../leader/leader-cache.ts';
 import { NodeWatch } from './node-watch.ts';
 import type { DiscoveryParts } from './parts.ts';
-import { endStream } from './search.ts';
-import type { Found } from './search.ts';
+import { endStream, type Found } from './search.ts';
 import type { Subject } from './second-opinions.ts';
 import { monitorTuning as tuning } from '../base/tuning.ts';
 

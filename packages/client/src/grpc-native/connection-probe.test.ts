@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
-import { status } from '@grpc/grpc-js';
-import type { experimental } from '@grpc/grpc-js';
+import { test, type TestContext } from 'node:test';
+import { status, type experimental } from '@grpc/grpc-js';
 import { withProbes } from './connection-probe.ts';
 
 /** A connection as the probe sees it, to a server that counts pings as gRPC's servers do (gRFC A8). */

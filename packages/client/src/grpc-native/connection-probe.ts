@@ -10,8 +10,7 @@
  */
 import type { ClientHttp2Session } from 'node:http2';
 import { Socket } from 'node:net';
-import { status } from '@grpc/grpc-js';
-import type { experimental } from '@grpc/grpc-js';
+import { status, type experimental } from '@grpc/grpc-js';
 
 /** How often the connection is checked. A server that was silent at two checks in a row is pinged. */
 const checkEveryMs = 6_000;

@@ -1,7 +1,6 @@
 /** P5.11: the calls of a stub while the leader has retracted its record. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { connectivityState, status } from '@grpc/grpc-js';
 import { eventually } from '@herald/testbed';
 import { draw, leaderAt, newStub, startTicketServer, startWorld } from '../test-support/tickets.ts';

@@ -1,9 +1,13 @@
 /** P5.6: a caller and a serializer may reuse their objects, as they may with a plain stub. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
-import { InterceptingCall, Metadata, status } from '@grpc/grpc-js';
-import type { Interceptor, ServiceError } from '@grpc/grpc-js';
+import { test, type TestContext } from 'node:test';
+import {
+  InterceptingCall,
+  Metadata,
+  status,
+  type Interceptor,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { patienceMs } from '@herald/testbed';
 import {
   deadlineIn,
@@ -12,8 +16,8 @@ import {
   refusalWith,
   startTicketServer,
   startWorld,
+  type Ticket,
 } from '../test-support/tickets.ts';
-import type { Ticket } from '../test-support/tickets.ts';
 import { leaderChannel } from './leader-channel.ts';
 
 interface Payment {

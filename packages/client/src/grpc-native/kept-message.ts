@@ -5,8 +5,7 @@
  * Rule P5.6: If a stub or `client.fetch` repeats a request, it sends the content that the request had when the caller
  * made it. If it cannot do that, the call fails.
  */
-import { status } from '@grpc/grpc-js';
-import type { InterceptorOptions } from '@grpc/grpc-js';
+import { status, type InterceptorOptions } from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
 import { ownedCopy } from '@herald/wire';
 import type { LowerCall, MessageContext } from './replay-buffer.ts';

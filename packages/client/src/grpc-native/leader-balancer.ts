@@ -9,8 +9,7 @@
  *      ▲                    │
  *      └──────error─────────┘
  */
-import { connectivityState, experimental } from '@grpc/grpc-js';
-import type { ChannelOptions } from '@grpc/grpc-js';
+import { connectivityState, experimental, type ChannelOptions } from '@grpc/grpc-js';
 import { omitAddressAsName, withOwnedSockets } from '@herald/wire';
 import { withProbes } from './connection-probe.ts';
 

@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
-import { Metadata, status } from '@grpc/grpc-js';
-import type { CallOptions, ServiceError } from '@grpc/grpc-js';
-import { parseElectionName } from '@herald/core';
-import type { LeaderClaim } from '@herald/core';
+import { Metadata, status, type CallOptions, type ServiceError } from '@grpc/grpc-js';
+import { parseElectionName, type LeaderClaim } from '@herald/core';
 import { eventually, patienceMs } from '@herald/testbed';
 import { encodeRecord, readCaller } from '@herald/wire';
-import { systemClock } from '../base/clock.ts';
-import type { Clock } from '../base/clock.ts';
+import { systemClock, type Clock } from '../base/clock.ts';
 import { VirtualClock } from '../memory/index.ts';
 import {
   deadlineIn,
@@ -18,10 +15,16 @@ import {
   refusalWith,
   startTicketServer,
   startWorld,
+  type TicketServer,
+  type TicketsStub,
+  type World,
 } from '../test-support/tickets.ts';
-import type { TicketServer, TicketsStub, World } from '../test-support/tickets.ts';
-import { leaderChannel, leaderChannelOptions, registerHeraldResolver } from './leader-channel.ts';
-import type { LeaderChannelOptions } from './leader-channel.ts';
+import {
+  leaderChannel,
+  leaderChannelOptions,
+  registerHeraldResolver,
+  type LeaderChannelOptions,
+} from './leader-channel.ts';
 import { claim, vacancy } from '../test-support/fixture.ts';
 
 type ServerSurfaceCall = NonNullable<CallOptions['parent']>;

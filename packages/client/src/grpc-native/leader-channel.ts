@@ -2,8 +2,12 @@
  * Provides the target and the channel options that make an ordinary stub follow the leader. The functions here register
  * the `herald:` scheme with grpc-js. Importing this file does not.
  */
-import { experimental, InterceptingCall } from '@grpc/grpc-js';
-import type { ClientOptions as GrpcClientOptions, Interceptor } from '@grpc/grpc-js';
+import {
+  experimental,
+  InterceptingCall,
+  type ClientOptions as GrpcClientOptions,
+  type Interceptor,
+} from '@grpc/grpc-js';
 import { optionCheck } from '@herald/wire';
 import { parseDelays, parseSeeds, parseBoolean } from '../options/client-options.ts';
 import type { Election } from '../election.ts';
@@ -14,12 +18,19 @@ import {
   loadBalancingConfig,
   policyName,
 } from './leader-balancer.ts';
-import { resolverClass, settingsKey } from './resolver.ts';
-import type { Registration, ResolverSettings } from './resolver.ts';
-import { givenElection, sharedElection } from './sources.ts';
-import type { ElectionSource, SharedClientOptions } from './sources.ts';
-import { StubCall } from './stub-call.ts';
-import type { StubCallSettings } from './stub-call.ts';
+import {
+  resolverClass,
+  settingsKey,
+  type Registration,
+  type ResolverSettings,
+} from './resolver.ts';
+import {
+  givenElection,
+  sharedElection,
+  type ElectionSource,
+  type SharedClientOptions,
+} from './sources.ts';
+import { StubCall, type StubCallSettings } from './stub-call.ts';
 import { heraldScheme, heraldTarget, parseTarget } from './target.ts';
 import { checkNames } from '../options/option-names.ts';
 

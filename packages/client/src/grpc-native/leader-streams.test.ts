@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Metadata, status } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
+import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { patienceMs } from '@herald/testbed';
 import {
   deadlineIn,
@@ -10,8 +9,11 @@ import {
   refusalWith,
   startTicketServer,
   startWorld,
+  type Ticket,
+  type TicketServer,
+  type TicketsStub,
+  type World,
 } from '../test-support/tickets.ts';
-import type { Ticket, TicketServer, TicketsStub, World } from '../test-support/tickets.ts';
 import { leaderChannel } from './leader-channel.ts';
 import { replayMessagesMax } from './replay-buffer.ts';
 

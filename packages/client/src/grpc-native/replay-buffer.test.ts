@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
-import { ReplayBuffer, replayMessagesMax } from './replay-buffer.ts';
-import type { LowerCall, MessageContext } from './replay-buffer.ts';
+import {
+  ReplayBuffer,
+  replayMessagesMax,
+  type LowerCall,
+  type MessageContext,
+} from './replay-buffer.ts';
 
 /** A call that takes messages when the test says so. */
 class SlowCall {

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { status } from '@grpc/grpc-js';
-import type { ChannelOptions, experimental } from '@grpc/grpc-js';
+import { status, type ChannelOptions, type experimental } from '@grpc/grpc-js';
 import { eventually } from '@herald/testbed';
 import { revocable } from '../test-support/fixture.ts';
-import { startWorld } from '../test-support/tickets.ts';
-import type { World } from '../test-support/tickets.ts';
+import { startWorld, type World } from '../test-support/tickets.ts';
 import { leaderChannelOptions } from './leader-channel.ts';
 import { resolverClass } from './resolver.ts';
 

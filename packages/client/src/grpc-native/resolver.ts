@@ -3,22 +3,18 @@
  * otherwise UNAVAILABLE with the reason. It reports when grpc-js asks, and whenever the record changes.
  * `leader-balancer.ts` manages the connections.
  */
-import { experimental, Metadata, status } from '@grpc/grpc-js';
-import type { ChannelOptions } from '@grpc/grpc-js';
+import { experimental, Metadata, status, type ChannelOptions } from '@grpc/grpc-js';
 import { formatVersion } from '@herald/core';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
 import { awaitsSuccessorMs, refusalsOf } from '../followed-election.ts';
-import { systemClock } from '../base/clock.ts';
-import type { CancelTimer } from '../base/clock.ts';
+import { systemClock, type CancelTimer } from '../base/clock.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
 import { explainLeaderless } from '../leader/record-refusal.ts';
 import type { LeaderFacts } from '../leader/results.ts';
 import { loadBalancingConfig, versionAttribute, waitAttribute } from './leader-balancer.ts';
-import { sharedElection } from './sources.ts';
-import type { ElectionSource, SharedClientOptions } from './sources.ts';
-import { fromUri } from './target.ts';
-import type { HeraldTarget } from './target.ts';
+import { sharedElection, type ElectionSource, type SharedClientOptions } from './sources.ts';
+import { fromUri, type HeraldTarget } from './target.ts';
 
 type ResolverListener = experimental.ResolverListener;
 

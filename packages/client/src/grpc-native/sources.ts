@@ -10,8 +10,7 @@ import { createClient } from '../create-client.ts';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
 import { openSecurity } from '../grpc/grpc-security.ts';
-import { heraldTarget } from './target.ts';
-import type { HeraldTarget } from './target.ts';
+import { heraldTarget, type HeraldTarget } from './target.ts';
 
 export interface ElectionSource {
   readonly electionName: ElectionName;

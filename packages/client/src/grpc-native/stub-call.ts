@@ -10,15 +10,15 @@
  *               accepted ───── any status ──────▲
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Metadata, status } from '@grpc/grpc-js';
-import type {
-  InterceptingListener,
-  InterceptorOptions,
-  NextCall,
-  StatusObject,
+import {
+  Metadata,
+  status,
+  type InterceptingListener,
+  type InterceptorOptions,
+  type NextCall,
+  type StatusObject,
 } from '@grpc/grpc-js';
-import { hostOf } from '@herald/core';
-import type { Version } from '@herald/core';
+import { hostOf, type Version } from '@herald/core';
 import { callerMetadata, readNotLeader } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import { systemClock } from '../base/clock.ts';
@@ -30,8 +30,7 @@ import { NotLeaderError } from '../call/work-failure.ts';
 import type { Work } from '../work/work.ts';
 import { timeLeftMs } from './deadline.ts';
 import { KeptMessage } from './kept-message.ts';
-import { ReplayBuffer } from './replay-buffer.ts';
-import type { LowerCall, MessageContext } from './replay-buffer.ts';
+import { ReplayBuffer, type LowerCall, type MessageContext } from './replay-buffer.ts';
 import { explainUnresolved, isOfAnotherCopy } from './second-copy.ts';
 import type { ElectionSource } from './sources.ts';
 

@@ -1,7 +1,6 @@
 /** A node that hangs, resets, answers garbage, or lies costs one hedge, never the call: over real sockets. */
 import assert from 'node:assert/strict';
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { createClient } from '../create-client.ts';

@@ -1,6 +1,5 @@
 /** Warns that a client's certificate expires. It emits a process warning, because a client has no logger. */
-import { Conditions, warnOnce, watchExpiries } from '@herald/wire';
-import type { TlsKeeper } from '@herald/wire';
+import { Conditions, warnOnce, watchExpiries, type TlsKeeper } from '@herald/wire';
 import { systemClock } from '../base/clock.ts';
 
 /** Watches until the result is disposed of, or until a client that was never closed is collected. */

@@ -1,6 +1,5 @@
 /** Maps a gRPC status to a client error: `REJECTED` if a retry cannot help, and otherwise `UNREACHABLE`. */
-import { status } from '@grpc/grpc-js';
-import type { Metadata } from '@grpc/grpc-js';
+import { status, type Metadata } from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
 import {
   readableReason,

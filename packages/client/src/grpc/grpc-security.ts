@@ -1,7 +1,6 @@
 /** The client's security options: TLS for its channels, and the keys whose records it accepts. */
 import { InvalidValueError, takeObject } from '@herald/core';
-import { openCredentials, WireError } from '@herald/wire';
-import type { Credentials } from '@herald/wire';
+import { openCredentials, WireError, type Credentials } from '@herald/wire';
 import { invalid } from '../errors.ts';
 import type { SecurityOptions } from '../options/security-options.ts';
 

@@ -1,17 +1,21 @@
 /** The transport against real servers on loopback: what they answer, and how they fail. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { createServer } from 'node:net';
-import type { Server as NetServer, Socket } from 'node:net';
+import { createServer, type Server as NetServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
-import type { Address } from '@herald/core';
+import { parseAddress, parseClusterName, parseNodeId, type Address } from '@herald/core';
 import { eventually, listenOnLoopback, patienceMs, runProgram } from '@herald/testbed';
-import { addElectorService, channelOptions } from '@herald/wire';
-import type { LeaderAnswer, MemberInfo, NodeHandlers, WatchLeaderRequest } from '@herald/wire';
+import {
+  addElectorService,
+  channelOptions,
+  type LeaderAnswer,
+  type MemberInfo,
+  type NodeHandlers,
+  type WatchLeaderRequest,
+} from '@herald/wire';
 import { createClient, createOperator } from '../create-client.ts';
 import { HeraldClientError } from '../errors.ts';
 import { VirtualClock } from '../memory/virtual-clock.ts';

@@ -1,10 +1,16 @@
 /** Tests against real errors of grpc-js on loopback, because only their text proves that nothing was sent. */
 import assert from 'node:assert/strict';
-import { createServer } from 'node:net';
-import type { Server as TcpServer } from 'node:net';
+import { createServer, type Server as TcpServer } from 'node:net';
 import { test } from 'node:test';
-import { Client as GrpcClient, Metadata, Server, credentials, status } from '@grpc/grpc-js';
-import type { ServiceError, handleUnaryCall } from '@grpc/grpc-js';
+import {
+  Client as GrpcClient,
+  Metadata,
+  Server,
+  credentials,
+  status,
+  type ServiceError,
+  type handleUnaryCall,
+} from '@grpc/grpc-js';
 import { listenOnLoopback, patienceMs } from '@herald/testbed';
 import { encodeRecord, notLeaderStatus } from '@herald/wire';
 import { createClient } from '../create-client.ts';

@@ -1,6 +1,10 @@
 /** A channel that reaches one elector or none, although its address may be that of a balancer (K3). */
-import { connectivityState, InterceptingCall } from '@grpc/grpc-js';
-import type { ChannelInterface, Interceptor } from '@grpc/grpc-js';
+import {
+  connectivityState,
+  InterceptingCall,
+  type ChannelInterface,
+  type Interceptor,
+} from '@grpc/grpc-js';
 import { addresseeKey } from '@herald/wire';
 
 /** Names the elector in each request, because a balancer that understands HTTP/2 routes each one by itself. */

@@ -1,7 +1,6 @@
 /** The addresses that a seed's name stands for, which the client dials if the first one leads to a member that is cut off. */
 import type { ChannelOptions } from '@grpc/grpc-js';
-import { joinAddress, limits, splitAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { joinAddress, limits, splitAddress, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 import { countMachines, lookUpHost } from '@herald/wire/look-up-host';
 

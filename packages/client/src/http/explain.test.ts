@@ -1,7 +1,6 @@
 /** Each way in which `client.fetch` can fail before the headers, on real sockets. */
 import assert from 'node:assert/strict';
-import { createServer } from 'node:http';
-import type { RequestListener } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
 import { test } from 'node:test';
 import { listenOnLoopback, patienceMs } from '@herald/testbed';
 import { createTestTier } from '../memory/test-tier.ts';

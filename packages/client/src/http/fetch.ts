@@ -15,18 +15,26 @@ import { onAbort } from '../base/on-abort.ts';
 import { fieldsOf } from '../base/thrown.ts';
 import type { ClientParts, Followed } from '../work/followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
-import { NotLeaderError, readSocketFailure } from '../call/work-failure.ts';
-import type { Reader, Reading } from '../call/work-failure.ts';
+import {
+  NotLeaderError,
+  readSocketFailure,
+  type Reader,
+  type Reading,
+} from '../call/work-failure.ts';
 import type { OwnWork, OwnWorkContext, WorkContext } from '../work/work.ts';
 import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
-import { addLeader, addTo, explainRefusal, innermostMessage } from './explain.ts';
-import type { LastTries } from './explain.ts';
+import { addLeader, addTo, explainRefusal, innermostMessage, type LastTries } from './explain.ts';
 import { progressOf, sendOnceOptions } from './other-runtimes.ts';
 import { leaderBody } from './leader-body.ts';
 import { copyOf } from './response-copy.ts';
 import { ReplayBody } from './replay-body.ts';
-import { parseRequest, redirected, urlAt } from './request.ts';
-import type { LeaderFetch, LeaderRequest } from './request.ts';
+import {
+  parseRequest,
+  redirected,
+  urlAt,
+  type LeaderFetch,
+  type LeaderRequest,
+} from './request.ts';
 
 /** The limit of the Fetch Standard. */
 const redirectsMax = 20;

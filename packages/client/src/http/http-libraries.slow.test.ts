@@ -4,8 +4,7 @@ import type { RequestListener } from 'node:http';
 import { test } from 'node:test';
 import { HeraldClientError } from '../errors.ts';
 import { atSuccessor, closedPort, failOver, startServer } from '../test-support/http-leaders.ts';
-import { NotLeaderError } from '../call/work-failure.ts';
-import type { HttpResponseHead } from '../call/work-failure.ts';
+import { NotLeaderError, type HttpResponseHead } from '../call/work-failure.ts';
 
 /** Sends a POST, follows redirects, and reads the whole answer. */
 type Post = (url: string, signal: AbortSignal) => Promise<unknown>;

@@ -2,10 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
-import { parseNodeId } from '@herald/core';
-import type { LeaderClaim } from '@herald/core';
+import { test, type TestContext } from 'node:test';
+import { parseNodeId, type LeaderClaim } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import type { Client } from '../client.ts';
 import type { HeraldClientError } from '../errors.ts';

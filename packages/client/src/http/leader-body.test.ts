@@ -1,8 +1,7 @@
 /** Responses that end with their leadership. The sockets are real, and the client's time is virtual. */
 import assert from 'node:assert/strict';
 import type { ServerResponse } from 'node:http';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { eventually } from '@herald/testbed';
 import type { HeraldClientError } from '../errors.ts';
 import { claim, fixture } from '../test-support/fixture.ts';

@@ -6,8 +6,7 @@
  * was replaced, or that nobody has led for the client's time limit.
  */
 import type { Version } from '@herald/core';
-import { startPatientTimer } from '../base/clock.ts';
-import type { CancelTimer } from '../base/clock.ts';
+import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
 import { onAbort } from '../base/on-abort.ts';
 import { defaults } from '../base/tuning.ts';
 import { HeraldClientError } from '../errors.ts';

@@ -5,8 +5,7 @@ import { seededRandom } from '@herald/core';
 import type { Client } from '../client.ts';
 import { HeraldClientError } from '../errors.ts';
 import { createTestTier } from '../memory/test-tier.ts';
-import { refuse, serve } from '../test-support/http-service.ts';
-import type { HttpService } from '../test-support/http-service.ts';
+import { refuse, serve, type HttpService } from '../test-support/http-service.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
 
 const seed = Number(process.env['SEED'] ?? 1);

@@ -5,11 +5,9 @@ import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
 import { parseCall, parseBoolean } from '../options/client-options.ts';
 import { checked, invalid } from '../errors.ts';
 import type { ClientParts } from '../work/followed.ts';
-import { takeBody, takeBodyOf } from './body.ts';
-import type { Body } from './body.ts';
+import { takeBody, takeBodyOf, type Body } from './body.ts';
 import { fieldsOf } from '../base/thrown.ts';
-import type { FetchDispatcher } from '../options/http-options.ts';
-import { type HttpOptions, takeDispatcher } from '../options/http-options.ts';
+import { type HttpOptions, takeDispatcher, type FetchDispatcher } from '../options/http-options.ts';
 import { ReplayBody } from './replay-body.ts';
 
 export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {

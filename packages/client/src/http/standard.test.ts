@@ -5,8 +5,7 @@ import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { createTestTier } from '../memory/test-tier.ts';
-import { serve } from '../test-support/http-service.ts';
-import type { Handler } from '../test-support/http-service.ts';
+import { serve, type Handler } from '../test-support/http-service.ts';
 import { clientLimits } from '../base/tuning.ts';
 
 let seen: string[] = [];

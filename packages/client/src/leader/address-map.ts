@@ -1,6 +1,5 @@
 /** The option `addressMap`, for callers that have no route to the addresses that a cluster advertises. */
-import { refuse, takeAddress, takeList, takeObject, takeText } from '@herald/core';
-import type { Address } from '@herald/core';
+import { refuse, takeAddress, takeList, takeObject, takeText, type Address } from '@herald/core';
 import { checked } from '../errors.ts';
 
 /** From an advertised `host:port` to the one that is dialled. As a text: `FROM=TO,FROM=TO`. */

@@ -1,8 +1,7 @@
 /** P2 and P5 for any behaviour of the nodes: a client never returns an older record, and its calls never hang. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareVersions } from '@herald/core';
-import type { LeaderRecord, Version } from '@herald/core';
+import { compareVersions, type LeaderRecord, type Version } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { HeraldClientError } from '../errors.ts';
 import type { Observation } from './leader-cache.ts';

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseElectionName } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
-import { anyLeader, unmetRequirement, transitMs } from './leader-cache.ts';
-import type { Observation } from './leader-cache.ts';
+import { parseElectionName, type LeaderRecord } from '@herald/core';
+import { anyLeader, unmetRequirement, transitMs, type Observation } from './leader-cache.ts';
 import { claim, fixture, newCache, vacancy, version } from '../test-support/fixture.ts';
 
 function observation(renewal: number, ageMs: number, receivedAtMs: number): Observation {

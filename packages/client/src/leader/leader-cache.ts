@@ -6,13 +6,20 @@
  *
  * Rule P7.4: A client that has trusted keys accepts only records that one of them has signed.
  */
-import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
-import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';
+import {
+  ageMs,
+  isNewer,
+  isSameChange,
+  withJson,
+  type ElectionName,
+  type HeldRecord,
+  type NodeId,
+  type SealedRecord,
+  type Version,
+} from '@herald/core';
 import type { CarriedRecord, RecordCheck, RecordObjection } from '@herald/wire';
-import { setBackIn } from './record-refusal.ts';
-import type { RecordRefusal } from './record-refusal.ts';
-import { noSigns, withRecord } from './signs-of-life.ts';
-import type { SignsOfLife } from './signs-of-life.ts';
+import { setBackIn, type RecordRefusal } from './record-refusal.ts';
+import { noSigns, withRecord, type SignsOfLife } from './signs-of-life.ts';
 import type { Targets } from './targets.ts';
 
 /** Where a record came from. */

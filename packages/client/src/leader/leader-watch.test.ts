@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '@herald/core';
 import { createClientOver } from '../client.ts';
-import { sleep } from '../base/clock.ts';
-import type { Clock } from '../base/clock.ts';
+import { sleep, type Clock } from '../base/clock.ts';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
 import type { LeaderUpdate } from './results.ts';
 import {
@@ -13,8 +12,8 @@ import {
   fixture,
   revocable,
   vacancy,
+  type Fixture,
 } from '../test-support/fixture.ts';
-import type { Fixture } from '../test-support/fixture.ts';
 import type { Transport } from '../transport.ts';
 
 const seeds = ['a:1', 'b:1', 'c:1'];

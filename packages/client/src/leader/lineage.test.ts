@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GetLeaderOptions } from '../options/client-options.ts';
 import { HeraldClientError } from '../errors.ts';
-import { claim, fixture, version } from '../test-support/fixture.ts';
-import type { Fixture } from '../test-support/fixture.ts';
+import { claim, fixture, version, type Fixture } from '../test-support/fixture.ts';
 
 function elect(f: Fixture, lineage: number, epoch: number): void {
   const record = claim(epoch, { validityMs: 60_000 });

@@ -2,8 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LeaderRecord } from '@herald/core';
-import { claim, failureOf, fixture, vacancy, version } from '../test-support/fixture.ts';
-import type { Fixture } from '../test-support/fixture.ts';
+import {
+  claim,
+  failureOf,
+  fixture,
+  vacancy,
+  version,
+  type Fixture,
+} from '../test-support/fixture.ts';
 
 const setBack =
   /refuses the leader l\d+ at epoch .*etcd was wiped.*herald lineage raise --at-least/;

@@ -4,8 +4,7 @@ import { parseAddress } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
 import { MemoryNetwork } from '../memory/memory-network.ts';
 import { VirtualClock } from '../memory/virtual-clock.ts';
-import { claim, electorOf, failureOf, fixture } from '../test-support/fixture.ts';
-import type { Fixture } from '../test-support/fixture.ts';
+import { claim, electorOf, failureOf, fixture, type Fixture } from '../test-support/fixture.ts';
 import { Targets, parseAllowTargets } from './targets.ts';
 
 const address = parseAddress;

@@ -1,19 +1,24 @@
 /** P7 in the client: a record without a trusted signature is ignored, however it arrives. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseClusterName } from '@herald/core';
-import type { LeaderRecord, SealedRecord } from '@herald/core';
+import { parseClusterName, type LeaderRecord, type SealedRecord } from '@herald/core';
 import {
   createRecordSigner,
   createTrustSet,
   decodeRecord,
   encodeRecord,
   generateKeyPair,
+  type TrustSet,
 } from '@herald/wire';
-import type { TrustSet } from '@herald/wire';
 import { createOperatorOver } from '../operator.ts';
-import { claim, electorOf, failureOf, fixture, vacancy } from '../test-support/fixture.ts';
-import type { Fixture } from '../test-support/fixture.ts';
+import {
+  claim,
+  electorOf,
+  failureOf,
+  fixture,
+  vacancy,
+  type Fixture,
+} from '../test-support/fixture.ts';
 
 const cluster = parseClusterName('client-tests');
 const [ours, others] = [generateKeyPair(), generateKeyPair()];

@@ -2,28 +2,29 @@
  * In-memory nodes and electors, for tests of the client and of programs that use it. The test sets the records, the
  * latency and the failures of each. Answers are built as a real node builds them.
  */
-import { changeOf, isBehind, parseAddress } from '@herald/core';
-import type {
-  Address,
-  ClusterName,
-  ElectionName,
-  HeldRecord,
-  LeaderRecord,
-  NodeId,
-  SealedRecord,
-  Version,
+import {
+  changeOf,
+  isBehind,
+  parseAddress,
+  type Address,
+  type ClusterName,
+  type ElectionName,
+  type HeldRecord,
+  type LeaderRecord,
+  type NodeId,
+  type SealedRecord,
+  type Version,
 } from '@herald/core';
-import { answerFieldsOf } from '@herald/wire';
-import type {
-  ConfirmResponse,
-  ConvergenceAnswer,
-  LeaderAnswer,
-  MemberInfo,
-  MemberList,
-  MemberStanding,
+import {
+  answerFieldsOf,
+  type ConfirmResponse,
+  type ConvergenceAnswer,
+  type LeaderAnswer,
+  type MemberInfo,
+  type MemberList,
+  type MemberStanding,
 } from '@herald/wire';
-import { sleep } from '../base/clock.ts';
-import type { Clock } from '../base/clock.ts';
+import { sleep, type Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
 import type { Transport, TransportCall } from '../transport.ts';

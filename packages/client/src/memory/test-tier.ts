@@ -11,13 +11,14 @@ import {
   takeNumber,
   takeText,
   takeTexts,
+  type Address,
+  type ElectionName,
+  type LeaderRecord,
+  type Version,
 } from '@herald/core';
-import type { Address, ElectionName, LeaderRecord, Version } from '@herald/core';
 import { optionCheck } from '@herald/wire';
-import { createClientOver } from '../client.ts';
-import type { Client, ClientOverOptions } from '../client.ts';
-import { systemClock } from '../base/clock.ts';
-import type { Clock } from '../base/clock.ts';
+import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
+import { systemClock, type Clock } from '../base/clock.ts';
 import { MemoryNetwork } from './memory-network.ts';
 
 export interface TestTierOptions {

@@ -11,21 +11,22 @@ import {
   takeObject,
   takeSignal,
   takeBoolean,
+  type Address,
+  type ElectionName,
+  type Random,
+  type TokenLike,
+  type WholeNumber,
 } from '@herald/core';
-import type { Address, ElectionName, Random, TokenLike, WholeNumber } from '@herald/core';
 import type { AddressMap } from '../leader/address-map.ts';
 import type { Requirement } from '../leader/leader-cache.ts';
 import type { Clock } from '../base/clock.ts';
-import { checked, invalid } from '../errors.ts';
-import type { OptionNames } from '../errors.ts';
-import type { HeraldClientError } from '../errors.ts';
+import { checked, invalid, type OptionNames, type HeraldClientError } from '../errors.ts';
 import type { SecurityOptions } from './security-options.ts';
 import type { ClientHooks } from '../hooks.ts';
 import type { HttpOptions } from './http-options.ts';
 import type { AllowTargets } from '../leader/targets.ts';
 import type { Transport } from '../transport.ts';
-import { clientLimits, defaults } from '../base/tuning.ts';
-import type { Delays } from '../base/tuning.ts';
+import { clientLimits, defaults, type Delays } from '../base/tuning.ts';
 import type { FailureReader } from '../call/work-failure.ts';
 
 export interface ClientOptions extends SecurityOptions {

@@ -1,10 +1,16 @@
 /** Test records, and a client on an in-memory network with a virtual clock. */
-import { parseAddress, parseElectionName, parseNodeId, seededRandom } from '@herald/core';
-import type { LeaderClaim, Vacancy, Version } from '@herald/core';
+import {
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  seededRandom,
+  type LeaderClaim,
+  type Vacancy,
+  type Version,
+} from '@herald/core';
 import type { RecordCheck } from '@herald/wire';
 import { LeaderCache } from '../leader/leader-cache.ts';
-import { createClientOver } from '../client.ts';
-import type { Client, ClientOverOptions } from '../client.ts';
+import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
 import { HeraldClientError } from '../errors.ts';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
 import { ClientCounters } from '../discovery/parts.ts';

@@ -1,12 +1,8 @@
 /** A fleet in memory with one watching client, whose connections are counted as a gRPC transport would make them. */
-import { parseElectionName, seededRandom } from '@herald/core';
-import type { Address, ElectionName } from '@herald/core';
-import { createClientOver } from '../client.ts';
-import type { Client, ClientOverOptions } from '../client.ts';
-import { sleep } from '../base/clock.ts';
-import type { Clock } from '../base/clock.ts';
-import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
-import type { MemoryEndpoint } from '../memory/index.ts';
+import { parseElectionName, seededRandom, type Address, type ElectionName } from '@herald/core';
+import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
+import { sleep, type Clock } from '../base/clock.ts';
+import { MemoryNetwork, VirtualClock, type MemoryEndpoint } from '../memory/index.ts';
 import type { OwnTransport, TransportCall } from '../transport.ts';
 import { claim, vacancy } from './fixture.ts';
 

@@ -2,8 +2,7 @@
  * HTTP servers on loopback that act as the leaders of an in-memory cluster. Tests use them to check
  * how `withLeader` classifies real errors.
  */
-import { createServer } from 'node:http';
-import type { RequestListener } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
 import { listenOnLoopback, patienceMs, takeFreePorts } from '@herald/testbed';
 import { createTestTier } from '../memory/index.ts';
 import type { Work } from '../work/work.ts';

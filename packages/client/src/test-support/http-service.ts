@@ -1,6 +1,5 @@
 /** An HTTP server on loopback for tests of `client.fetch`. */
-import { createServer } from 'node:http';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { listenOnLoopback, portOf } from '@herald/testbed';
 
 export type Handler = (request: IncomingMessage, response: ServerResponse, body: Buffer) => void;

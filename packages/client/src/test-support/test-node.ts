@@ -1,10 +1,20 @@
 /** A node on loopback whose answers a test decides, for the tests of the gRPC transport. */
-import { Server, ServerCredentials } from '@grpc/grpc-js';
-import type { ServerOptions } from '@grpc/grpc-js';
-import { parseAddress, parseClusterName, parseNodeId, timestamp } from '@herald/core';
-import type { Address, LeaderRecord } from '@herald/core';
-import { addNodeService, channelOptions, encodeRecord } from '@herald/wire';
-import type { LeaderAnswer, NodeHandlers } from '@herald/wire';
+import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
+import {
+  parseAddress,
+  parseClusterName,
+  parseNodeId,
+  timestamp,
+  type Address,
+  type LeaderRecord,
+} from '@herald/core';
+import {
+  addNodeService,
+  channelOptions,
+  encodeRecord,
+  type LeaderAnswer,
+  type NodeHandlers,
+} from '@herald/wire';
 import { claim } from './fixture.ts';
 
 export const nodeId = parseNodeId('node-1');

@@ -2,29 +2,29 @@
  * For tests of stubs that follow the leader: a service with a method of each kind, its servers on loopback, and an
  * in-memory Herald client whose leader the test sets.
  */
-import { credentials, makeGenericClientConstructor, Metadata, Server } from '@grpc/grpc-js';
-import type {
-  Client as GrpcClient,
-  ClientDuplexStream,
-  ClientOptions as GrpcClientOptions,
-  ClientReadableStream,
-  ClientUnaryCall,
-  ClientWritableStream,
-  CallOptions,
-  sendUnaryData,
-  ServerDuplexStream,
-  ServerReadableStream,
-  ServerUnaryCall,
-  ServerWritableStream,
-  ServiceError,
+import {
+  credentials,
+  makeGenericClientConstructor,
+  Metadata,
+  Server,
+  type Client as GrpcClient,
+  type ClientDuplexStream,
+  type ClientOptions as GrpcClientOptions,
+  type ClientReadableStream,
+  type ClientUnaryCall,
+  type ClientWritableStream,
+  type CallOptions,
+  type sendUnaryData,
+  type ServerDuplexStream,
+  type ServerReadableStream,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  type ServiceError,
 } from '@grpc/grpc-js';
-import { parseAddress } from '@herald/core';
-import type { Address, LeaderClaim } from '@herald/core';
+import { parseAddress, type Address, type LeaderClaim } from '@herald/core';
 import { patienceMs } from '@herald/testbed';
-import { channelOptions, encodeRecord, notLeaderStatus } from '@herald/wire';
-import type { NotLeader } from '@herald/wire';
-import { createClientOver } from '../client.ts';
-import type { Client, ClientOverOptions } from '../client.ts';
+import { channelOptions, encodeRecord, notLeaderStatus, type NotLeader } from '@herald/wire';
+import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
 import { systemClock } from '../base/clock.ts';
 import { MemoryNetwork } from '../memory/index.ts';
 import { claim, election, electorOf, vacancy } from './fixture.ts';

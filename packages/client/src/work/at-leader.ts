@@ -5,20 +5,16 @@
  * a call never returns to an older leader.
  */
 import { isSameChange, withJson } from '@herald/core';
-import { unmetRequirement } from '../leader/leader-cache.ts';
-import type { KnownRecord } from '../leader/leader-cache.ts';
+import { unmetRequirement, type KnownRecord } from '../leader/leader-cache.ts';
 import type { PendingCall } from '../call/call.ts';
 import { sleep } from '../base/clock.ts';
-import { confirm } from './confirm.ts';
-import type { Confirmed } from './confirm.ts';
+import { confirm, type Confirmed } from './confirm.ts';
 import type { HeraldClientError } from '../errors.ts';
 import { failureOf } from '../call/failure.ts';
 import type { Followed } from './followed.ts';
 import { abort } from '../base/on-abort.ts';
-import { fromCache, leaderResult } from '../leader/results.ts';
-import type { LeaderResult } from '../leader/results.ts';
-import { retry, RetryPolicy } from '../call/retry-policy.ts';
-import type { TryEnd } from '../call/retry-policy.ts';
+import { fromCache, leaderResult, type LeaderResult } from '../leader/results.ts';
+import { retry, RetryPolicy, type TryEnd } from '../call/retry-policy.ts';
 
 /**
  * @param first The cached record, if it is fresh.

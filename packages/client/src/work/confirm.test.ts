@@ -10,8 +10,8 @@ import {
   revocable,
   vacancy,
   version,
+  type Fixture,
 } from '../test-support/fixture.ts';
-import type { Fixture } from '../test-support/fixture.ts';
 import { clientLimits } from '../base/tuning.ts';
 
 /** Node `a:1` and the elector of `epoch` hold its claim; the elector leads for `leadsForMs`. */

@@ -3,15 +3,17 @@
  * answers that it leads. If the elector does not lead and sends a newer record, the call follows
  * that record. In other cases the call asks again later.
  */
-import { isSameChange, parseAddress } from '@herald/core';
-import type { Address } from '@herald/core';
+import { isSameChange, parseAddress, type Address } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';
 import { unansweredListing } from '../base/attempts.ts';
 import { abort } from '../base/on-abort.ts';
-import { retry } from '../call/retry-policy.ts';
-import type { Retry } from '../call/retry-policy.ts';
-import { unmetRequirement, transitMs, untrustedDetails } from '../leader/leader-cache.ts';
-import type { KnownRecord } from '../leader/leader-cache.ts';
+import { retry, type Retry } from '../call/retry-policy.ts';
+import {
+  unmetRequirement,
+  transitMs,
+  untrustedDetails,
+  type KnownRecord,
+} from '../leader/leader-cache.ts';
 import { ask } from '../call/question.ts';
 import type { PendingCall } from '../call/call.ts';
 import { HeraldClientError } from '../errors.ts';

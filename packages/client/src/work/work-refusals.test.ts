@@ -1,8 +1,7 @@
 /** P5.3: which refusals prove that work did not run. Also covers errors from another realm or copy of a package. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect } from 'node:net';
-import type { LookupFunction } from 'node:net';
+import { connect, type LookupFunction } from 'node:net';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { HeraldClientError } from '../errors.ts';

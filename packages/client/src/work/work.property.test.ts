@@ -1,8 +1,7 @@
 /** P2 and P5 for work: whatever leaders and nodes answer, a call ends in time and never returns to an older leader. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareVersions, parseAddress } from '@herald/core';
-import type { LeaderRecord, Version } from '@herald/core';
+import { compareVersions, parseAddress, type LeaderRecord, type Version } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { HeraldClientError } from '../errors.ts';
 import { NotLeaderError } from '../call/work-failure.ts';

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseAddress } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
+import { parseAddress, type LeaderRecord } from '@herald/core';
 import type { ClientOverOptions } from '../client.ts';
 import { HeraldClientError } from '../errors.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
@@ -14,8 +13,8 @@ import {
   revocable,
   vacancy,
   version,
+  type Fixture,
 } from '../test-support/fixture.ts';
-import type { Fixture } from '../test-support/fixture.ts';
 import { clientLimits, defaults } from '../base/tuning.ts';
 import type { WorkContext } from './work.ts';
 

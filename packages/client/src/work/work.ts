@@ -8,14 +8,11 @@
  *    └───follow, or───┴──refused by this leader, or idempotent
  *        back off
  */
-import { messageOf, parseEpoch, tryRead, validForMs } from '@herald/core';
-import type { Address } from '@herald/core';
+import { messageOf, parseEpoch, tryRead, validForMs, type Address } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
-import { retry } from '../call/retry-policy.ts';
-import type { TryEnd } from '../call/retry-policy.ts';
+import { retry, type TryEnd } from '../call/retry-policy.ts';
 import type { KnownRecord } from '../leader/leader-cache.ts';
-import { unansweredListing } from '../base/attempts.ts';
-import type { AttemptOutcome } from '../base/attempts.ts';
+import { unansweredListing, type AttemptOutcome } from '../base/attempts.ts';
 import type { PendingCall } from '../call/call.ts';
 import { startPatientTimer } from '../base/clock.ts';
 import { checked, HeraldClientError } from '../errors.ts';
@@ -24,12 +21,10 @@ import type { Followed } from './followed.ts';
 import { areAllAt } from '../call/peers.ts';
 import { endOfLeadership, isSameLeadership, leaderlessMs } from '../leader/leadership.ts';
 import type { LeaderResult } from '../leader/results.ts';
-import { causesOf } from '../base/thrown.ts';
-import type { Fields } from '../base/thrown.ts';
+import { causesOf, type Fields } from '../base/thrown.ts';
 import { announcesHandOver } from '../call/time-limit.ts';
 import { defaults } from '../base/tuning.ts';
-import { patienceMs } from '../leader/signs-of-life.ts';
-import type { Replacement } from '../leader/signs-of-life.ts';
+import { patienceMs, type Replacement } from '../leader/signs-of-life.ts';
 import type { Reading, WorkFailure } from '../call/work-failure.ts';
 
 /** The second argument of the work. */

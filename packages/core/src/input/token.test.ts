@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
-import { parseToken } from './token.ts';
-import type { TokenLike } from './token.ts';
+import { parseToken, type TokenLike } from './token.ts';
 
 const epochMax = 2n ** 63n - 1n;
 

@@ -1,10 +1,17 @@
 /** P6.9: which renewals wait for the root of the tree, and for how long. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseElectionName } from '../model/ids.ts';
-import type { LinkId } from '../model/ids.ts';
-import { link1, link2, link3, ofKind, push, sealed, version } from '../test-support/fixtures.ts';
-import type { RecordParts } from '../test-support/fixtures.ts';
+import { parseElectionName, type LinkId } from '../model/ids.ts';
+import {
+  link1,
+  link2,
+  link3,
+  ofKind,
+  push,
+  sealed,
+  version,
+  type RecordParts,
+} from '../test-support/fixtures.ts';
 import { PlaneBench } from '../test-support/plane-bench.ts';
 
 const [up, below, beside] = [link1, link2, link3];

@@ -12,8 +12,7 @@ import type { Outbox } from '../state/outbox.ts';
 import { isSameChange } from '../model/version.ts';
 import type { LeaderPlane } from './leader-plane.ts';
 import type { Pilot } from './pilot.ts';
-import { recordStatus, validForMs } from '../model/record.ts';
-import type { HeldRecord, SealedRecord } from '../model/record.ts';
+import { recordStatus, validForMs, type HeldRecord, type SealedRecord } from '../model/record.ts';
 
 /**
  * Up to this many electors can renew their records without being gathered. Each sends all its

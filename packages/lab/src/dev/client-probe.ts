@@ -1,6 +1,5 @@
 /** A client that keeps asking for the leader while leaders change. */
-import { HeraldClientError } from '@herald/client';
-import type { Attempt, Client, LeaderResult } from '@herald/client';
+import { HeraldClientError, type Attempt, type Client, type LeaderResult } from '@herald/client';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Leaderships } from '../leaderships.ts';
 import type { LabReport } from './report.ts';

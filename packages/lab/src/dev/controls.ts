@@ -3,8 +3,7 @@
  * hundreds of nodes share a process, so they are killed and cut off together.
  */
 import { counted } from '@herald/core';
-import { TestbedError } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import { TestbedError, type Program } from '@herald/testbed';
 import type { Lab } from '../lab.ts';
 
 export const actionNames = [

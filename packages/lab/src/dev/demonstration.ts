@@ -9,12 +9,17 @@ import { monotonicNowMs } from '@herald/program/clock';
 import { TestbedError } from '@herald/testbed';
 import type { Change, Lab } from '../lab.ts';
 import { rounded } from '../statistics.ts';
-import { formatMs } from '../terminal.ts';
-import type { Terminal } from '../terminal.ts';
-import { askLeader, askWhile, judgeCalls } from './client-probe.ts';
-import type { ProbeCall } from './client-probe.ts';
-import { judge, reportChange, roundedOrNull } from './report.ts';
-import type { ChangeReport, PromiseCheck, LabReport, MassFailureReport } from './report.ts';
+import { formatMs, type Terminal } from '../terminal.ts';
+import { askLeader, askWhile, judgeCalls, type ProbeCall } from './client-probe.ts';
+import {
+  judge,
+  reportChange,
+  roundedOrNull,
+  type ChangeReport,
+  type PromiseCheck,
+  type LabReport,
+  type MassFailureReport,
+} from './report.ts';
 
 /** The time that an election may take on a busy machine, in addition to the lease. */
 const successorMarginMs = 20_000;

@@ -12,8 +12,8 @@ import {
   startHerald,
   startProgram,
   temporaryFolder,
+  type Program,
 } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
 
 const clone = fileURLToPath(new URL('../../../..', import.meta.url));
 const skip = process.platform === 'linux' ? false : 'finds processes through /proc';

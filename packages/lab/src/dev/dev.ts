@@ -11,11 +11,11 @@ import {
   ProcessError,
   text,
   wholeNumber,
+  type ParsedOptions,
+  type ProcessErrorCode,
 } from '@herald/program';
 import type { LogLevel } from '@herald/program/log';
-import type { ParsedOptions, ProcessErrorCode } from '@herald/program';
-import { npmLaunchers, TestbedError, whenAnyEnds } from '@herald/testbed';
-import type { TestbedErrorCode } from '@herald/testbed';
+import { npmLaunchers, TestbedError, whenAnyEnds, type TestbedErrorCode } from '@herald/testbed';
 import { whyNoReportIn, writeJsonFile } from '../json-file.ts';
 import { labDefaults, startLab } from '../lab.ts';
 import { formatMs, Terminal } from '../terminal.ts';

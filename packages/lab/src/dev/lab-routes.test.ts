@@ -4,15 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { request } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { request, type IncomingMessage } from 'node:http';
 import { after, before, describe, it } from 'node:test';
 import { createLogger } from '@herald/program/log';
-import { startOperationsServer } from '@herald/program/http';
-import type { OperationsServer } from '@herald/program/http';
+import { startOperationsServer, type OperationsServer } from '@herald/program/http';
 import { TestbedError } from '@herald/testbed';
-import { addLabRoutes, refuseOtherHosts } from './lab-routes.ts';
-import type { AskedControls } from './lab-routes.ts';
+import { addLabRoutes, refuseOtherHosts, type AskedControls } from './lab-routes.ts';
 
 const token = 'a-token-of-the-lab';
 const killing = { action: 'kill', target: 'elector-1' };

@@ -3,12 +3,16 @@
  * printed. Other websites are refused, even if their name resolves to this machine.
  */
 import { timingSafeEqual } from 'node:crypto';
-import { addApiRoute, invalidRequest, noParameters, sendProblem } from '@herald/program/http';
-import type { HttpRoutes } from '@herald/program/http';
+import {
+  addApiRoute,
+  invalidRequest,
+  noParameters,
+  sendProblem,
+  type HttpRoutes,
+} from '@herald/program/http';
 import { TestbedError } from '@herald/testbed';
 import { z } from 'zod';
-import { actionNames, conditions } from './controls.ts';
-import type { Controls } from './controls.ts';
+import { actionNames, conditions, type Controls } from './controls.ts';
 
 const tokenHeader = 'x-herald-token';
 /**

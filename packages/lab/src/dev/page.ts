@@ -10,8 +10,7 @@ import type { Logger } from '@herald/program/log';
 import type { MemberPlace } from '../lab.ts';
 import { labNames } from '../names.ts';
 import { readKeys } from '../security.ts';
-import { addLabRoutes, refuseOtherHosts } from './lab-routes.ts';
-import type { AskedControls } from './lab-routes.ts';
+import { addLabRoutes, refuseOtherHosts, type AskedControls } from './lab-routes.ts';
 
 export class LabPage {
   readonly #token = randomBytes(16).toString('base64url');

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judge } from './report.ts';
-import type { LabReport, Observed } from './report.ts';
+import { judge, type LabReport, type Observed } from './report.ts';
 
 const change = {
   cause: 'elected',

@@ -1,8 +1,6 @@
 /** Metrics of a member's certificate and keys, which show how far a rotation has come. */
-import { expiriesOf } from '@herald/wire';
-import type { Credentials, EtcdMaterial } from '@herald/wire';
-import { samplesOf } from './metrics.ts';
-import type { Metrics } from './metrics.ts';
+import { expiriesOf, type Credentials, type EtcdMaterial } from '@herald/wire';
+import { samplesOf, type Metrics } from './metrics.ts';
 
 /** @param etcdTls The certificates for etcd, if they are not those of `keys`. */
 export function exposeKeys(

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseElectionName, parseNodeId } from '@herald/core';
-import type { HeldRecord, LeaderRecord } from '@herald/core';
+import { parseElectionName, parseNodeId, type HeldRecord, type LeaderRecord } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { Registry } from 'prom-client';
 import { LeaderMeter } from './leader-metrics.ts';

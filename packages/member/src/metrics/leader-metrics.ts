@@ -1,6 +1,5 @@
 /** Metrics of the leaders that this member knows, and of the news from which it learnt of them. */
-import { ageMs, limits, validForMs } from '@herald/core';
-import type { ElectionName, HeldRecord } from '@herald/core';
+import { ageMs, limits, validForMs, type ElectionName, type HeldRecord } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 import type { Member } from '../member.ts';
 import { LeaderSilence } from './leader-silence.ts';

@@ -4,8 +4,7 @@
  */
 import type { Member } from '../member.ts';
 import type { MemberStats } from '../stats.ts';
-import { samplesOf } from './metrics.ts';
-import type { Metrics } from './metrics.ts';
+import { samplesOf, type Metrics } from './metrics.ts';
 
 /** The methods of a member that answer from its own state. A scrape never asks other members. */
 type MeasuredMember = Pick<Member, 'conditions' | 'isIsolated' | 'memberCounts' | 'stats'>;

@@ -1,6 +1,5 @@
 /** Records of the election `payments`, as a member holds them at the moment that they are issued. */
-import { parseElectionName, parseNodeId } from '@herald/core';
-import type { HeldRecord, LeaderRecord } from '@herald/core';
+import { parseElectionName, parseNodeId, type HeldRecord, type LeaderRecord } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 
 const election = parseElectionName('payments');

@@ -6,11 +6,18 @@ import {
   parseNodeId,
   protocolVersions,
   timestamp,
+  type PushFrame,
+  type Role,
+  type SealedRecord,
 } from '@herald/core';
-import type { PushFrame, Role, SealedRecord } from '@herald/core';
 import { eventually } from '@herald/testbed';
-import { channelOptions, GossipClient } from '@herald/wire';
-import type { ReceivedMessage, SentMessage, TlsKeeper } from '@herald/wire';
+import {
+  channelOptions,
+  GossipClient,
+  type ReceivedMessage,
+  type SentMessage,
+  type TlsKeeper,
+} from '@herald/wire';
 import { testCluster } from './members.ts';
 
 const now = (): number => timestamp(performance.now());

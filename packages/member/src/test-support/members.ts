@@ -1,8 +1,13 @@
 /** What tests of this package share: members on loopback, and records. */
-import { parseClusterName, parseElectionName, parseNodeId, splitAddress } from '@herald/core';
-import type { EngineTuning, LeaderRecord } from '@herald/core';
-import { createMember } from '../create-member.ts';
-import type { MemberOptions } from '../create-member.ts';
+import {
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  splitAddress,
+  type EngineTuning,
+  type LeaderRecord,
+} from '@herald/core';
+import { createMember, type MemberOptions } from '../create-member.ts';
 import type { Member } from '../member.ts';
 
 export const testCluster = parseClusterName('member-tests');

@@ -5,18 +5,23 @@
  * Rule P10.2: A connection without a valid certificate is closed before HTTP/2. No TLS session is resumed.
  */
 import type { TLSSocket } from 'node:tls';
-import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
-import type { ServerInterceptor } from '@grpc/grpc-js';
-import { plainPeer } from '@herald/core';
-import type { CertifiedIdentity } from '@herald/core';
+import {
+  ServerInterceptingCall,
+  ServerListenerBuilder,
+  status,
+  type ServerInterceptor,
+} from '@grpc/grpc-js';
+import { plainPeer, type CertifiedIdentity } from '@herald/core';
 import {
   accessRefusal,
   formatPeerIdentity,
   LogThrottle,
   memberFactsIn,
   readIdentity,
+  type IdentityReading,
+  type IdentityRefusal,
+  type TlsKeeper,
 } from '@herald/wire';
-import type { IdentityReading, IdentityRefusal, TlsKeeper } from '@herald/wire';
 import { MemberError } from '../errors.ts';
 import type { MemberLogger, MemberSettings } from '../options.ts';
 import { unchanged } from '../unchanged-call.ts';

@@ -1,13 +1,15 @@
 /** The order in which handshakes begin, over real sockets. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
-import { HandshakeQueue } from './handshake-queue.ts';
-import type { GiveUpReason, HandshakeQueueOptions } from './handshake-queue.ts';
+import {
+  HandshakeQueue,
+  type GiveUpReason,
+  type HandshakeQueueOptions,
+} from './handshake-queue.ts';
 
 /**
  * A connection whose handshake began: the bytes that it sent, and the function that ends its

@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { request } from 'node:http';
-import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
+import { request, type ClientRequest, type IncomingMessage, type ServerResponse } from 'node:http';
 import { describe, test } from 'node:test';
 import { eventually } from '@herald/testbed';
 import { createLogger } from '../log/logger.ts';
 import { startOperationsServer } from './operations-server.ts';
-import { EventStreams } from './event-stream.ts';
-import type { ServerEvent } from './event-stream.ts';
+import { EventStreams, type ServerEvent } from './event-stream.ts';
 
 const logger = createLogger({
   name: 'test',

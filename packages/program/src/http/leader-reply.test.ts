@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { formatVersion, limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderClaim, Version } from '@herald/core';
+import {
+  formatVersion,
+  limits,
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  type LeaderClaim,
+  type Version,
+} from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { toJson } from './json.ts';
 import {
@@ -10,8 +17,8 @@ import {
   leaderReplySchema,
   matchesTag,
   parseVersion,
+  type KnownLeader,
 } from './leader-reply.ts';
-import type { KnownLeader } from './leader-reply.ts';
 
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const revision = fc.oneof(

@@ -4,8 +4,13 @@
  *
  * Rule P9.2: Caches keep an answer no longer than it can be true.
  */
-import { formatVersion } from '@herald/core';
-import type { Leader, LeaderRecord, RecordStatus, Version } from '@herald/core';
+import {
+  formatVersion,
+  type Leader,
+  type LeaderRecord,
+  type RecordStatus,
+  type Version,
+} from '@herald/core';
 import { z } from 'zod';
 import { parsedBy } from '../option-schemas.ts';
 

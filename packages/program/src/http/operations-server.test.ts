@@ -6,8 +6,7 @@ import { Gauge, Registry } from 'prom-client';
 import { patienceMs } from '@herald/testbed';
 import { processLimits } from '../limits.ts';
 import { createLogger } from '../log/logger.ts';
-import { startOperationsServer } from './operations-server.ts';
-import type { OperationsServerOptions } from './operations-server.ts';
+import { startOperationsServer, type OperationsServerOptions } from './operations-server.ts';
 import { ProcessError } from '../process-error.ts';
 
 const logLines: string[] = [];

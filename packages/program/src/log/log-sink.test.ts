@@ -6,8 +6,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { temporaryFolder } from '@herald/testbed';
 import { processLimits } from '../limits.ts';
-import { openLogDestination } from './log-sink.ts';
-import type { LogDestination } from './log-sink.ts';
+import { openLogDestination, type LogDestination } from './log-sink.ts';
 
 /** The lines of a log after `use` wrote to it and it was flushed. */
 async function logged(use: (log: LogDestination) => void | Promise<void>): Promise<string[]> {

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { processLimits } from '../limits.ts';
-import { createLogger } from './logger.ts';
-import type { Logger, LogLevel } from './logger.ts';
+import { createLogger, type Logger, type LogLevel } from './logger.ts';
 
 type Line = Record<string, unknown>;
 

@@ -1,7 +1,6 @@
 /** Loggers of Herald's processes: NDJSON by pino, with levels as words and times in ISO 8601. */
 import { visibleJson } from '@herald/core';
-import { pino } from 'pino';
-import type { DestinationStream, Logger } from 'pino';
+import { pino, type DestinationStream, type Logger } from 'pino';
 import { openLogDestination } from './log-sink.ts';
 import type { logLevels } from './log-levels.ts';
 import { loggableFields } from './loggable.ts';

@@ -1,15 +1,12 @@
 /** The log of a service: its options and its destination. Commands that answer a question do not load this module. */
 import { setGrpcLogger } from '@herald/wire';
 import type { Logger } from 'pino';
-import { defineOptions } from '../command.ts';
-import type { Command } from '../command.ts';
+import { defineOptions, type Command } from '../command.ts';
 import { logLevels } from './log-levels.ts';
 import type { LogDestination } from './log-sink.ts';
-import { createLogger } from './logger.ts';
-import type { LogLevel } from './logger.ts';
+import { createLogger, type LogLevel } from './logger.ts';
 import { oneOf } from '../option-schemas.ts';
-import { isReadable, logFormats, readableLog } from './readable-log.ts';
-import type { LogFormat } from './readable-log.ts';
+import { isReadable, logFormats, readableLog, type LogFormat } from './readable-log.ts';
 
 /** Adds the options that every service has. */
 export function withLogOptions(command: Command): Command {

@@ -1,9 +1,7 @@
 /** Runs programs within the process of a test. This is enough unless the test is about signals or exits. */
-import { Output } from '@herald/testbed';
-import type { EndedProgram, ProgramExit } from '@herald/testbed';
+import { Output, type EndedProgram, type ProgramExit } from '@herald/testbed';
 import type { Command, Environment } from '../command.ts';
-import { runCommandLine } from '../run-program.ts';
-import type { ProgramDefinition } from '../run-program.ts';
+import { runCommandLine, type ProgramDefinition } from '../run-program.ts';
 
 /** A program that runs inside this process, with the same interface as the testbed's programs. */
 export class ProgramHere extends Output implements AsyncDisposable {

@@ -2,8 +2,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { memberState, parseAddress, parseNodeId } from '@herald/core';
-import type { Contact, Effect, MemberView, NodeId } from '@herald/core';
+import {
+  memberState,
+  parseAddress,
+  parseNodeId,
+  type Contact,
+  type Effect,
+  type MemberView,
+  type NodeId,
+} from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import { fc } from '@herald/testbed/properties';
 

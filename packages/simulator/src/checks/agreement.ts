@@ -6,8 +6,13 @@
  * A running member must be listed as reachable, in its current generation. A member that died or
  * left must not be listed as reachable. Every member is assumed to be right about itself.
  */
-import { compareRecords } from '@herald/core';
-import type { Effect, Input, MemberView, NodeId } from '@herald/core';
+import {
+  compareRecords,
+  type Effect,
+  type Input,
+  type MemberView,
+  type NodeId,
+} from '@herald/core';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';

@@ -2,8 +2,7 @@
  * Checks that a member's data stays within its limits. Links are checked whenever one comes up, and
  * tables only occasionally, because counting their entries is costly.
  */
-import { defaultTuning, limits } from '@herald/core';
-import type { Effect, EngineTuning, Input } from '@herald/core';
+import { defaultTuning, limits, type Effect, type EngineTuning, type Input } from '@herald/core';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';

@@ -5,8 +5,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { memberState, parseNodeId } from '@herald/core';
-import type { HeldRecord, MemberState, MembersFrame } from '@herald/core';
+import {
+  memberState,
+  parseNodeId,
+  type HeldRecord,
+  type MemberState,
+  type MembersFrame,
+} from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 
 import { lies, spreadLie } from '../lies.ts';
@@ -14,8 +19,7 @@ import { TestStage } from '../test-support/test-stage.ts';
 import type { SimulatedMember } from '../observer.ts';
 import { simulatedRecord } from '../records.ts';
 import { BoundsCheck } from './bounds-check.ts';
-import { BrokenPromise } from './broken-promise.ts';
-import type { PromiseCode } from './broken-promise.ts';
+import { BrokenPromise, type PromiseCode } from './broken-promise.ts';
 import { HeldRecordsCheck } from './held-records-check.ts';
 import { MemberStatesCheck } from './member-states-check.ts';
 

@@ -3,8 +3,15 @@
  * record has exactly the bytes that an elector signed, and no record's age is understated (P4),
  * even after pauses and stalls.
  */
-import { ageMs, defaultTuning, isNewer } from '@herald/core';
-import type { Effect, HeldRecord, Input, Version } from '@herald/core';
+import {
+  ageMs,
+  defaultTuning,
+  isNewer,
+  type Effect,
+  type HeldRecord,
+  type Input,
+  type Version,
+} from '@herald/core';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { simulatedElection } from '../records.ts';
 import type { SimulatedEtcd } from '../simulated-etcd.ts';

@@ -3,16 +3,16 @@
  * member (P2), even after forgetting that member. It never forwards a state that the owner did not
  * announce. It refutes every suspicion of itself.
  */
-import { compareRecords } from '@herald/core';
-import type {
-  Effect,
-  Frame,
-  Input,
-  LinkId,
-  MemberRecord,
-  MemberState,
-  MembersFrame,
-  NodeId,
+import {
+  compareRecords,
+  type Effect,
+  type Frame,
+  type Input,
+  type LinkId,
+  type MemberRecord,
+  type MemberState,
+  type MembersFrame,
+  type NodeId,
 } from '@herald/core';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import type { Simulation } from '../simulation.ts';

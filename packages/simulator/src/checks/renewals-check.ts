@@ -3,8 +3,15 @@
  * for the last lease period (P3). Members that were paused or had a backlog do not count as part of
  * such a path.
  */
-import { isSameChange } from '@herald/core';
-import type { Effect, ElectionName, HeldRecord, Input, LinkId, Version } from '@herald/core';
+import {
+  isSameChange,
+  type Effect,
+  type ElectionName,
+  type HeldRecord,
+  type Input,
+  type LinkId,
+  type Version,
+} from '@herald/core';
 import type { StreamEnd } from '../network.ts';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { simulatedLeaseMs } from '../records.ts';

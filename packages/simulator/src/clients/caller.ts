@@ -1,12 +1,16 @@
 /** The program that uses the client for one election. It calls all the time, and checks P2 and P5 on what it gets. */
-import { isNewer, messageOf } from '@herald/core';
-import type { Version } from '@herald/core';
-import { defaults, HeraldClientError, NotLeaderError } from '@herald/client';
-import type { Election as Followed, LeaderResult, WorkContext } from '@herald/client';
+import { isNewer, messageOf, type Version } from '@herald/core';
+import {
+  defaults,
+  HeraldClientError,
+  NotLeaderError,
+  type Election as Followed,
+  type LeaderResult,
+  type WorkContext,
+} from '@herald/client';
 import { BrokenPromise } from '../checks/broken-promise.ts';
 import type { Cluster } from './cluster.ts';
-import { handOverRetryMs } from './member.ts';
-import type { Election } from './member.ts';
+import { handOverRetryMs, type Election } from './member.ts';
 
 export interface Call {
   readonly what: 'getLeader' | 'read' | 'write';

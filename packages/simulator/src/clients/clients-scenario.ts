@@ -5,20 +5,15 @@
  * The members are models, but their records are real. The channels follow grpc-js, with its back-off and its pings.
  * TCP's retransmissions and pauses of the client's own process are left out.
  */
-import { seededRandom } from '@herald/core';
-import type { Random } from '@herald/core';
-import { createClientOver } from '@herald/client';
-import type { Client, Clock } from '@herald/client';
+import { seededRandom, type Random } from '@herald/core';
+import { createClientOver, type Client, type Clock } from '@herald/client';
 import { BrokenPromise } from '../checks/broken-promise.ts';
 import type { GuestRun, GuestScenario } from '../guest-scenario.ts';
 import { simulatedTrust } from '../signing.ts';
 import { Caller } from './caller.ts';
-import { Cluster } from './cluster.ts';
-import type { Setting } from './cluster.ts';
-import { CostCheck } from './cost-check.ts';
-import type { Cost } from './cost-check.ts';
-import { episodes, pick } from './episodes.ts';
-import type { Stage } from './episodes.ts';
+import { Cluster, type Setting } from './cluster.ts';
+import { CostCheck, type Cost } from './cost-check.ts';
+import { episodes, pick, type Stage } from './episodes.ts';
 import { Network } from './network.ts';
 import { RecoveryCheck } from './recovery-check.ts';
 

@@ -1,11 +1,16 @@
 /** The members and elections around one client, and where each address leads. */
-import { parseAddress, parseElectionName, pickOne } from '@herald/core';
-import type { Address, Random, Role } from '@herald/core';
+import {
+  parseAddress,
+  parseElectionName,
+  pickOne,
+  type Address,
+  type Random,
+  type Role,
+} from '@herald/core';
 import { electorSigner } from '../signing.ts';
 import { VirtualTime } from '../virtual-time.ts';
 import { ElectionAmong } from './election.ts';
-import { Member } from './member.ts';
-import type { Election, Trouble } from './member.ts';
+import { Member, type Election, type Trouble } from './member.ts';
 
 export interface Setting {
   readonly electors: number;

@@ -1,15 +1,15 @@
 /** One election as etcd decides it: who leads, and every record that was issued. */
-import { isSameChange, parseNodeId } from '@herald/core';
-import type {
-  Address,
-  ElectionName,
-  LeaderRecord,
-  NodeId,
-  SealedRecord,
-  Version,
+import {
+  isSameChange,
+  parseNodeId,
+  type Address,
+  type ElectionName,
+  type LeaderRecord,
+  type NodeId,
+  type SealedRecord,
+  type Version,
 } from '@herald/core';
-import { encodeRecord } from '@herald/wire';
-import type { RecordSigner } from '@herald/wire';
+import { encodeRecord, type RecordSigner } from '@herald/wire';
 import { simulatedLeaseMs } from '../records.ts';
 import type { VirtualTime } from '../virtual-time.ts';
 

@@ -1,9 +1,25 @@
 /** A node or an elector as a client sees it: what it knows, what is wrong with it, and what it answers. */
-import { isBehind, parseAddress, parseNodeId, pickSome } from '@herald/core';
-import type { Address, HeldRecord, NodeId, Random, Role, Version } from '@herald/core';
+import {
+  isBehind,
+  parseAddress,
+  parseNodeId,
+  pickSome,
+  type Address,
+  type HeldRecord,
+  type NodeId,
+  type Random,
+  type Role,
+  type Version,
+} from '@herald/core';
 import type { MemberSample } from '@herald/client';
-import { answerFieldsOf, encodeRecord } from '@herald/wire';
-import type { ConfirmResponse, LeaderAnswer, MemberInfo, MemberList } from '@herald/wire';
+import {
+  answerFieldsOf,
+  encodeRecord,
+  type ConfirmResponse,
+  type LeaderAnswer,
+  type MemberInfo,
+  type MemberList,
+} from '@herald/wire';
 import { simulatedCluster, simulatedSigner } from '../signing.ts';
 import type { VirtualTime } from '../virtual-time.ts';
 import type { ElectionAmong } from './election.ts';

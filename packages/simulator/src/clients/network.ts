@@ -1,11 +1,8 @@
 /** The client's transport in virtual time. It carries requests over `Channel`s, and records what they cost. */
-import { isNewer } from '@herald/core';
-import type { Address, ElectionName, Version } from '@herald/core';
-import { HeraldClientError } from '@herald/client';
-import type { Transport, TransportCall } from '@herald/client';
+import { isNewer, type Address, type ElectionName, type Version } from '@herald/core';
+import { HeraldClientError, type Transport, type TransportCall } from '@herald/client';
 import type { LeaderAnswer } from '@herald/wire';
-import { Channel } from './channel.ts';
-import type { Request } from './channel.ts';
+import { Channel, type Request } from './channel.ts';
 import type { Cluster } from './cluster.ts';
 import type { Election, Member } from './member.ts';
 

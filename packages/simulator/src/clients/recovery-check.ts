@@ -2,13 +2,11 @@
  * P5.10, a client always recovers, and P4.4, it soon stops naming a leader that has stepped down. Each limit counts
  * from the moment at which its condition began, and again from each change of the cluster.
  */
-import { isSameChange } from '@herald/core';
-import type { Address } from '@herald/core';
+import { isSameChange, type Address } from '@herald/core';
 import type { HeraldClientError } from '@herald/client';
 import { BrokenPromise } from '../checks/broken-promise.ts';
 import { simulatedLeaseMs } from '../records.ts';
-import { describe } from './caller.ts';
-import type { Call, Caller } from './caller.ts';
+import { describe, type Call, type Caller } from './caller.ts';
 import { keepaliveMs } from './channel.ts';
 import type { Cluster } from './cluster.ts';
 import type { Member } from './member.ts';

@@ -1,8 +1,7 @@
 /**
  * Measures how a change of leader spreads: when each member applied it, and after how many hops.
  */
-import { isNewer, isSameChange } from '@herald/core';
-import type { Effect, Input, Version } from '@herald/core';
+import { isNewer, isSameChange, type Effect, type Input, type Version } from '@herald/core';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { simulatedElection } from '../records.ts';
 

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { parseAddress, parseNodeId } from '@herald/core';
-import type { Frame } from '@herald/core';
+import { parseAddress, parseNodeId, type Frame } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import { encodeFrame } from '@herald/wire';
 

@@ -2,8 +2,7 @@
  * Measures the cost of frames on the wire: their encoded bytes, plus the framing of gRPC and
  * HTTP/2. It has to be switched on, because encoding costs more than the simulation itself.
  */
-import { gossipService } from '@herald/wire';
-import type { SentMessage } from '@herald/wire';
+import { gossipService, type SentMessage } from '@herald/wire';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 
 /** gRPC's message prefix (1 + 4 bytes) and HTTP/2's DATA frame header (9). TCP/IP's own are not counted. */

@@ -5,10 +5,8 @@
  */
 import { counted, parseNodeId, pickOne } from '@herald/core';
 import { BrokenPromise } from '../checks/broken-promise.ts';
-import { FlatCostsCheck, expectFlat } from '../checks/flat-costs-check.ts';
-import type { Costs } from '../checks/flat-costs-check.ts';
-import { electors } from '../stage.ts';
-import type { Stage } from '../stage.ts';
+import { FlatCostsCheck, expectFlat, type Costs } from '../checks/flat-costs-check.ts';
+import { electors, type Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 import type { Scenario } from './scenario.ts';
 

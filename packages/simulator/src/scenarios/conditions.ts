@@ -1,9 +1,7 @@
 /** Scenarios in which members are mostly healthy, or only pause for a while. */
-import { counted, parseElectionName } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { counted, parseElectionName, type ElectionName } from '@herald/core';
 import type { Scenario } from './scenario.ts';
-import { electors, withinOneRoundMs } from '../stage.ts';
-import type { Stage } from '../stage.ts';
+import { electors, withinOneRoundMs, type Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 
 /**

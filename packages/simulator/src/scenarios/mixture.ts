@@ -1,16 +1,14 @@
 /**
  * The random scenario: conditions and faults are drawn from the seed, and several apply at once.
  */
-import type { Random } from '@herald/core';
-import { counted } from '@herald/core';
+import { counted, type Random } from '@herald/core';
 import { renewalsSkewMax } from '../checks/renewals-check.ts';
 import { corruptor } from '../corruption.ts';
 import { lan, wan } from '../latency.ts';
 import { home } from '../network.ts';
 import { away, sendAway } from './partitions.ts';
 import type { Scenario } from './scenario.ts';
-import { electors } from '../stage.ts';
-import type { Stage } from '../stage.ts';
+import { electors, type Stage } from '../stage.ts';
 import { duration, share } from '../wording.ts';
 
 const mixtureMs = 120_000;

@@ -1,8 +1,7 @@
 /** P14: a slow member is not treated as a dead one, and after any stall the fleet returns to its resting load. */
 import { counted } from '@herald/core';
 import { BrokenPromise } from '../checks/broken-promise.ts';
-import { Processors } from '../processors.ts';
-import type { Work } from '../processors.ts';
+import { Processors, type Work } from '../processors.ts';
 import type { Stage } from '../stage.ts';
 import { duration, share } from '../wording.ts';
 import { addServices } from './conditions.ts';

@@ -1,7 +1,6 @@
 /** Scenarios in which members are alive but cannot reach each other. */
 import { counted } from '@herald/core';
-import { home } from '../network.ts';
-import type { Side } from '../network.ts';
+import { home, type Side } from '../network.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from '../stage.ts';
 import { duration } from '../wording.ts';

@@ -1,8 +1,7 @@
 /** Requests to etcd over its HTTP gateway, which need nothing but Node. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { request as requestHttp } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { request as requestHttp, type IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { timeLimit } from '../time-limit.ts';

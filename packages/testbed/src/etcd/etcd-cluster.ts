@@ -1,7 +1,6 @@
 /** A running etcd: one that we started, one in a container, or an external one. */
 import { countConnections } from '../program/processes.ts';
-import { readKeys, readStatus, touchKey } from './ask-etcd.ts';
-import type { EtcdCredentials, EtcdKey } from './ask-etcd.ts';
+import { readKeys, readStatus, touchKey, type EtcdCredentials, type EtcdKey } from './ask-etcd.ts';
 import type { EtcdMember } from './etcd-member.ts';
 import type { EtcdSource } from './find-etcd.ts';
 

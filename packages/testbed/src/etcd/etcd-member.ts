@@ -1,11 +1,8 @@
 /** One member of an etcd, as a program. Its data and ports stay the same when it is stopped and started again. */
-import { eventually } from '../eventually.ts';
-import type { WaitLimits } from '../eventually.ts';
-import { startProgram } from '../program/program.ts';
-import type { Program } from '../program/program.ts';
+import { eventually, type WaitLimits } from '../eventually.ts';
+import { startProgram, type Program } from '../program/program.ts';
 import { TestbedError } from '../testbed-error.ts';
-import { isHealthy } from './ask-etcd.ts';
-import type { EtcdCredentials } from './ask-etcd.ts';
+import { isHealthy, type EtcdCredentials } from './ask-etcd.ts';
 
 /** Log lines that are kept for the error message if the member fails to start. */
 const keptLinesMax = 100;

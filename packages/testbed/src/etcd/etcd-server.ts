@@ -5,20 +5,16 @@
 import { randomUUID } from 'node:crypto';
 import { cp, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { eventually } from '../eventually.ts';
-import type { WaitLimits } from '../eventually.ts';
+import { eventually, type WaitLimits } from '../eventually.ts';
 import { takeFreePorts } from '../network/free-ports.ts';
 import { countConnectionsFrom } from '../program/processes.ts';
 import { temporaryFolder } from '../program/temporary-folder.ts';
 import { TestbedError } from '../testbed-error.ts';
-import { ask } from './ask-etcd.ts';
-import type { EtcdCredentials, EtcdUser, TlsFiles } from './ask-etcd.ts';
-import { EtcdCluster } from './etcd-cluster.ts';
-import type { EtcdParts } from './etcd-cluster.ts';
+import { ask, type EtcdCredentials, type EtcdUser, type TlsFiles } from './ask-etcd.ts';
+import { EtcdCluster, type EtcdParts } from './etcd-cluster.ts';
 import { EtcdMember } from './etcd-member.ts';
 import { etcdEnvironment, runEtcdTool } from './etcdctl.ts';
-import { findEtcd } from './find-etcd.ts';
-import type { EtcdSource } from './find-etcd.ts';
+import { findEtcd, type EtcdSource } from './find-etcd.ts';
 
 const loopback = '127.0.0.1';
 /** Another process may take a free port before etcd starts. */

@@ -7,8 +7,14 @@ import { delimiter, dirname, join } from 'node:path';
 import { run } from '../program/run.ts';
 import { TestbedError } from '../testbed-error.ts';
 import { readKeys, readStatus } from './ask-etcd.ts';
-import { downloadPackages, downloadRelease, downloadTimeoutMs, release } from './download-etcd.ts';
-import type { Download, DownloadOptions } from './download-etcd.ts';
+import {
+  downloadPackages,
+  downloadRelease,
+  downloadTimeoutMs,
+  release,
+  type Download,
+  type DownloadOptions,
+} from './download-etcd.ts';
 import { cacheFolder, fillCache } from './etcd-cache.ts';
 
 const defaultImage = `gcr.io/etcd-development/etcd:${release}`;

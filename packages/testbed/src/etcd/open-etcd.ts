@@ -13,10 +13,8 @@ import { TestbedError } from '../testbed-error.ts';
 import { readStatus } from './ask-etcd.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
 import { untilServing } from './etcd-member.ts';
-import { listenFlags, startEtcd } from './etcd-server.ts';
-import type { StartEtcdOptions } from './etcd-server.ts';
-import { findEtcd } from './find-etcd.ts';
-import type { EtcdSource } from './find-etcd.ts';
+import { listenFlags, startEtcd, type StartEtcdOptions } from './etcd-server.ts';
+import { findEtcd, type EtcdSource } from './find-etcd.ts';
 
 export interface OpenEtcdOptions extends Pick<StartEtcdOptions, 'env' | 'log' | 'port' | 'signal'> {
   /** Default: what `findEtcd` finds. */

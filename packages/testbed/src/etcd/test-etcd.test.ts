@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, it } from 'node:test';
-import type { TestContext } from 'node:test';
+import { describe, it, type TestContext } from 'node:test';
 import { eventually } from '../eventually.ts';
-import { startProgram } from '../program/program.ts';
-import type { Program } from '../program/program.ts';
+import { startProgram, type Program } from '../program/program.ts';
 import { run } from '../program/run.ts';
 import { signalGroup } from '../program/signal-group.ts';
 import { temporaryFolder } from '../program/temporary-folder.ts';

@@ -2,8 +2,12 @@
 import { cp, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Machine } from '../network/machine.ts';
-import { startProgram } from '../program/program.ts';
-import type { EndedProgram, Program, ProgramOptions } from '../program/program.ts';
+import {
+  startProgram,
+  type EndedProgram,
+  type Program,
+  type ProgramOptions,
+} from '../program/program.ts';
 import { run } from '../program/run.ts';
 
 export interface HostParts {

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { ownNetwork } from '../network/own-network.ts';
-import { openHosts } from './hosts.ts';
-import type { Host } from './hosts.ts';
+import { openHosts, type Host } from './hosts.ts';
 
 const network = ownNetwork();
 const hosts = await openHosts(network);

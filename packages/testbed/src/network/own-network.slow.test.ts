@@ -1,13 +1,10 @@
 /** Checks the properties of the test network that Herald's tests rely on. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { startProgram } from '../program/program.ts';
-import type { Program } from '../program/program.ts';
-import { ip } from './machine.ts';
-import type { Machine } from './machine.ts';
+import { startProgram, type Program } from '../program/program.ts';
+import { ip, type Machine } from './machine.ts';
 import { ownNetwork } from './own-network.ts';
 import { portOf } from './listen.ts';
 

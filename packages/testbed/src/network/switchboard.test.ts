@@ -3,8 +3,7 @@
  * told to.
  */
 import assert from 'node:assert/strict';
-import { connect, createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { eventually } from '../eventually.ts';
 import { Switchboard } from './switchboard.ts';

@@ -6,10 +6,8 @@
  * It has one limitation: a dial to a dead process ends in a reset instead of a refusal.
  */
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
-import { ProxiedConnection } from './proxied-connection.ts';
-import type { NetworkCondition } from './proxied-connection.ts';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+import { ProxiedConnection, type NetworkCondition } from './proxied-connection.ts';
 import { portOf } from './listen.ts';
 
 /** The host on which the switchboard listens, and the default host of the processes. */

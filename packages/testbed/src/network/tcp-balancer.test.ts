@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { patienceMs } from '../eventually.ts';
 import { takeFreePorts } from './free-ports.ts';
-import { TcpBalancer } from './tcp-balancer.ts';
-import type { TcpPlace } from './tcp-balancer.ts';
+import { TcpBalancer, type TcpPlace } from './tcp-balancer.ts';
 import { portOf } from './listen.ts';
 
 const host = '127.0.0.1';

@@ -1,7 +1,6 @@
 /** One address in front of changing targets, like HAProxy in TCP mode. It runs in this process. */
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 
 export interface TcpPlace {
   readonly host: string;

@@ -1,8 +1,7 @@
 /** Checks the faults of the proxy that other tests rely on. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { eventually } from '../eventually.ts';
 import { TcpProxy } from './tcp-proxy.ts';

@@ -3,10 +3,8 @@
  * only chooses the target of a connection. `proxied-connection.ts` applies the faults.
  */
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
-import { ProxiedConnection } from './proxied-connection.ts';
-import type { NetworkCondition } from './proxied-connection.ts';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+import { ProxiedConnection, type NetworkCondition } from './proxied-connection.ts';
 import { portOf } from './listen.ts';
 
 const host = '127.0.0.1';

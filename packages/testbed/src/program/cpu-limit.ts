@@ -1,7 +1,6 @@
 /** Limits a program to a share of one core, as in a small container. */
 import { TestbedError } from '../testbed-error.ts';
-import { confine } from './cgroup.ts';
-import type { CpuQuota } from './cgroup.ts';
+import { confine, type CpuQuota } from './cgroup.ts';
 import type { Program } from './program.ts';
 
 /** The default CPU period of Linux, and therefore of Docker and Kubernetes. */

@@ -8,10 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { eventually } from '../eventually.ts';
-import { Program } from './program.ts';
-import type { EndedProgram, ProgramOptions } from './program.ts';
-import { watchOver } from './watchdog.ts';
-import type { DutyHandle } from './watchdog.ts';
+import { Program, type EndedProgram, type ProgramOptions } from './program.ts';
+import { watchOver, type DutyHandle } from './watchdog.ts';
 
 /**
  * Extra environment variables. The test's own variables for Herald, etcd and Node are not passed

@@ -5,14 +5,12 @@
  * its pid with the watchdog before we send that line, so nothing is started if we die in between.
  * It has its own process group, so that Ctrl-C reaches only us, and we can stop it gracefully.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { patienceMs } from '../eventually.ts';
 import { TestbedError } from '../testbed-error.ts';
-import { Output } from './output.ts';
-import type { LogLine, ProgramExit, OutputName } from './output.ts';
+import { Output, type LogLine, type ProgramExit, type OutputName } from './output.ts';
 import { waitUntilStopped } from './processes.ts';
 import { signalGroup } from './signal-group.ts';
 import { watchOver } from './watchdog.ts';

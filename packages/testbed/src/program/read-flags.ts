@@ -1,6 +1,5 @@
 /** The command line of the repository's own tools. */
-import { parseArgs } from 'node:util';
-import type { ParseArgsConfig } from 'node:util';
+import { parseArgs, type ParseArgsConfig } from 'node:util';
 
 /**
  * Like `parseArgs`, but prints the usage and exits: with 0 for `--help`, and with 1 after a

@@ -1,5 +1,4 @@
-import { eventually } from '../eventually.ts';
-import type { WaitLimits } from '../eventually.ts';
+import { eventually, type WaitLimits } from '../eventually.ts';
 import type { EndedProgram } from './program.ts';
 
 /**

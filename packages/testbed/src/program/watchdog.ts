@@ -6,8 +6,7 @@
  * removes containers, folders and cgroups. Each line holds all duties, so a line that our death
  * cuts short changes nothing.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import type { Writable } from 'node:stream';
 
 export type Duty =

@@ -7,8 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { patienceMs } from '../eventually.ts';
 import { TestbedError } from '../testbed-error.ts';
 import { timeLimit } from '../time-limit.ts';
-import { Program } from './program.ts';
-import type { ProgramOptions } from './program.ts';
+import { Program, type ProgramOptions } from './program.ts';
 
 /** Output lines that are kept for the error message if the worker ends. */
 const keptLinesMax = 200;

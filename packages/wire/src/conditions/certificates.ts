@@ -7,8 +7,7 @@
 import { visibleText } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import type { CertificateExpiry } from '../node-messages.ts';
-import { expiriesOf } from '../tls/expiries.ts';
-import type { CertificatesInUse } from '../tls/expiries.ts';
+import { expiriesOf, type CertificatesInUse } from '../tls/expiries.ts';
 import type { Credentials } from '../tls/key-files.ts';
 import { wallClock } from '../tls/tls-material.ts';
 import type { Conditions } from './conditions.ts';

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { Conditions } from './conditions.ts';
 import { conditionKinds } from './table.ts';

@@ -8,8 +8,7 @@
 import type { ElectionName, Warn } from '@herald/core';
 import { LogThrottle } from '../log-throttle.ts';
 import type { Condition } from './messages.ts';
-import { conditionKinds } from './table.ts';
-import type { ConditionCode, ConditionKind } from './table.ts';
+import { conditionKinds, type ConditionCode, type ConditionKind } from './table.ts';
 
 /** An activity that is retried. It has one condition at a time, whose code depends on the last error. */
 export type Activity = 'campaigning' | 'checking health' | 'running a job';

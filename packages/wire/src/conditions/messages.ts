@@ -1,8 +1,7 @@
 /** A member's conditions on the wire (`node.proto`). */
 import { limits } from '@herald/core';
 import { cappedNumber, choice, detail, electionName } from '../fields.ts';
-import { converted, listOf, message } from '../schema.ts';
-import type { ValueOf } from '../schema.ts';
+import { converted, listOf, message, type ValueOf } from '../schema.ts';
 
 const knownSeverity = choice(['problem', 'warning', 'info']);
 /** A later build may add one. As a warning it neither fails a deployment nor passes for "All is well." */

@@ -2,11 +2,9 @@
 import assert from 'node:assert/strict';
 import { createPublicKey, verify } from 'node:crypto';
 import { describe, it } from 'node:test';
-import { parseElectionName, parseNodeId } from '@herald/core';
-import type { PushFrame, SealedRecord } from '@herald/core';
+import { parseElectionName, parseNodeId, type PushFrame, type SealedRecord } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
-import { decodeMessage, encodeMessage } from '../link-messages.ts';
-import type { PushesFrame } from '../link-messages.ts';
+import { decodeMessage, encodeMessage, type PushesFrame } from '../link-messages.ts';
 import { PushQueue } from '../push-queue.ts';
 import { decodeRecord, encodeRecord } from '../record-messages.ts';
 import { Batches } from './batches.ts';

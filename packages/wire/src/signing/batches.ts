@@ -7,8 +7,7 @@
  * for example, drop the batch's signature when they forward.
  */
 import type { ElectionName, SealedRecord } from '@herald/core';
-import { fitsOneMessage, pushBytesMax } from '../link-messages.ts';
-import type { PushesFrame } from '../link-messages.ts';
+import { fitsOneMessage, pushBytesMax, type PushesFrame } from '../link-messages.ts';
 import type { RecordSigner } from './record-signer.ts';
 import type { RecordCheck, SignedBatch } from './trust-set.ts';
 

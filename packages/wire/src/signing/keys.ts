@@ -3,8 +3,13 @@
  * start of the hash of its public key. It can be derived from either half of the pair, so keys need
  * no agreed names.
  */
-import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
-import type { KeyObject } from 'node:crypto';
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  type KeyObject,
+} from 'node:crypto';
 import { WireError } from '../errors.ts';
 import { missingIn, pemBlocks, privateKeysIn } from '../pem.ts';
 

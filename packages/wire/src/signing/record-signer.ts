@@ -1,10 +1,8 @@
 /** Signs the records that an elector issues, with the key that was set last. */
 import { sign } from 'node:crypto';
-import { parseClusterName, takeName } from '@herald/core';
-import type { ClusterName, SealedRecord } from '@herald/core';
+import { parseClusterName, takeName, type ClusterName, type SealedRecord } from '@herald/core';
 import { optionCheck } from '../option-check.ts';
-import { parseSigningKey } from './keys.ts';
-import type { SigningKey } from './keys.ts';
+import { parseSigningKey, type SigningKey } from './keys.ts';
 import { SignedContent } from './signed-content.ts';
 
 export interface RecordSignerOptions {

@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict';
 import { createPublicKey, verify } from 'node:crypto';
 import { describe, it } from 'node:test';
-import { parseClusterName } from '@herald/core';
-import type { SealedRecord } from '@herald/core';
+import { parseClusterName, type SealedRecord } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { WireError } from '../errors.ts';
 import { decodeRecord, encodeRecord } from '../record-messages.ts';
 import * as arbitrary from '../test-support/arbitraries.ts';
 import { generateKeyPair } from './keys.ts';
 import { createRecordSigner } from './record-signer.ts';
-import { createTrustSet } from './trust-set.ts';
-import type { TrustSet } from './trust-set.ts';
+import { createTrustSet, type TrustSet } from './trust-set.ts';
 
 const cluster = parseClusterName('signing-tests');
 const [mine, theirs] = [generateKeyPair(), generateKeyPair()];

@@ -6,10 +6,8 @@
  * Rule P7.5: Keys can be rotated at runtime, because several are trusted at once. When a key is removed, everything
  * that it signed is forgotten.
  */
-import { verify } from 'node:crypto';
-import type { KeyObject } from 'node:crypto';
-import { parseClusterName, takeName } from '@herald/core';
-import type { ClusterName, SealedRecord } from '@herald/core';
+import { verify, type KeyObject } from 'node:crypto';
+import { parseClusterName, takeName, type ClusterName, type SealedRecord } from '@herald/core';
 import { optionCheck } from '../option-check.ts';
 import { parseTrustedKeys } from './keys.ts';
 import { SignedContent } from './signed-content.ts';

@@ -1,7 +1,6 @@
 /** Asserts that a call throws a WireError with this code and field. */
 import assert from 'node:assert/strict';
-import { WireError } from '../errors.ts';
-import type { WireErrorCode } from '../errors.ts';
+import { WireError, type WireErrorCode } from '../errors.ts';
 
 export function expectWireError(
   act: () => unknown,

@@ -7,8 +7,12 @@
 import type { ClusterName } from '@herald/core';
 import { discoveryPath } from '../discovery.ts';
 import { electorService, gossipService, nodeService } from '../services.ts';
-import { peerRoles, identityRefusalOf } from './peer-identity.ts';
-import type { IdentityReading, PeerRole } from './peer-identity.ts';
+import {
+  peerRoles,
+  identityRefusalOf,
+  type IdentityReading,
+  type PeerRole,
+} from './peer-identity.ts';
 
 const members = ['elector', 'node'] as const satisfies readonly PeerRole[];
 const operators = ['operator'] as const satisfies readonly PeerRole[];

@@ -6,8 +6,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import type { CertificateExpiry } from '../node-messages.ts';
-import { certificatesIn, oneLine, wallClock } from './tls-material.ts';
-import type { EtcdMaterial } from './tls-material.ts';
+import { certificatesIn, oneLine, wallClock, type EtcdMaterial } from './tls-material.ts';
 
 /**
  * Material that has passed `checkTlsMaterial` and `checkEtcdMaterial`, so the process's own

@@ -7,16 +7,13 @@
 import { WireError } from '../errors.ts';
 import { parseSigningKey, parseTrustedKeys, trustedKeysMax } from '../signing/keys.ts';
 import { RecordSigner } from '../signing/record-signer.ts';
-import { TrustSet } from '../signing/trust-set.ts';
-import type { RecordCheck } from '../signing/trust-set.ts';
+import { TrustSet, type RecordCheck } from '../signing/trust-set.ts';
 import { warnOnce } from '../warn-once.ts';
-import { FileSet } from './file-set.ts';
-import type { FileReport, FileTexts } from './file-set.ts';
+import { FileSet, type FileReport, type FileTexts } from './file-set.ts';
 import type { PartyPaths } from './key-folder.ts';
 import { onlyLine } from './text-file.ts';
 import { TlsKeeper } from './tls-keeper.ts';
-import { checkEtcdMaterial } from './tls-material.ts';
-import type { EtcdMaterial } from './tls-material.ts';
+import { checkEtcdMaterial, type EtcdMaterial } from './tls-material.ts';
 
 /** Credentials for etcd, and the CA that must have signed etcd's certificate. */
 export interface EtcdSecrets extends EtcdMaterial {

@@ -15,8 +15,8 @@ import {
   peerRoles,
   readIdentity,
   memberFactsIn,
+  type PeerIdentity,
 } from './peer-identity.ts';
-import type { PeerIdentity } from './peer-identity.ts';
 import { tlsFailureOf } from './tls-failure.ts';
 
 const name = fc.stringMatching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,40}$/);

@@ -5,8 +5,14 @@
  * Rule P10.1: A certificate has exactly one URI `herald://CLUSTER/ROLE[/NAME]` among its alternative names, or it is
  * refused. Without a name, it serves any member with that role, so a thief can impersonate all of them.
  */
-import { InvalidValueError, parseClusterName, parseNodeId } from '@herald/core';
-import type { ClusterName, NodeId, CertifiedIdentity } from '@herald/core';
+import {
+  InvalidValueError,
+  parseClusterName,
+  parseNodeId,
+  type ClusterName,
+  type NodeId,
+  type CertifiedIdentity,
+} from '@herald/core';
 
 /**
  * The roles that a certificate can have. Electors and nodes are members, and the others only make

@@ -2,8 +2,7 @@
  * Reads the key, certificate and password files that users provide, in the various encodings that
  * Windows and other tools save.
  */
-import { readFileSync, statSync } from 'node:fs';
-import type { Stats } from 'node:fs';
+import { readFileSync, statSync, type Stats } from 'node:fs';
 import { messageOf } from '@herald/core';
 import { WireError } from '../errors.ts';
 import { textIn } from '../pem.ts';

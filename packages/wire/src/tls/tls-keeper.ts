@@ -8,10 +8,20 @@ import { constants } from 'node:crypto';
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import { WireError } from '../errors.ts';
-import { formatPeerIdentity, readIdentity, identityRefusalOf } from './peer-identity.ts';
-import type { PeerIdentity, PeerRole } from './peer-identity.ts';
-import { checkTlsMaterial, wallClock } from './tls-material.ts';
-import type { CheckedMaterial, TlsMaterial, WallClock } from './tls-material.ts';
+import {
+  formatPeerIdentity,
+  readIdentity,
+  identityRefusalOf,
+  type PeerIdentity,
+  type PeerRole,
+} from './peer-identity.ts';
+import {
+  checkTlsMaterial,
+  wallClock,
+  type CheckedMaterial,
+  type TlsMaterial,
+  type WallClock,
+} from './tls-material.ts';
 import { refusedPeerMark } from './tls-failure.ts';
 
 /** The intended peer of a channel: any member, or a leader's elector. */

@@ -4,14 +4,11 @@
  * exactly the certificates that were checked, and OpenSSL has accepted it.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
-import type { SecureContext, SecureContextOptions } from 'node:tls';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { messageOf } from '@herald/core';
 import { WireError } from '../errors.ts';
-import { blockOf, missingIn, pemBlocks, privateKeysIn } from '../pem.ts';
-import type { Pem } from '../pem.ts';
-import { readIdentity } from './peer-identity.ts';
-import type { PeerIdentity } from './peer-identity.ts';
+import { blockOf, missingIn, pemBlocks, privateKeysIn, type Pem } from '../pem.ts';
+import { readIdentity, type PeerIdentity } from './peer-identity.ts';
 
 /** The certificate, key and trusted CAs of one process, as PEM texts. */
 export interface TlsMaterial {

@@ -3,8 +3,7 @@
  * the store.
  */
 import type { IRequestOp, ITxnRequest } from 'etcd3';
-import { contains, nameOf, rangeOf } from './key-range.ts';
-import type { KeyRange } from './key-range.ts';
+import { contains, nameOf, rangeOf, type KeyRange } from './key-range.ts';
 import { refusal } from './refusals.ts';
 
 /** The default of `--max-txn-ops`. */

@@ -4,8 +4,7 @@ import { describe, test } from 'node:test';
 import type { ILeaseTimeToLiveResponse, IStatusResponse } from 'etcd3';
 import { eventually } from '@herald/testbed';
 import { allKeys, compareRandomCalls, put, readAll } from './test-support/random-calls.ts';
-import { noToken, Twins } from './test-support/twins.ts';
-import type { Call, Token, TwinOptions } from './test-support/twins.ts';
+import { noToken, Twins, type Call, type Token, type TwinOptions } from './test-support/twins.ts';
 
 const user = { username: 'elector', password: 'first' };
 

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { IRequestOp, ITxnRequest, IWatchResponse } from 'etcd3';
-import { EtcdModel } from './index.ts';
-import type { EtcdModelOptions } from './index.ts';
+import { EtcdModel, type EtcdModelOptions } from './index.ts';
 import { allKeys, compareRandomCalls } from './test-support/random-calls.ts';
 import { comparable, Twins } from './test-support/twins.ts';
 

@@ -38,17 +38,14 @@ import type {
   IWatchCreateRequest,
 } from 'etcd3';
 import { assert } from '@herald/core';
-import { Auth } from './auth.ts';
-import type { Caller } from './auth.ts';
+import { Auth, type Caller } from './auth.ts';
 import { checkTxn, isReadOnly, isSerializable } from './check-txn.ts';
 import { rangeUnder } from './key-range.ts';
-import { Leases } from './leases.ts';
-import type { Lease } from './leases.ts';
+import { Leases, type Lease } from './leases.ts';
 import { refusal } from './refusals.ts';
 import { Store } from './store.ts';
 import { Transaction } from './txn.ts';
-import { Watchers } from './watchers.ts';
-import type { Send } from './watchers.ts';
+import { Watchers, type Send } from './watchers.ts';
 
 export interface EtcdModelOptions {
   readonly nowMs: () => number;

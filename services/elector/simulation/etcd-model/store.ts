@@ -3,8 +3,7 @@
  * computed by undoing changes.
  */
 import type { IKeyValue } from 'etcd3';
-import { contains } from './key-range.ts';
-import type { KeyRange } from './key-range.ts';
+import { contains, type KeyRange } from './key-range.ts';
 
 /** One version of a key. It never changes, so answers and snapshots share it. */
 export interface Entry {

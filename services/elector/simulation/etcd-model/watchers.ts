@@ -1,10 +1,8 @@
 /** The open watches. Each gets its events at once, in one response per revision or per catch-up. */
 import type { IEvent, IResponseHeader, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import { assert } from '@herald/core';
-import { contains, rangeOf } from './key-range.ts';
-import type { KeyRange } from './key-range.ts';
-import { cancelReason } from './refusals.ts';
-import type { Refusal } from './refusals.ts';
+import { contains, rangeOf, type KeyRange } from './key-range.ts';
+import { cancelReason, type Refusal } from './refusals.ts';
 import type { Change, Store } from './store.ts';
 
 export type Send = (response: IWatchResponse) => void;

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
-import { afterCheck, commandState, kinds, unchecked } from './after-check.ts';
-import type { CheckResult } from './after-check.ts';
+import { afterCheck, commandState, kinds, unchecked, type CheckResult } from './after-check.ts';
 
 type Kind = CheckResult['kind'];
 

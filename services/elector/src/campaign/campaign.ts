@@ -7,21 +7,18 @@
 import type { ElectionName, Leader } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import { pace } from '../config.ts';
-import { isElectorError } from '../errors.ts';
-import type { ElectorError } from '../errors.ts';
+import { isElectorError, type ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import { describeCause } from '../term/cause.ts';
 import { Term } from '../term/term.ts';
 import { Changes, SerialQueue } from '../time/wait.ts';
-import { candidateKey, formatProposal, readProposal, toLeader } from './candidate.ts';
-import type { Profile } from './candidate.ts';
+import { candidateKey, formatProposal, readProposal, toLeader, type Profile } from './candidate.ts';
 import type { ElectorContext } from './context.ts';
 import type { ElectionView } from './decide.ts';
 import { TwinDetector } from './twin.ts';
 import type { CandidateKey, ElectionCache } from './election-cache.ts';
 import type { Lease } from '../term/lease.ts';
-import { Ticket } from '../term/ticket.ts';
-import type { OnEnd } from '../term/ticket.ts';
+import { Ticket, type OnEnd } from '../term/ticket.ts';
 import { CheckError } from './health.ts';
 import { Publisher } from './publisher.ts';
 

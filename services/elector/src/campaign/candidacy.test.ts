@@ -1,8 +1,7 @@
 /** The campaign against a real etcd: one leader, growing epochs, quick successions, no overlap. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { parseNodeId } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
+import { parseNodeId, type LeaderRecord } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
   etcdctl,
@@ -11,12 +10,17 @@ import {
   startEtcd,
   startProgram,
   TcpProxy,
+  type EtcdServer,
 } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
 import type { Candidacy } from '../candidacy.ts';
 import { noMeter } from '../report/meter.ts';
-import { cluster, election, newContestant } from '../test-support/contest.ts';
-import type { Contestant, ContestantOptions } from '../test-support/contest.ts';
+import {
+  cluster,
+  election,
+  newContestant,
+  type Contestant,
+  type ContestantOptions,
+} from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { startRefusingMember } from '../test-support/refusing-member.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';

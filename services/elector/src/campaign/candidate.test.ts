@@ -3,8 +3,7 @@ import { test } from 'node:test';
 import { limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { fc } from '@herald/testbed/properties';
-import { checkProfile, formatProposal, readProposal, toLeader } from './candidate.ts';
-import type { Profile } from './candidate.ts';
+import { checkProfile, formatProposal, readProposal, toLeader, type Profile } from './candidate.ts';
 
 const profile: Profile = {
   id: parseNodeId('a'),

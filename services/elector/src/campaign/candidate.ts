@@ -8,13 +8,22 @@
  * elector leaves it, reports why and retries, while the others go on (`read-plan.ts`). It gives up
  * its lease only if etcd also refuses to delete its key there, and then only once.
  */
-import { assert, limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { Address, ClusterName, ElectionName, Leader, NodeId } from '@herald/core';
+import {
+  assert,
+  limits,
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  type Address,
+  type ClusterName,
+  type ElectionName,
+  type Leader,
+  type NodeId,
+} from '@herald/core';
 import { encodeRecord, printableText, WireError } from '@herald/wire';
 import { defaults, electorLimits } from '../config.ts';
 import { isText } from '../etcd/bytes.ts';
-import { formatLeaseId } from '../etcd/etcd.ts';
-import type { KeyHead } from '../etcd/etcd.ts';
+import { formatLeaseId, type KeyHead } from '../etcd/etcd.ts';
 import { readFields, textIn, textsIn, wholeNumberIn } from '../etcd/stored-json.ts';
 
 /**

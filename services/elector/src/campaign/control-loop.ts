@@ -10,32 +10,27 @@
  *   2. read, and then decide and act for each election (`reconciler.ts`);
  *   3. stand: create the missing keys. The next read shows these keys, and whether they lead.
  */
-import { Backoff } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { Backoff, type ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import { Trouble } from '../report/trouble.ts';
 import { Changes } from '../time/wait.ts';
-import { Campaign } from './campaign.ts';
-import type { LoopHandle } from './campaign.ts';
+import { Campaign, type LoopHandle } from './campaign.ts';
 import type { Profile } from './candidate.ts';
 import type { LoopContext } from './context.ts';
 import { isUrgent } from './decide.ts';
-import { ElectionReader } from './election-reader.ts';
-import type { ElectionsRead } from './election-reader.ts';
+import { ElectionReader, type ElectionsRead } from './election-reader.ts';
 import { ElectorSeeds } from './elector-seeds.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import type { Lease } from '../term/lease.ts';
 import { MembershipCheck } from './membership-check.ts';
 import { earliest, PassTimer } from './pass-timer.ts';
 import { Reconciler } from './reconciler.ts';
-import { Renewer } from './renewer.ts';
-import type { RenewerParts } from './renewer.ts';
+import { Renewer, type RenewerParts } from './renewer.ts';
 import { Strangers } from './strangers.ts';
 import { takeOver } from './takeover.ts';
-import { Vouching } from './vouching.ts';
-import type { SilentLeader } from './vouching.ts';
+import { Vouching, type SilentLeader } from './vouching.ts';
 
 export interface Refusals {
   /** Why etcd refuses the keys of one election. */

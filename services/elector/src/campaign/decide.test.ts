@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { compareVersions, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { HeldRecord, LeaderRecord, Version } from '@herald/core';
+import {
+  compareVersions,
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  type HeldRecord,
+  type LeaderRecord,
+  type Version,
+} from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { fc } from '@herald/testbed/properties';
 import { formatProposal, readProposal } from './candidate.ts';
@@ -14,8 +21,10 @@ import {
   silentInMs,
   versionOf,
   vouchedForMs,
+  type OwnKey,
+  type ThisElector,
+  type Step,
 } from './decide.ts';
-import type { OwnKey, ThisElector, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 const election = parseElectionName('payments');

@@ -19,14 +19,16 @@
  * To *vouch* is to publish a leader's record on its behalf. The member can be *ahead* of a read,
  * because another elector may have read later.
  */
-import { ageMs, isSameChange, limits } from '@herald/core';
-import type {
-  Address,
-  ElectionName,
-  HeldRecord,
-  LeaderRecord,
-  NodeId,
-  Version,
+import {
+  ageMs,
+  isSameChange,
+  limits,
+  type Address,
+  type ElectionName,
+  type HeldRecord,
+  type LeaderRecord,
+  type NodeId,
+  type Version,
 } from '@herald/core';
 import { pace } from '../config.ts';
 import type { EtcdKey, LeaseTimeToLive } from '../etcd/etcd.ts';

@@ -8,12 +8,10 @@
  *
  * Rule P1.12: A candidate's key without a lease never leads. No other leads until it is deleted.
  */
-import { assert } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { assert, type ElectionName } from '@herald/core';
 import type { EtcdKey, KeyHead, KeysRead } from '../etcd/etcd.ts';
 import type { KeyChange } from '../etcd/watch.ts';
-import { readProposal } from './candidate.ts';
-import type { Proposal } from './candidate.ts';
+import { readProposal, type Proposal } from './candidate.ts';
 
 export interface CandidateKey extends EtcdKey {
   readonly proposal: Proposal;

@@ -5,8 +5,7 @@
  * else. Elections that etcd refuses are left out of both (`read-plan.ts`).
  */
 import { isDeepStrictEqual } from 'node:util';
-import { Backoff } from '@herald/core';
-import type { ElectionName, HeldRecord } from '@herald/core';
+import { Backoff, type ElectionName, type HeldRecord } from '@herald/core';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
@@ -18,12 +17,9 @@ import type { LoopContext } from './context.ts';
 import { candidatesPrefix } from './candidate.ts';
 import { CandidateValues } from './candidate-values.ts';
 import { contradiction } from './decide.ts';
-import { ElectionCache } from './election-cache.ts';
-import type { CandidateKey } from './election-cache.ts';
-import { isWorthContinuing, keepsAll, ownKeysOf } from './own-keys.ts';
-import type { OwnKeys } from './own-keys.ts';
-import { findPlan, fullPlan } from './read-plan.ts';
-import type { ReadPlan } from './read-plan.ts';
+import { ElectionCache, type CandidateKey } from './election-cache.ts';
+import { isWorthContinuing, keepsAll, ownKeysOf, type OwnKeys } from './own-keys.ts';
+import { findPlan, fullPlan, type ReadPlan } from './read-plan.ts';
 
 /** All elections as one linearizable read of etcd showed them. Their keys are in the cache. */
 export interface ElectionsRead {

@@ -3,15 +3,20 @@
  *
  * Rule K1: `herald elector` leads only while its service passes its health check.
  */
-import { isInstance, tryRead } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { isInstance, tryRead, type ElectionName } from '@herald/core';
 import type { Conditions } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage, ElectorError } from '../errors.ts';
 import type { Trouble } from '../report/trouble.ts';
-import { afterCheck, kinds, unchecked } from './after-check.ts';
-import type { CheckResult, FailedCheck, Health } from './after-check.ts';
+import {
+  afterCheck,
+  kinds,
+  unchecked,
+  type CheckResult,
+  type FailedCheck,
+  type Health,
+} from './after-check.ts';
 import type { Cause } from '../term/cause.ts';
 import { isAborted, untilAborted } from '../time/wait.ts';
 

@@ -5,11 +5,9 @@
  * An expired lease is revoked as soon as etcd answers again. etcd restarts all leases when it restarts or changes its
  * Raft leader, so a dead candidate would block the standbys.
  */
-import { Backoff } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { Backoff, type ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
-import { oneLineMessage, isElectorError } from '../errors.ts';
-import type { ElectorError } from '../errors.ts';
+import { oneLineMessage, isElectorError, type ElectorError } from '../errors.ts';
 import { readable } from '../etcd/bytes.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';

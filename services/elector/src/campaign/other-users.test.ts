@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
-import { eventually, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, startEtcd, type EtcdServer } from '@herald/testbed';
 import { fromBytes } from '../etcd/bytes.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { cluster, election, newContestant } from '../test-support/contest.ts';

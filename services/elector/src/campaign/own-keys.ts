@@ -5,10 +5,8 @@
  * neither. If there are many keys, a read returns only their number and the changed ones. No key
  * was deleted if that number has grown by the keys that were created.
  */
-import { formatLeaseId } from '../etcd/etcd.ts';
-import type { KeyHead, KeysRead } from '../etcd/etcd.ts';
-import { isContinued, proofOf } from './election-cache.ts';
-import type { Proof } from './election-cache.ts';
+import { formatLeaseId, type KeyHead, type KeysRead } from '../etcd/etcd.ts';
+import { isContinued, proofOf, type Proof } from './election-cache.ts';
 
 /** Up to this number, each read lists all keys, so it never needs a second round trip. */
 const listedMax = 64;

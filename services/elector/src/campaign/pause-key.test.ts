@@ -2,10 +2,14 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { etcdctl, eventually, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
-import { cluster, election, newContestant } from '../test-support/contest.ts';
-import type { Contestant, ContestantOptions } from '../test-support/contest.ts';
+import { etcdctl, eventually, startEtcd, type EtcdServer } from '@herald/testbed';
+import {
+  cluster,
+  election,
+  newContestant,
+  type Contestant,
+  type ContestantOptions,
+} from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
 

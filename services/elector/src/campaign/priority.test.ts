@@ -3,17 +3,20 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseAddress, parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
-import { eventually, startEtcd, startProgram } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, startEtcd, startProgram, type EtcdServer } from '@herald/testbed';
 import { fc } from '@herald/testbed/properties';
-import { cluster, election, newContestant } from '../test-support/contest.ts';
-import type { Contestant, ContestantOptions } from '../test-support/contest.ts';
+import {
+  cluster,
+  election,
+  newContestant,
+  type Contestant,
+  type ContestantOptions,
+} from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
 import { formatProposal, readProposal } from './candidate.ts';
 import type { CandidateKey } from './election-cache.ts';
-import { prefer } from './priority.ts';
-import type { StandbySince } from './priority.ts';
+import { prefer, type StandbySince } from './priority.ts';
 
 function keyOf(id: string, priority: number, createRevision: bigint): CandidateKey {
   const value = formatProposal({

@@ -3,14 +3,19 @@
  * on purpose, so that an update enters the cluster at several places. Records of equal version have
  * equal content.
  */
-import { formatVersion, isSameChange } from '@herald/core';
-import type { ElectionName, Leader, LeaderRecord, Version } from '@herald/core';
+import {
+  formatVersion,
+  isSameChange,
+  type ElectionName,
+  type Leader,
+  type LeaderRecord,
+  type Version,
+} from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import type { LineageTracker } from '../lineage/index.ts';
 import type { Gossip } from '../gossip.ts';
-import { nextRenewal } from './decide.ts';
-import type { ThisElector } from './decide.ts';
+import { nextRenewal, type ThisElector } from './decide.ts';
 
 export interface PublisherOptions {
   readonly gossip: Pick<Gossip, 'held' | 'publish'>;

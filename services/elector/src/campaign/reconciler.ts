@@ -5,8 +5,18 @@
 import type { ElectionName, HeldRecord } from '@herald/core';
 import type { Campaign } from './campaign.ts';
 import type { LoopContext } from './context.ts';
-import { decide, hasSuccessor, planVouch, silentInMs, versionOf, vouchedForMs } from './decide.ts';
-import type { ElectionView, LeaderRead, Situation, Step } from './decide.ts';
+import {
+  decide,
+  hasSuccessor,
+  planVouch,
+  silentInMs,
+  versionOf,
+  vouchedForMs,
+  type ElectionView,
+  type LeaderRead,
+  type Situation,
+  type Step,
+} from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 import type { DatedTimeToLive, ElectionReader, ElectionsRead } from './election-reader.ts';
 import type { Vouching } from './vouching.ts';

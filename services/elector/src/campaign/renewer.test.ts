@@ -8,8 +8,7 @@ import { Lease } from '../term/lease.ts';
 import { Ticket } from '../term/ticket.ts';
 import { JumpingClock } from '../test-support/jumping-clock.ts';
 import { candidateKey } from './candidate.ts';
-import { ownKeysOf } from './own-keys.ts';
-import type { OwnKeys } from './own-keys.ts';
+import { ownKeysOf, type OwnKeys } from './own-keys.ts';
 import { Renewer } from './renewer.ts';
 
 const [leaseId, epoch] = [1n, 7n];

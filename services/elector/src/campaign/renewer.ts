@@ -21,8 +21,7 @@ import { candidateKey } from './candidate.ts';
 import type { ElectionReader, RenewalRead } from './election-reader.ts';
 import type { LoopContext } from './context.ts';
 import type { Lease } from '../term/lease.ts';
-import { isGone } from './own-keys.ts';
-import type { OwnKeys } from './own-keys.ts';
+import { isGone, type OwnKeys } from './own-keys.ts';
 import { RenewalReport } from './renewal-report.ts';
 
 export interface RenewerParts {

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
-import { etcdctl, eventually, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { etcdctl, eventually, startEtcd, type EtcdServer } from '@herald/testbed';
 import { ElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { cluster, election, newContestant } from '../test-support/contest.ts';

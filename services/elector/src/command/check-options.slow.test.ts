@@ -4,8 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { eventually, processRuns, runHerald, startHerald } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import { eventually, processRuns, runHerald, startHerald, type Program } from '@herald/testbed';
 import { RunScene, shell } from '../test-support/run-scene.ts';
 
 const noRedis = spawnSync('redis-server', ['--version']).status !== 0 && 'Redis is not installed';

@@ -1,14 +1,18 @@
 /** The options beside `--check` that `herald elector` and `herald run` share, and the check that they describe. */
-import { defineOptions, durationMs, formatDurationMs, text, wholeNumber } from '@herald/program';
-import type { CommandContext } from '@herald/program';
-import { allOf, checkerOf, sharingExtraChecks } from '../campaign/health.ts';
-import type { Checker } from '../campaign/health.ts';
+import {
+  defineOptions,
+  durationMs,
+  formatDurationMs,
+  text,
+  wholeNumber,
+  type CommandContext,
+} from '@herald/program';
+import { allOf, checkerOf, sharingExtraChecks, type Checker } from '../campaign/health.ts';
 import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
 import { Probe } from '../run/index.ts';
 import { processClock } from '../time/clock.ts';
-import { createHealthCheck } from './service-check.ts';
-import type { ServiceCheck } from './service-check.ts';
+import { createHealthCheck, type ServiceCheck } from './service-check.ts';
 
 const group = 'Health check';
 const duration = { schema: durationMs({ minMs: 100, maxMs: 3_600_000 }), group };

@@ -7,18 +7,14 @@ import { promises as files } from 'node:fs';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { after, before, describe, test, type TestContext } from 'node:test';
 import { CertificateAuthority } from '@herald/certs';
-import { eventually, startEtcd, temporaryFolder } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
-import { conditionKinds } from '@herald/wire';
-import type { ConditionCode } from '@herald/wire';
+import { eventually, startEtcd, temporaryFolder, type EtcdServer } from '@herald/testbed';
+import { conditionKinds, type ConditionCode } from '@herald/wire';
 import type { Elector } from '../elector.ts';
 import { ElectorError } from '../errors.ts';
 import { ConditionScene, leading } from '../test-support/condition-scene.ts';
-import { processClock } from '../time/clock.ts';
-import type { Clock } from '../time/clock.ts';
+import { processClock, type Clock } from '../time/clock.ts';
 
 /** Resolves with the elector that has the condition, or soon will. */
 type Raise = (scene: ConditionScene, t: TestContext) => Promise<{ readonly address: string }>;

@@ -6,10 +6,14 @@ import { after, before, describe, test } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
 import { monotonicNowMs } from '@herald/program/clock';
 import { heraldWith, ProgramHere } from '@herald/program/test-support';
-import { eventually, listenOnLoopback, startEtcd, startHerald } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
-import { ElectorClient } from '@herald/wire';
-import type { StatusResponse } from '@herald/wire';
+import {
+  eventually,
+  listenOnLoopback,
+  startEtcd,
+  startHerald,
+  type EtcdServer,
+} from '@herald/testbed';
+import { ElectorClient, type StatusResponse } from '@herald/wire';
 import { electorCommand } from './elector-command.ts';
 
 const herald = heraldWith(electorCommand);

@@ -13,8 +13,7 @@ import {
 } from '@herald/gossip-node/command';
 import { addNodeRoutes, createAskElector } from '@herald/gossip-node';
 import { MemberError } from '@herald/member';
-import { aborted, defineCommand, ProcessError } from '@herald/program';
-import type { CommandContext } from '@herald/program';
+import { aborted, defineCommand, ProcessError, type CommandContext } from '@herald/program';
 import { processLimits } from '@herald/program/embedding';
 import type { Readiness } from '@herald/program/http';
 import { Registry } from 'prom-client';
@@ -23,8 +22,7 @@ import { startElector } from '../create-elector.ts';
 import type { ElectionOptions } from '../options/options.ts';
 import type { Elector } from '../elector.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
-import { addLeaderRoute } from '../http/index.ts';
-import type { IsReady } from '../http/index.ts';
+import { addLeaderRoute, type IsReady } from '../http/index.ts';
 import type { ElectorExtras, GivenOptions } from '../options/settings.ts';
 import { openChecker } from './check-options.ts';
 import {
@@ -32,8 +30,9 @@ import {
   electorOptions,
   flagOf,
   toElectorOptions,
+  type campaignOptions,
+  type CampaignCommandOptions,
 } from './elector-options.ts';
-import type { campaignOptions, CampaignCommandOptions } from './elector-options.ts';
 import { etcdAccess, etcdPathsOf } from './etcd-files.ts';
 import { delayHandOvers, stopTimeoutMsFor } from './stop-delay.ts';
 

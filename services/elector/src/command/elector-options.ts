@@ -19,12 +19,12 @@ import {
   signingKeyOption,
   text,
   wholeNumber,
+  type OptionProblem,
+  type ParsedOptions,
 } from '@herald/program';
-import type { OptionProblem, ParsedOptions } from '@herald/program';
 import { defaults, electorLimits } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
-import { parseElection, ranges, takeSettings } from '../options/settings.ts';
-import type { GivenOptions } from '../options/settings.ts';
+import { parseElection, ranges, takeSettings, type GivenOptions } from '../options/settings.ts';
 import { checkOptions } from './check-options.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { parseServiceCheck } from './service-check.ts';

@@ -4,8 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { describeError, keyPathsOf, ProcessError } from '@herald/program';
-import { KeyFiles, partyPathsIn } from '@herald/wire';
-import type { EtcdPaths } from '@herald/wire';
+import { KeyFiles, partyPathsIn, type EtcdPaths } from '@herald/wire';
 import type { EtcdAccess } from '../etcd/connection.ts';
 import type { EtcdCommandOptions } from './etcd-options.ts';
 

@@ -7,8 +7,10 @@ import {
   listOf,
   parsedBy,
   text,
+  type KeyOptions,
+  type OptionProblem,
+  type ParsedOptions,
 } from '@herald/program';
-import type { KeyOptions, OptionProblem, ParsedOptions } from '@herald/program';
 import { commonOptionsHeading } from '@herald/gossip-node/command';
 import { parsePrefix } from '../campaign/candidate.ts';
 import { defaults } from '../config.ts';

@@ -1,6 +1,5 @@
 /** The command-line options that set when a job is due. */
-import { defineOptions, parsedBy, text } from '@herald/program';
-import type { OptionProblem } from '@herald/program';
+import { defineOptions, parsedBy, text, type OptionProblem } from '@herald/program';
 import { Schedule, timezoneProblem } from '../jobs/index.ts';
 
 export const jobGroup = 'Job';

@@ -1,11 +1,16 @@
 /** What `herald run` and `herald once` have in common: a command that runs only under a lease. */
 import { constants } from 'node:os';
-import { defineOptions, durationMs, oneOf, parsedBy } from '@herald/program';
-import type { CommandContext, ParsedOptions } from '@herald/program';
+import {
+  defineOptions,
+  durationMs,
+  oneOf,
+  parsedBy,
+  type CommandContext,
+  type ParsedOptions,
+} from '@herald/program';
 import { electorLimits } from '../config.ts';
 import { killModes, forbiddenStopSignals } from '../last-will/index.ts';
-import { watchTerminal } from '../run/index.ts';
-import type { Runner } from '../run/index.ts';
+import { watchTerminal, type Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
 
 /** The time allowed for closing etcd and the member, after the waits of a planned change. */

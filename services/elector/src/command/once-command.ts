@@ -1,6 +1,5 @@
 /** `herald once`: every machine has the same crontab line, and only one of them runs the job. */
-import { assert, parseAddress, parseElectionName } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { assert, parseAddress, parseElectionName, type ElectionName } from '@herald/core';
 import { memberOptions } from '@herald/gossip-node/command';
 import { defaultNodeId } from '@herald/member';
 import {
@@ -11,18 +10,17 @@ import {
   exitCodes,
   onOff,
   ProcessError,
+  type CommandContext,
 } from '@herald/program';
-import type { CommandContext } from '@herald/program';
 import {
   candidatesPrefix,
   directlyBelow,
   formatClusterPath,
   readProposal,
+  type Proposal,
 } from '../campaign/candidate.ts';
-import type { Proposal } from '../campaign/candidate.ts';
 import { processClock } from '../time/clock.ts';
-import { startRuntime } from '../runtime.ts';
-import type { ElectorRuntime } from '../runtime.ts';
+import { startRuntime, type ElectorRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import { Etcd } from '../etcd/etcd.ts';
@@ -36,12 +34,12 @@ import {
   refuseHeld,
   refuseOlder,
   Schedule,
+  type HeldJob,
+  type Order,
+  type Run,
 } from '../jobs/index.ts';
-import type { HeldJob, Order, Run } from '../jobs/index.ts';
-import { launcherProblem, programProblem, Runner } from '../run/index.ts';
-import type { RunningElector } from '../run/index.ts';
-import { takeCampaignSettings, takeEtcd } from '../options/settings.ts';
-import type { RuntimeSettings } from '../options/settings.ts';
+import { launcherProblem, programProblem, Runner, type RunningElector } from '../run/index.ts';
+import { takeCampaignSettings, takeEtcd, type RuntimeSettings } from '../options/settings.ts';
 import { waitForEtcd } from '../etcd/wait-for-etcd.ts';
 import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import { campaignOptions } from './elector-options.ts';

@@ -2,8 +2,7 @@
  * Relates the moment at which cron starts `herald once` to its schedule. The two can disagree: cron has the time zone of the
  * machine and its own five fields, and other schedulers start some seconds early.
  */
-import { formatTime } from '../jobs/index.ts';
-import type { Run, Schedule } from '../jobs/index.ts';
+import { formatTime, type Run, type Schedule } from '../jobs/index.ts';
 
 /** Half of the shortest interval, so a start always belongs to the nearer of two due times that are a minute apart. */
 const earlyMsMax = 30_000;

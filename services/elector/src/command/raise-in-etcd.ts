@@ -8,10 +8,15 @@ import { formatClusterPath } from '../campaign/candidate.ts';
 import { isElectorError } from '../errors.ts';
 import type { Etcd, KeysRead } from '../etcd/etcd.ts';
 import { historyPrefix } from '../history/index.ts';
-import { judgeLineage, lineageMax, markKey, readMark, replaceMark } from '../lineage/index.ts';
-import type { RaiseAnswer } from '../lineage/index.ts';
-import { withEtcd } from './ask-etcd.ts';
-import type { AskedEtcdOptions } from './ask-etcd.ts';
+import {
+  judgeLineage,
+  lineageMax,
+  markKey,
+  readMark,
+  replaceMark,
+  type RaiseAnswer,
+} from '../lineage/index.ts';
+import { withEtcd, type AskedEtcdOptions } from './ask-etcd.ts';
 
 export interface RaiseInEtcdRequest {
   readonly atLeast: number | undefined;

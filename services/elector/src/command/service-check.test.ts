@@ -1,8 +1,7 @@
 /** An elector beside a real service that dies, hangs, reports a failure, and comes back. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer, get } from 'node:http';
-import type { RequestListener } from 'node:http';
+import { createServer, get, type RequestListener } from 'node:http';
 import { createServer as createTcpServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
@@ -16,8 +15,8 @@ import {
   portOf,
   startEtcd,
   startHerald,
+  type EtcdServer,
 } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
 import { CheckError, healthOf, problemOf } from '../campaign/health.ts';
 import type { Clock } from '../time/clock.ts';
 import { electorCommand } from './elector-command.ts';

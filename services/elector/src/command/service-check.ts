@@ -1,14 +1,18 @@
 /** `--check`: checks the health of the service beside an elector, over TCP, HTTP or gRPC. */
 import { get } from 'node:http';
 import { connect } from 'node:net';
-import { credentials, status } from '@grpc/grpc-js';
-import type { Client, ClientUnaryCall, ServiceError } from '@grpc/grpc-js';
+import {
+  credentials,
+  status,
+  type Client,
+  type ClientUnaryCall,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { channelOptions, clientOf, readableReason } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
 import { bareHost, joinAddress } from '@herald/core';
 import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
-import { NoAnswer } from '../campaign/health.ts';
-import type { HealthCheck } from '../campaign/health.ts';
+import { NoAnswer, type HealthCheck } from '../campaign/health.ts';
 import type { ElectionOptions } from '../options/options.ts';
 
 /**

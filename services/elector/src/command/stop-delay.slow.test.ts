@@ -4,8 +4,14 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { monotonicNowMs } from '@herald/program/clock';
-import { etcdctl, eventually, portOf, startEtcd, startHerald } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import {
+  etcdctl,
+  eventually,
+  portOf,
+  startEtcd,
+  startHerald,
+  type EtcdServer,
+} from '@herald/testbed';
 
 describe('P12: --stop-delay', { concurrency: 2 }, () => {
   let etcd: EtcdServer;

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { hostOf } from '@herald/core';
 import { forgetAddresses, lookUpHost } from '@herald/wire/look-up-host';

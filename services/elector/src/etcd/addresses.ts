@@ -19,8 +19,8 @@ import {
   lookUpOrKeep,
   sortedLike,
   whyNoAddress,
+  type Addresses,
 } from '@herald/wire/look-up-host';
-import type { Addresses } from '@herald/wire/look-up-host';
 import type { Dialling } from './channel.ts';
 
 /** etcd recommends at most seven members, and one more exists while one of them is replaced. */

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Conditions } from '@herald/wire';
-import { processClock } from '../time/clock.ts';
-import type { Clock } from '../time/clock.ts';
+import { processClock, type Clock } from '../time/clock.ts';
 import type { EtcdChannel, OpenChannel } from './channel.ts';
 import { CredentialTrial } from './credential-trial.ts';
 

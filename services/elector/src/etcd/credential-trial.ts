@@ -7,8 +7,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
-import { connectionFailureOf } from '@herald/wire';
-import type { Conditions } from '@herald/wire';
+import { connectionFailureOf, type Conditions } from '@herald/wire';
 import { oneLineMessage, isElectorError } from '../errors.ts';
 import type { EtcdTls } from './channel.ts';
 import { Etcd } from './etcd.ts';

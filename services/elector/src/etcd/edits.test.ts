@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { splitEdits } from './edits.ts';
-import type { KeyEdit } from './edits.ts';
+import { splitEdits, type KeyEdit } from './edits.ts';
 
 function creations(count: number, valueBytes = 200): readonly KeyEdit[] {
   return Array.from({ length: count }, (_, index) => ({

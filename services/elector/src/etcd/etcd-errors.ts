@@ -9,8 +9,7 @@
 import { ClientClosedError } from 'etcd3';
 import { messageOf } from '@herald/core';
 import { connectionFailureOf, readableReason } from '@herald/wire';
-import { ElectorError, isElectorError } from '../errors.ts';
-import type { ElectorErrorCode } from '../errors.ts';
+import { ElectorError, isElectorError, type ElectorErrorCode } from '../errors.ts';
 
 /**
  * The refusals that can reach an elector, in the words of etcd 3.4 to 3.7: `api/v3rpc/rpctypes/error.go`, and for those

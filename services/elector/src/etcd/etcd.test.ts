@@ -2,11 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { seededRandom } from '@herald/core';
-import { etcdctl, eventually, startEtcd, TcpProxy } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { etcdctl, eventually, startEtcd, TcpProxy, type EtcdServer } from '@herald/testbed';
 import { isElectorError } from '../errors.ts';
-import { Etcd, formatLeaseId } from './etcd.ts';
-import type { EtcdKey } from './etcd.ts';
+import { Etcd, formatLeaseId, type EtcdKey } from './etcd.ts';
 import { EtcdSession } from './session.ts';
 
 let etcd: EtcdServer;

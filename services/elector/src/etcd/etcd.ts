@@ -10,16 +10,19 @@ import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
 import { electorLimits } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { fromBytes, readable, toBytes } from './bytes.ts';
-import { toRaftLog } from './connection.ts';
-import type { RaftLog } from './connection.ts';
-import { isAt, splitEdits, toOperations, whichSucceeded } from './edits.ts';
-import type { EtcdKey, KeyEdit } from './edits.ts';
+import { toRaftLog, type RaftLog } from './connection.ts';
+import {
+  isAt,
+  splitEdits,
+  toOperations,
+  whichSucceeded,
+  type EtcdKey,
+  type KeyEdit,
+} from './edits.ts';
 import { isCompacted } from './etcd-errors.ts';
 import { grantLease, renewLease } from './lease-calls.ts';
-import { EtcdSession } from './session.ts';
-import type { CallLimits, EtcdSessionOptions } from './session.ts';
-import { prefixRange, watchPrefixes } from './watch.ts';
-import type { KeyChange, KeyRange } from './watch.ts';
+import { EtcdSession, type CallLimits, type EtcdSessionOptions } from './session.ts';
+import { prefixRange, watchPrefixes, type KeyChange, type KeyRange } from './watch.ts';
 
 export type { EtcdKey, KeyEdit };
 

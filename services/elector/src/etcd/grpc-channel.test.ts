@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { InterceptingCall } from '@grpc/grpc-js';
 import { eventually, listenOnLoopback, startEtcd } from '@herald/testbed';

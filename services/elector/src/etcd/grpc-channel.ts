@@ -3,15 +3,20 @@
  * etcd3 and grpc-js (retries, circuit breakers, connection sharing, redialling) is switched off, so
  * that the session makes these decisions.
  */
-import { on } from 'node:events';
-import type { EventEmitter } from 'node:events';
+import { on, type EventEmitter } from 'node:events';
 import { isIP } from 'node:net';
 // Not the global one, which a program's test may have faked while it closes an elector.
 import { setImmediate } from 'node:timers';
-import { ChannelCredentials, InterceptingCall, status } from '@grpc/grpc-js';
-import type { CallOptions, Channel, ClientOptions, Interceptor } from '@grpc/grpc-js';
-import { Etcd3 } from 'etcd3';
-import type { IOptions, IWatchCreateRequest, IWatchResponse } from 'etcd3';
+import {
+  ChannelCredentials,
+  InterceptingCall,
+  status,
+  type CallOptions,
+  type Channel,
+  type ClientOptions,
+  type Interceptor,
+} from '@grpc/grpc-js';
+import { Etcd3, type IOptions, type IWatchCreateRequest, type IWatchResponse } from 'etcd3';
 import { splitAddress } from '@herald/core';
 import {
   dialTarget,

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { eventually, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, startEtcd, type EtcdServer } from '@herald/testbed';
 import { isElectorError } from '../errors.ts';
 import { newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';

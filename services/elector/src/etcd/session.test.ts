@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { processClock } from '../time/clock.ts';
 import type { EtcdChannel } from './channel.ts';
-import { EtcdSession } from './session.ts';
-import type { Subject } from './session.ts';
+import { EtcdSession, type Subject } from './session.ts';
 
 const endpoints = ['http://a:1', 'http://b:1', 'http://c:1'];
 const answer = { header: { cluster_id: '1', revision: '1', raft_term: '1' } };

@@ -7,16 +7,13 @@
  * session stays with that endpoint. A single address gets a second connection instead. Any other
  * call is sent once. A `callTimeoutMs` that the program sets limits every call.
  */
-import { assert } from '@herald/core';
-import type { Random } from '@herald/core';
-import { processClock } from '../time/clock.ts';
-import type { Clock } from '../time/clock.ts';
+import { assert, type Random } from '@herald/core';
+import { processClock, type Clock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { EtcdAddresses } from './addresses.ts';
 import type { OpenChannel } from './channel.ts';
-import { EtcdConnection } from './connection.ts';
-import type { EtcdAccess } from './connection.ts';
+import { EtcdConnection, type EtcdAccess } from './connection.ts';
 import { Connections } from './connections.ts';
 import {
   fromEtcd,
@@ -28,8 +25,7 @@ import {
 } from './etcd-errors.ts';
 import { openGrpcChannel } from './grpc-channel.ts';
 import { hedge } from './hedge.ts';
-import { SignIn } from './sign-in.ts';
-import type { Token } from './sign-in.ts';
+import { SignIn, type Token } from './sign-in.ts';
 
 /** The part of etcd's response header that matters here. */
 export interface RawHeader {

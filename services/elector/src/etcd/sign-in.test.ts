@@ -1,8 +1,7 @@
 /** Users of etcd that change while an elector runs, against a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { etcdctl, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { etcdctl, startEtcd, type EtcdServer } from '@herald/testbed';
 import { isElectorError } from '../errors.ts';
 import { Etcd } from './etcd.ts';
 import type { EtcdUser } from './sign-in.ts';

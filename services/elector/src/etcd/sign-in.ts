@@ -7,8 +7,7 @@
  * get the token until a sign-in has replaced it. A second sign-in starts only if the first is late.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { Backoff } from '@herald/core';
-import type { Random } from '@herald/core';
+import { Backoff, type Random } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
 import { Changes } from '../time/wait.ts';

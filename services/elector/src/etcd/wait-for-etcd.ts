@@ -1,11 +1,9 @@
 /** Waits, when an elector starts, until etcd has answered a linearizable read of its history. */
-import { Backoff, hostOf } from '@herald/core';
-import type { Random } from '@herald/core';
+import { Backoff, hostOf, type Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import { connectionFailureOf } from '@herald/wire';
 import { forgetAddresses, whyNoAddress } from '@herald/wire/look-up-host';
-import { processClock } from '../time/clock.ts';
-import type { Clock } from '../time/clock.ts';
+import { processClock, type Clock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { reasonOf } from './etcd-errors.ts';

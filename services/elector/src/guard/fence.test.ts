@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { ElectorError } from '../errors.ts';
-import { compareTokens, fence } from './fence.ts';
-import type { FencingToken } from './fence.ts';
+import { compareTokens, fence, type FencingToken } from './fence.ts';
 
 const token: fc.Arbitrary<FencingToken> = fc.record(
   { lineage: fc.nat({ max: 3 }), epoch: fc.bigInt({ min: 0n, max: 8n }) },

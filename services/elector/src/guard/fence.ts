@@ -6,8 +6,7 @@
  * Rule P8.4: A fence admits a leadership only if it has not admitted a later one, in the order of
  * (lineage, epoch). Tokens are compared by value, even as text. Any other value is rejected.
  */
-import { parseToken, printableToken } from '@herald/core';
-import type { FencingToken, TokenLike } from '@herald/core';
+import { parseToken, printableToken, type FencingToken, type TokenLike } from '@herald/core';
 import { checked, ElectorError } from '../errors.ts';
 
 export type { FencingToken } from '@herald/core';

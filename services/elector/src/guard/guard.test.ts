@@ -13,30 +13,25 @@ import {
   Server,
   ServerCredentials,
   status,
+  type Client,
+  type ClientDuplexStream,
+  type ClientReadableStream,
+  type ClientWritableStream,
+  type ServerDuplexStream,
+  type ServerReadableStream,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  type sendUnaryData,
+  type ServiceError,
 } from '@grpc/grpc-js';
-import type {
-  Client,
-  ClientDuplexStream,
-  ClientReadableStream,
-  ClientWritableStream,
-  ServerDuplexStream,
-  ServerReadableStream,
-  ServerUnaryCall,
-  ServerWritableStream,
-  sendUnaryData,
-  ServiceError,
-} from '@grpc/grpc-js';
-import { parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
+import { parseAddress, parseElectionName, parseNodeId, type LeaderRecord } from '@herald/core';
 import { eventually } from '@herald/testbed';
-import { callerMetadata, encodeRecord, readNotLeader } from '@herald/wire';
-import type { Caller } from '@herald/wire';
+import { callerMetadata, encodeRecord, readNotLeader, type Caller } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { ElectorError } from '../errors.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
-import { leaderGuard } from './leader-guard.ts';
-import type { GuardedElector } from './leader-guard.ts';
+import { leaderGuard, type GuardedElector } from './leader-guard.ts';
 
 const election = parseElectionName('payments');
 const other = parseElectionName('reports');

@@ -10,8 +10,7 @@
  */
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
-import { Streams } from '../term/stream-ending.ts';
-import type { ResponseStream } from '../term/stream-ending.ts';
+import { Streams, type ResponseStream } from '../term/stream-ending.ts';
 import type { Term } from '../term/term.ts';
 import type { Work } from '../term/work.ts';
 

@@ -1,23 +1,39 @@
 /** Guarded calls of HTTP and gRPC during a planned change, with a real elector and real sockets. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer, ServerResponse } from 'node:http';
-import type { IncomingMessage, Server as HttpServer } from 'node:http';
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
+import {
+  createServer,
+  ServerResponse,
+  type IncomingMessage,
+  type Server as HttpServer,
+} from 'node:http';
+import { connect, type Socket } from 'node:net';
 import { after, afterEach, before, describe, mock, it as test } from 'node:test';
 import websocket from '@fastify/websocket';
-import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type { sendUnaryData, ServerWritableStream, ServiceError } from '@grpc/grpc-js';
+import {
+  Client,
+  credentials,
+  Server,
+  ServerCredentials,
+  status,
+  type sendUnaryData,
+  type ServerWritableStream,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { parseNodeId } from '@herald/core';
-import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import {
+  eventually,
+  listenOnLoopback,
+  patienceMs,
+  portOf,
+  startEtcd,
+  type EtcdServer,
+} from '@herald/testbed';
 import { dialledHeader } from '@herald/wire';
 import Fastify from 'fastify';
 import { Clock, processClock } from '../time/clock.ts';
 import { abandonedMs } from '../term/term.ts';
-import { election, newContestant } from '../test-support/contest.ts';
-import type { ContestantOptions } from '../test-support/contest.ts';
+import { election, newContestant, type ContestantOptions } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
 import { leaderGuard } from './leader-guard.ts';

@@ -3,8 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { isArriving, isData, listenersOf, socketOf } from './http-exchange.ts';
-import { guardLateOutput } from './late-output.ts';
-import type { Connection } from './late-output.ts';
+import { guardLateOutput, type Connection } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
 import { afterRealMs } from '../time/real-timers.ts';
 

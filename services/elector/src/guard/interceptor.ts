@@ -7,15 +7,17 @@
  *
  * Rule P8.5: If the option `guards` throws, the call is guarded.
  */
-import { ServerInterceptingCall, status } from '@grpc/grpc-js';
-import type { ServerInterceptor, ServerListener } from '@grpc/grpc-js';
+import {
+  ServerInterceptingCall,
+  status,
+  type ServerInterceptor,
+  type ServerListener,
+} from '@grpc/grpc-js';
 import { takeFunction, takeBoolean } from '@herald/core';
-import { callerIn, safeHook, notLeaderStatus } from '@herald/wire';
-import type { Caller, NotLeader } from '@herald/wire';
+import { callerIn, safeHook, notLeaderStatus, type Caller, type NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
-import { GuardedCall } from './guarded-call.ts';
-import type { CallGuard } from './guarded-call.ts';
+import { GuardedCall, type CallGuard } from './guarded-call.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
 
 export interface GuardInterceptorOptions {

@@ -1,11 +1,14 @@
 /** Runs each way to write and to wait against a stream that the guard has cut, and against plain Node whose peer has gone. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer, request as httpRequest, ServerResponse } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import {
+  createServer,
+  request as httpRequest,
+  ServerResponse,
+  type IncomingMessage,
+} from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
-import { PassThrough, Readable } from 'node:stream';
-import type { Writable } from 'node:stream';
+import { PassThrough, Readable, type Writable } from 'node:stream';
 import { finished, pipeline } from 'node:stream/promises';
 import { describe, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';

@@ -7,10 +7,18 @@
  * caller knows of no later leader.
  */
 import type { ServerInterceptor } from '@grpc/grpc-js';
-import { parseElectionName, takeName, takeObject, withJson } from '@herald/core';
-import type { ElectionName, FencingToken, NodeId, TokenLike, Version } from '@herald/core';
-import { optionCheck } from '@herald/wire';
-import type { NotLeader } from '@herald/wire';
+import {
+  parseElectionName,
+  takeName,
+  takeObject,
+  withJson,
+  type ElectionName,
+  type FencingToken,
+  type NodeId,
+  type TokenLike,
+  type Version,
+} from '@herald/core';
+import { optionCheck, type NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { Term } from '../term/term.ts';
@@ -20,10 +28,12 @@ import { retryAfterMs } from '../term/retry-after.ts';
 import type { Gossip } from '../gossip.ts';
 import { compareTokens, readToken } from './fence.ts';
 import type { CallGuard } from './guarded-call.ts';
-import { guardInterceptor } from './interceptor.ts';
-import type { GuardInterceptorOptions } from './interceptor.ts';
-import { guardMiddleware } from './middleware.ts';
-import type { GuardMiddleware, GuardMiddlewareOptions } from './middleware.ts';
+import { guardInterceptor, type GuardInterceptorOptions } from './interceptor.ts';
+import {
+  guardMiddleware,
+  type GuardMiddleware,
+  type GuardMiddlewareOptions,
+} from './middleware.ts';
 
 /** The part of an elector that a guard uses. `Elector` implements it. */
 export interface GuardedElector {

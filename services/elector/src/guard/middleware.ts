@@ -5,11 +5,9 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { takeObject, takeWholeNumber, takeBoolean } from '@herald/core';
-import { callerIn, hasDialled, notLeaderHeaders } from '@herald/wire';
-import type { NotLeader } from '@herald/wire';
+import { callerIn, hasDialled, notLeaderHeaders, type NotLeader } from '@herald/wire';
 import { checked } from '../errors.ts';
-import { GuardedCall } from './guarded-call.ts';
-import type { CallGuard } from './guarded-call.ts';
+import { GuardedCall, type CallGuard } from './guarded-call.ts';
 import {
   endConnection,
   isArriving,

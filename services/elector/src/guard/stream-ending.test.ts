@@ -2,20 +2,36 @@
 import assert from 'node:assert/strict';
 import { pbkdf2, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, request as httpRequest, ServerResponse } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import {
+  createServer,
+  request as httpRequest,
+  ServerResponse,
+  type IncomingMessage,
+} from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
-import { connect } from 'node:net';
-import type { Server as NetServer, Socket } from 'node:net';
+import { connect, type Server as NetServer, type Socket } from 'node:net';
 import { after, afterEach, before, describe, mock, it as test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type { ServerDuplexStream, ServiceError } from '@grpc/grpc-js';
+import {
+  Client,
+  credentials,
+  Server,
+  ServerCredentials,
+  status,
+  type ServerDuplexStream,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { CertificateAuthority } from '@herald/certs';
 import { parseNodeId } from '@herald/core';
-import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import {
+  eventually,
+  listenOnLoopback,
+  patienceMs,
+  portOf,
+  startEtcd,
+  type EtcdServer,
+} from '@herald/testbed';
 import { WebSocket, WebSocketServer } from 'ws';
 import { createTestElector } from '../memory/index.ts';
 import { compress } from '../test-support/compress.ts';

@@ -4,10 +4,8 @@ import { once } from 'node:events';
 import { setImmediate as turn } from 'node:timers/promises';
 import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { etcdctl, eventually, startEtcd, startProgram } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
-import { cluster, election, newContestant } from '../test-support/contest.ts';
-import type { Contestant } from '../test-support/contest.ts';
+import { etcdctl, eventually, startEtcd, startProgram, type EtcdServer } from '@herald/testbed';
+import { cluster, election, newContestant, type Contestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
 

@@ -6,8 +6,7 @@ import { candidateKey } from '../campaign/candidate.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
-import { isPlanned } from '../term/hand-over-mode.ts';
-import type { HandOverMode } from '../term/hand-over-mode.ts';
+import { isPlanned, type HandOverMode } from '../term/hand-over-mode.ts';
 import { successorOf } from './successor.ts';
 
 /** A leadership that was given up. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseElectionName, parseNodeId } from '@herald/core';
-import type { FencingToken } from '@herald/core';
+import { parseElectionName, parseNodeId, type FencingToken } from '@herald/core';
 import { callerSilenceMs, linger, lingerMsMax, newsMs, successorWaitMs } from './linger.ts';
 import { JumpingClock } from '../test-support/jumping-clock.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';

@@ -9,8 +9,7 @@
  */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { hasSuccessor } from '../campaign/decide.ts';
-import { successorOf } from './successor.ts';
-import type { SuccessorContext } from './successor.ts';
+import { successorOf, type SuccessorContext } from './successor.ts';
 
 /**
  * The limit of the wait for a successor. A standby takes over in milliseconds, and a dead standby

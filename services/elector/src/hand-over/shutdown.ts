@@ -9,8 +9,7 @@ import type { Campaign } from '../campaign/campaign.ts';
 import type { ElectorContext } from '../campaign/context.ts';
 import { leave } from './hand-over.ts';
 import { linger } from './linger.ts';
-import { isPlanned } from '../term/hand-over-mode.ts';
-import type { HandOverMode } from '../term/hand-over-mode.ts';
+import { isPlanned, type HandOverMode } from '../term/hand-over-mode.ts';
 
 /** The history is worth a short wait, which is enough for an etcd on another continent. */
 const recordMsMax = 1_000;

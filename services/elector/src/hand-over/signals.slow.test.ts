@@ -1,16 +1,15 @@
 /** What signals do to real programs that have an elector, and no other listener or a handler of their own. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { eventually, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, startEtcd, type EtcdServer } from '@herald/testbed';
 import {
   assertEnds,
   assertEndsAsInit,
   endOf,
   needsPidNamespace,
   startLeader,
+  type Row,
 } from '../test-support/signalled-leader.ts';
-import type { Row } from '../test-support/signalled-leader.ts';
 
 const programs: readonly Row[] = [
   [

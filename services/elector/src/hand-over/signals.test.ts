@@ -3,8 +3,14 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { bundled, startEtcd, startHerald, startProgram } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
+import {
+  bundled,
+  startEtcd,
+  startHerald,
+  startProgram,
+  type EtcdServer,
+  type Program,
+} from '@herald/testbed';
 import { closeOnSignal } from './signals.ts';
 
 const signalledProgram = fileURLToPath(

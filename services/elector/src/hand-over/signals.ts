@@ -11,8 +11,7 @@ import { isMainThread } from 'node:worker_threads';
 import type { Warn } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import { processLimits } from '@herald/program/embedding';
-import { OtherListeners } from '../other-listeners/index.ts';
-import type { RawListener } from '../other-listeners/index.ts';
+import { OtherListeners, type RawListener } from '../other-listeners/index.ts';
 
 /**
  * Copies of Herald in one process call each other through this interface, so only optional members

@@ -5,13 +5,18 @@
  * Rule P16.1: The last 20 leaderships are kept in one key without a lease, so they survive a
  * restart of every member. A value that an elector cannot read is left alone.
  */
-import { limits, parseNodeId, parseToken } from '@herald/core';
-import type { ElectionName, FencingToken, NodeId } from '@herald/core';
+import {
+  limits,
+  parseNodeId,
+  parseToken,
+  type ElectionName,
+  type FencingToken,
+  type NodeId,
+} from '@herald/core';
 import { printableText } from '@herald/wire';
 import { isPlainObject, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
 import { compareTokens } from '../guard/index.ts';
-import { isCauseCode } from '../term/cause.ts';
-import type { Cause } from '../term/cause.ts';
+import { isCauseCode, type Cause } from '../term/cause.ts';
 
 /** One leadership, as its leader has recorded it. */
 export interface Entry {

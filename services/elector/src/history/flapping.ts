@@ -7,8 +7,7 @@
  */
 import type { ElectionName } from '@herald/core';
 import type { Conditions } from '@herald/wire';
-import { describeCause, isUnplanned, timedOutExitCode } from '../term/cause.ts';
-import type { Cause } from '../term/cause.ts';
+import { describeCause, isUnplanned, timedOutExitCode, type Cause } from '../term/cause.ts';
 import type { Clock } from '../time/clock.ts';
 import type { Entry } from './entries.ts';
 import { causeOf } from './list.ts';

@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { formatEntries, mergeEntries, readEntries } from './entries.ts';
-import type { End, Entry, Sighting } from './entries.ts';
+import {
+  formatEntries,
+  mergeEntries,
+  readEntries,
+  type End,
+  type Entry,
+  type Sighting,
+} from './entries.ts';
 import { listLeaderships } from './list.ts';
 
 const tokenOf = (epoch: number) => ({ lineage: 0, epoch: BigInt(epoch) });

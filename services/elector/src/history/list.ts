@@ -5,12 +5,10 @@
  * Rule P16.3: The time without a leader lies within the stated range if the clocks of both electors
  * agree. If they do not, it is still limited to what the successor has measured by its own clock.
  */
-import { limits } from '@herald/core';
-import type { FencingToken, NodeId } from '@herald/core';
+import { limits, type FencingToken, type NodeId } from '@herald/core';
 import type { LeadershipEnd, ListedLeadership } from '@herald/wire';
 import { compareTokens } from '../guard/index.ts';
-import { describeCause } from '../term/cause.ts';
-import type { Cause } from '../term/cause.ts';
+import { describeCause, type Cause } from '../term/cause.ts';
 import type { Entry } from './entries.ts';
 
 /** An entry, or a leadership that is only known to others, such as that of an earlier release. */

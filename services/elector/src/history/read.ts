@@ -6,8 +6,7 @@ import { ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import { markKey, readMark } from '../lineage/index.ts';
 import { historyKey, readEntries } from './entries.ts';
-import { listLeaderships } from './list.ts';
-import type { Known } from './list.ts';
+import { listLeaderships, type Known } from './list.ts';
 
 export interface AskedHistory {
   readonly clusterPath: string;

@@ -1,6 +1,5 @@
 /** P6.1: limits what the readers of histories cost etcd, however many clients ask this elector. */
-import { limits, Semaphore, TokenBucket } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { limits, Semaphore, TokenBucket, type ElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
 import type { Clock } from '../time/clock.ts';

@@ -6,8 +6,7 @@
  * A failed write is repeated, and is no trouble of the elector. A shutdown waits for the write for
  * a second at most, within the timeout of `close()`.
  */
-import { Backoff, limits, TokenBucket } from '@herald/core';
-import type { ElectionName, NodeId } from '@herald/core';
+import { Backoff, limits, TokenBucket, type ElectionName, type NodeId } from '@herald/core';
 import { conditionKinds } from '@herald/wire';
 import { pace } from '../config.ts';
 import type { LeadershipRecorder, LoopContext } from '../campaign/context.ts';
@@ -17,16 +16,20 @@ import { isOutOfSpace, isPermissionDenied } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/index.ts';
 import type { Meter } from '../report/meter.ts';
-import { describeCause, isUnplanned } from '../term/cause.ts';
-import type { Cause } from '../term/cause.ts';
+import { describeCause, isUnplanned, type Cause } from '../term/cause.ts';
 import { Changes, isAborted, SerialQueue } from '../time/wait.ts';
-import { formatEntries, historyKey, mergeEntries, readEntries, withEnd } from './entries.ts';
-import type { Entry } from './entries.ts';
+import {
+  formatEntries,
+  historyKey,
+  mergeEntries,
+  readEntries,
+  withEnd,
+  type Entry,
+} from './entries.ts';
 import { Flapping, unplannedChanges } from './flapping.ts';
 import { causeOf, formerOf } from './list.ts';
 import { describeUnreadable } from './read.ts';
-import { Sightings } from './sightings.ts';
-import type { LiveSighting } from './sightings.ts';
+import { Sightings, type LiveSighting } from './sightings.ts';
 
 const timing = {
   /** The pause between a change and its write. The news reaches a large fleet meanwhile. */

@@ -9,8 +9,7 @@ import { createLogger } from '@herald/program/log';
 import { startOperationsServer } from '@herald/program/http';
 import { patienceMs } from '@herald/testbed';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
-import { addLeaderRoute } from './leader-route.ts';
-import type { AskedCandidacy } from './leader-route.ts';
+import { addLeaderRoute, type AskedCandidacy } from './leader-route.ts';
 
 const id = parseNodeId('a');
 const payments = parseElectionName('payments');

@@ -7,17 +7,17 @@
  * That is not the default, because a program may ask this route while it starts. It is no query,
  * because a program may serve the route itself and compare the URL.
  */
-import { parseElectionName } from '@herald/core';
-import type { NodeId } from '@herald/core';
+import { parseElectionName, type NodeId } from '@herald/core';
 import {
   addApiRoute,
   invalidRequest,
   leaderReply,
   noParameters,
   sendProblem,
+  type HttpReply,
+  type HttpRoutes,
 } from '@herald/program/http';
 import { parsedBy } from '@herald/program';
-import type { HttpReply, HttpRoutes } from '@herald/program/http';
 import { z } from 'zod';
 import type { Candidacy } from '../candidacy.ts';
 import { retryAfterMs } from '../term/retry-after.ts';

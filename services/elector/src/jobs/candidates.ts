@@ -1,7 +1,6 @@
 /** The candidates of a job's election, and which of them would ignore an operator's orders. */
 import type { NodeId } from '@herald/core';
-import { candidatesPrefix, readProposal } from '../campaign/candidate.ts';
-import type { Proposal } from '../campaign/candidate.ts';
+import { candidatesPrefix, readProposal, type Proposal } from '../campaign/candidate.ts';
 import { CandidateValues } from '../campaign/candidate-values.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import { markKey } from '../lineage/index.ts';

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { decideRun } from './decide-run.ts';
-import type { JobLeader } from './decide-run.ts';
+import { decideRun, type JobLeader } from './decide-run.ts';
 import type { JobRecord, Run } from './record.ts';
 import { Schedule } from './schedule.ts';
 

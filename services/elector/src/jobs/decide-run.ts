@@ -13,14 +13,11 @@
  * |                                             | none has                       | wait for the next one           |
  * | was due later than the next due time        |                                | refuse: a clock is wrong        |
  */
-import { limits } from '@herald/core';
-import type { ElectionName, FencingToken, NodeId } from '@herald/core';
+import { limits, type ElectionName, type FencingToken, type NodeId } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { JobChange } from './etcd-job-store.ts';
-import { noOrders, ordersIn } from './orders.ts';
-import type { Order, Orders } from './orders.ts';
-import { formatTime } from './record.ts';
-import type { JobRecord, Run, RunResult } from './record.ts';
+import { noOrders, ordersIn, type Order, type Orders } from './orders.ts';
+import { formatTime, type JobRecord, type Run, type RunResult } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
 export const attemptsMax = 3;

@@ -14,13 +14,10 @@ import { electorLimits } from '../config.ts';
 import { checked, oneLineMessage, invalidArgument } from '../errors.ts';
 import { SerialQueue } from '../time/wait.ts';
 import type { JobContext } from './job-context.ts';
-import { Job } from './job.ts';
-import type { DueRun, JobState } from './job.ts';
-import { JobSnapshot } from './job-snapshot.ts';
-import type { EndedRun } from './job-snapshot.ts';
+import { Job, type DueRun, type JobState } from './job.ts';
+import { JobSnapshot, type EndedRun } from './job-snapshot.ts';
 import { jobLogger, withReports } from './run-failures.ts';
-import { runOnce } from './run-once.ts';
-import type { OnceOptions } from './run-once.ts';
+import { runOnce, type OnceOptions } from './run-once.ts';
 import { Schedule } from './schedule.ts';
 import type { Obstacle } from './work-check.ts';
 

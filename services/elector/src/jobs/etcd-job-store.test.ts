@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import { startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { startEtcd, type EtcdServer } from '@herald/testbed';
 import { Etcd } from '../etcd/etcd.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobRecord } from './record.ts';

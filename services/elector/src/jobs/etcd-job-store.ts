@@ -13,10 +13,8 @@ import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { LineageTracker } from '../lineage/index.ts';
-import { formatOrders, noOrders, ordersKey, readOrders } from './orders.ts';
-import type { Orders } from './orders.ts';
-import { formatJob, jobKey, readJob } from './record.ts';
-import type { JobRecord } from './record.ts';
+import { formatOrders, noOrders, ordersKey, readOrders, type Orders } from './orders.ts';
+import { formatJob, jobKey, readJob, type JobRecord } from './record.ts';
 
 /** What etcd holds of a job, at one moment. */
 export interface HeldJob {

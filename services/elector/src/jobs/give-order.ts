@@ -3,8 +3,7 @@
  * it.
  */
 import { limits } from '@herald/core';
-import { printableText } from '@herald/wire';
-import type { JobInfo, JobOrderRequest } from '@herald/wire';
+import { printableText, type JobInfo, type JobOrderRequest } from '@herald/wire';
 import type { Proposal } from '../campaign/candidate.ts';
 import { ElectorError } from '../errors.ts';
 import type { Compare, EtcdKey } from '../etcd/etcd.ts';
@@ -20,8 +19,9 @@ import {
   ordersKey,
   readOrders,
   withOrder,
+  type Order,
+  type Orders,
 } from './orders.ts';
-import type { Order, Orders } from './orders.ts';
 import { formatJob, jobKey, readJob } from './record.ts';
 
 /** The shortest interval of a schedule. A run that is dated further ahead is what `forgetRuns` is for. */

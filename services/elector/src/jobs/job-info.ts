@@ -2,23 +2,18 @@
  * Reads the job information that `herald runs` shows. This needs only etcd, so any elector can do
  * it, and so can a command if no elector is running.
  */
-import { limits, parseElectionName } from '@herald/core';
-import type { ElectionName } from '@herald/core';
-import { wireBounds } from '@herald/wire';
-import type { JobInfo, ListedJob } from '@herald/wire';
+import { limits, parseElectionName, type ElectionName } from '@herald/core';
+import { wireBounds, type JobInfo, type ListedJob } from '@herald/wire';
 import { candidatesPrefix, directlyBelow } from '../campaign/candidate.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { markKey } from '../lineage/index.ts';
 import type { AskedJob } from './asked-job.ts';
 import { findOlder, readCandidates } from './candidates.ts';
 import { startOf } from './decide-run.ts';
-import { keysOfJob, readHeldJob, toHeldJob } from './etcd-job-store.ts';
-import type { HeldJob } from './etcd-job-store.ts';
+import { keysOfJob, readHeldJob, toHeldJob, type HeldJob } from './etcd-job-store.ts';
 import { nextDueMs } from './next-due.ts';
-import { ordersIn } from './orders.ts';
-import type { Orders } from './orders.ts';
-import { jobsPrefix } from './record.ts';
-import type { JobRecord, Run } from './record.ts';
+import { ordersIn, type Orders } from './orders.ts';
+import { jobsPrefix, type JobRecord, type Run } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
 export const noJob: JobInfo = {

@@ -2,8 +2,7 @@
 import { ElectorError } from '../errors.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { isSameRun } from './decide-run.ts';
-import { EtcdJobStore } from './etcd-job-store.ts';
-import type { HeldJob, JobChange } from './etcd-job-store.ts';
+import { EtcdJobStore, type HeldJob, type JobChange } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
 import { noOrders } from './orders.ts';
 import type { Run, RunResult } from './record.ts';

@@ -9,31 +9,26 @@
  * current run's result is written, or the finish timeout has passed. A run that was told to stop is
  * recorded as cut off, whatever it returns.
  */
-import { assertNever, Backoff, isInstance } from '@herald/core';
-import type { NodeId } from '@herald/core';
+import { assertNever, Backoff, isInstance, type NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { JobInfo } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
-import { runAs } from '../term/work.ts';
-import type { Work } from '../term/work.ts';
+import { runAs, type Work } from '../term/work.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage } from '../errors.ts';
 import { Trouble } from '../report/trouble.ts';
-import { Changes, untilAborted } from '../time/wait.ts';
-import type { SerialQueue } from '../time/wait.ts';
+import { Changes, untilAborted, type SerialQueue } from '../time/wait.ts';
 import { findOlder } from './candidates.ts';
 import { RunRemark } from './command-outcome.ts';
-import { decideRun, futureRunError } from './decide-run.ts';
-import type { RunEnd, JobLeader } from './decide-run.ts';
+import { decideRun, futureRunError, type RunEnd, type JobLeader } from './decide-run.ts';
 import type { HeldJob, JobChange } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
 import { toJobInfo } from './job-info.ts';
 import type { EndedRun, JobSnapshot } from './job-snapshot.ts';
 import { nextDueMs } from './next-due.ts';
 import type { JobRecord, Run, RunResult } from './record.ts';
-import { WorkCheck } from './work-check.ts';
-import type { Obstacle } from './work-check.ts';
+import { WorkCheck, type Obstacle } from './work-check.ts';
 
 /** One run of a job, together with the leadership under which it runs. */
 export interface DueRun extends Leadership {

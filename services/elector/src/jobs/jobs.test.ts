@@ -6,17 +6,20 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
-import { eventually, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, startEtcd, type EtcdServer } from '@herald/testbed';
 import type { OpenChannel } from '../etcd/channel.ts';
 import { openGrpcChannel } from '../etcd/grpc-channel.ts';
-import { cluster, election, newContestant } from '../test-support/contest.ts';
-import type { Contestant, ContestantOptions } from '../test-support/contest.ts';
+import {
+  cluster,
+  election,
+  newContestant,
+  type Contestant,
+  type ContestantOptions,
+} from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import type { DueRun, ScheduleOptions } from './index.ts';
 import { jobCallsMax } from './job-calls.ts';
-import { jobKey, readJob } from './record.ts';
-import type { Run } from './record.ts';
+import { jobKey, readJob, type Run } from './record.ts';
 
 const yearly = '0 0 1 1 *';
 const since = new Date(0);

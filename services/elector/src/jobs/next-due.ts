@@ -2,11 +2,9 @@
 import type { ElectionName } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
 import { findMisdated, futureRunError } from './decide-run.ts';
-import { noOrders } from './orders.ts';
-import type { Orders } from './orders.ts';
+import { noOrders, type Orders } from './orders.ts';
 import type { JobRecord } from './record.ts';
-import { Schedule } from './schedule.ts';
-import type { DueTimes } from './schedule.ts';
+import { Schedule, type DueTimes } from './schedule.ts';
 
 /**
  * The first due time that has not been begun, which is in the past if it is overdue. Undefined if

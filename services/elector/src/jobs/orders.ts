@@ -6,14 +6,18 @@
  * does not change the last due time. It is dropped if the lineage is raised. Orders are refused
  * while an elector that would ignore them is a candidate.
  */
-import { limits } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { limits, type ElectionName } from '@herald/core';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
-import { asLaterFields, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
-import type { Extensible } from '../etcd/stored-json.ts';
-import { formatRuns, formatTime, readRun, valueBytesMax } from './record.ts';
-import type { Run } from './record.ts';
+import {
+  asLaterFields,
+  readFields,
+  textIn,
+  timeIn,
+  wholeNumberIn,
+  type Extensible,
+} from '../etcd/stored-json.ts';
+import { formatRuns, formatTime, readRun, valueBytesMax, type Run } from './record.ts';
 
 export interface Order {
   /** The operator. */

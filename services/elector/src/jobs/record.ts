@@ -2,12 +2,17 @@
  * A job's record in etcd: its schedule and its last runs. Each election has one such key. The key
  * has no lease, so it outlives every leader. Its value is human-readable JSON.
  */
-import { limits, parseNodeId } from '@herald/core';
-import type { ElectionName, NodeId } from '@herald/core';
+import { limits, parseNodeId, type ElectionName, type NodeId } from '@herald/core';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
-import { asLaterFields, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
-import type { Extensible } from '../etcd/stored-json.ts';
+import {
+  asLaterFields,
+  readFields,
+  textIn,
+  timeIn,
+  wholeNumberIn,
+  type Extensible,
+} from '../etcd/stored-json.ts';
 
 /** `cut-off`: its elector lost the leadership or died, perhaps before the run began. */
 export type RunResult = 'ok' | 'failed' | 'cut-off';

@@ -4,8 +4,14 @@
  * error.
  */
 import { inspect } from 'node:util';
-import { isInstance, messageOf, tryRead, visibleLines, visibleText } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import {
+  isInstance,
+  messageOf,
+  tryRead,
+  visibleLines,
+  visibleText,
+  type ElectionName,
+} from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';

@@ -5,8 +5,7 @@
  * A time of day that occurs twice is due once, and one that is skipped is due right after the gap.
  * If croner and Debian's cron read a line differently, cron's reading is used.
  */
-import { Cron } from 'croner';
-import type { CronOptions } from 'croner';
+import { Cron, type CronOptions } from 'croner';
 
 /** All machines agree on UTC, and it has no daylight saving time. */
 const defaultTimezone = 'UTC';

@@ -1,24 +1,26 @@
 /** A real guardian and a real etcd. The test writes the will, and can stop the guardian's clocks. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { after, before, describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { after, before, describe, test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { systemClock } from '@herald/member';
 import { silentLogger } from '@herald/program/log';
-import { eventually, patienceMs, startEtcd, temporaryFolder } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import {
+  eventually,
+  patienceMs,
+  startEtcd,
+  temporaryFolder,
+  type EtcdServer,
+} from '@herald/testbed';
 import { Conditions } from '@herald/wire';
 import { Etcd } from '../etcd/etcd.ts';
 import type { EtcdUser } from '../etcd/sign-in.ts';
-import { LastWill } from './last-will.ts';
-import type { LeasedGroup, Will } from './last-will.ts';
+import { LastWill, type LeasedGroup, type Will } from './last-will.ts';
 
 const guardianScript = fileURLToPath(new URL('guardian.js', import.meta.url));
 const skip = process.platform === 'win32' ? 'needs process groups' : false;

@@ -1,8 +1,7 @@
 /** Leaders that crash, as real processes with a real etcd. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { after, before, describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { after, before, describe, test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -13,8 +12,9 @@ import {
   patienceMs,
   startEtcd,
   startProgram,
+  type EtcdServer,
+  type Program,
 } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
 import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
 

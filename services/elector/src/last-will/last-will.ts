@@ -6,13 +6,11 @@
  * Node opens all files close-on-exec. So no other child inherits this end of the pipe, and the
  * guardian inherits no other file.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import { Backoff } from '@herald/core';
-import type { Random } from '@herald/core';
+import { Backoff, type Random } from '@herald/core';
 import { systemClock } from '@herald/member';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';

@@ -1,8 +1,7 @@
 /** `integration-tests/packaging/runtimes.slow.test.mjs` builds real executables with Node and Bun. The other packagers need downloads. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { whyNoGuardian } from './obstacle.ts';
-import type { Host } from './obstacle.ts';
+import { whyNoGuardian, type Host } from './obstacle.ts';
 
 const plain = { env: {}, versions: {} };
 const electron = { ...plain, versions: { electron: '30.0.0' } };

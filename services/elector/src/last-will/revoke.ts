@@ -3,13 +3,16 @@
  * Node's HTTP/2, because the etcd library takes far more memory, and etcd's JSON gateway can be
  * off. HTTP/2 is loaded at the start, because loading it on demand would delay the revocation.
  */
-import { connect } from 'node:http2';
-import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';
-import { isIP } from 'node:net';
-import type { LookupFunction } from 'node:net';
+import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
+import { isIP, type LookupFunction } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { lookUpOrKeep, ofOwnFamilies, socketLookup, sortedLike } from '@herald/wire/look-up-host';
-import type { Addresses } from '@herald/wire/look-up-host';
+import {
+  lookUpOrKeep,
+  ofOwnFamilies,
+  socketLookup,
+  sortedLike,
+  type Addresses,
+} from '@herald/wire/look-up-host';
 import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Will } from './last-will.ts';
 

@@ -11,8 +11,9 @@ import {
   lineageMax,
   markKey,
   readMark,
+  type AcceptedLineage,
+  type LineageVerdict,
 } from './judge.ts';
-import type { AcceptedLineage, LineageVerdict } from './judge.ts';
 
 const key = markKey('herald/elections');
 

@@ -11,8 +11,7 @@ import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
 import { ElectorError, isElectorError } from '../errors.ts';
 import type { Etcd, LineageRead } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
-import { replaceMark } from './tracker.ts';
-import type { LineageTracker } from './tracker.ts';
+import { replaceMark, type LineageTracker } from './tracker.ts';
 import { lineageMax, readMark } from './judge.ts';
 
 export interface RaiseContext {

@@ -6,8 +6,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { eventually, temporaryFolder } from '@herald/testbed';
-import { compareTokens } from '../guard/fence.ts';
-import type { FencingToken } from '../guard/fence.ts';
+import { compareTokens, type FencingToken } from '../guard/fence.ts';
 import type { Contestant } from '../test-support/contest.ts';
 import { order, Scene } from '../test-support/lineage-scene.ts';
 

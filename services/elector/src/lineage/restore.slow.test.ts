@@ -1,14 +1,12 @@
 /** Restores of a real etcd whose evidence fades: the revision catches up, or the new log makes up its surplus. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { createLogger } from '@herald/program/log';
 import { takeFreePorts } from '@herald/testbed';
 import { Conditions } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
-import { compareTokens } from '../guard/fence.ts';
-import type { FencingToken } from '../guard/fence.ts';
+import { compareTokens, type FencingToken } from '../guard/fence.ts';
 import { order, Scene } from '../test-support/lineage-scene.ts';
 
 const markKey = 'herald/test/.lineage';

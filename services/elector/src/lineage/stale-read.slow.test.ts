@@ -1,10 +1,8 @@
 /** A real, healthy etcd, some of whose reads are replaced by answers that it gave earlier. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { eventually } from '@herald/testbed';
-import { Etcd } from '../etcd/etcd.ts';
-import type { KeysRead } from '../etcd/etcd.ts';
+import { Etcd, type KeysRead } from '../etcd/etcd.ts';
 import { order, Scene } from '../test-support/lineage-scene.ts';
 import { readMark } from './judge.ts';
 

@@ -21,8 +21,7 @@ import { oneLineMessage } from '../errors.ts';
 import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
 import { untilAborted } from '../time/wait.ts';
 import type { KnownLineage } from './judge.ts';
-import { realDisk } from './state-disk.ts';
-import type { StateDisk } from './state-disk.ts';
+import { realDisk, type StateDisk } from './state-disk.ts';
 
 export interface StateFileOptions {
   readonly folder: string;

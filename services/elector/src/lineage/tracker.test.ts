@@ -5,8 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { compareVersions, parseNodeId } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
+import { compareVersions, parseNodeId, type LeaderRecord } from '@herald/core';
 import { eventually, startEtcd, TcpProxy } from '@herald/testbed';
 import { election } from '../test-support/contest.ts';
 import { order, Scene } from '../test-support/lineage-scene.ts';

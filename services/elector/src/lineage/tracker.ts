@@ -10,18 +10,25 @@
  * renewal counts, until a read through raft's log, which cannot be stale, settles the doubt.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { compareVersions } from '@herald/core';
-import type { ElectionName, NodeId, Version } from '@herald/core';
+import { compareVersions, type ElectionName, type NodeId, type Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import { conditionKinds, stateFolderWording } from '@herald/wire';
-import type { Conditions } from '@herald/wire';
+import { conditionKinds, stateFolderWording, type Conditions } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey, LineageRead, KeyHead } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import type { Gossip } from '../gossip.ts';
-import { formatLostMark, formatMark, judgeLineage, markKey, readMark } from './judge.ts';
-import type { AcceptedLineage, LineageVerdict, KnownBefore, KnownLineage } from './judge.ts';
+import {
+  formatLostMark,
+  formatMark,
+  judgeLineage,
+  markKey,
+  readMark,
+  type AcceptedLineage,
+  type LineageVerdict,
+  type KnownBefore,
+  type KnownLineage,
+} from './judge.ts';
 import type { StateDisk } from './state-disk.ts';
 import { StateFile } from './state-file.ts';
 

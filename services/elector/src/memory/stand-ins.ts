@@ -1,6 +1,5 @@
 /** In-memory replacements for etcd, its lineage and the gossip member. None of them can fail. */
-import { parseClusterName } from '@herald/core';
-import type { Address, NodeId } from '@herald/core';
+import { parseClusterName, type Address, type NodeId } from '@herald/core';
 import type { ElectorContext } from '../campaign/context.ts';
 import type { Profile } from '../campaign/candidate.ts';
 import type { PauseKeyOptions } from '../campaign/pause-key.ts';

@@ -10,8 +10,8 @@ import {
   candidatesPrefix,
   formatProposal,
   readProposal,
+  type Profile,
 } from '../campaign/candidate.ts';
-import type { Profile } from '../campaign/candidate.ts';
 import { versionOf } from '../campaign/decide.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import type { Leadership } from '../term/leadership.ts';
@@ -19,12 +19,10 @@ import { Lease } from '../term/lease.ts';
 import { Candidacy } from '../candidacy.ts';
 import type { ElectorContext } from '../campaign/context.ts';
 import { invalidArgument } from '../errors.ts';
-import { jobKey, readJob, Schedule } from '../jobs/index.ts';
-import type { ElectorJobs, Run } from '../jobs/index.ts';
+import { jobKey, readJob, Schedule, type ElectorJobs, type Run } from '../jobs/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import type { MemoryKeys } from './stand-ins.ts';
-import { nextTurn } from './manual-clock.ts';
-import type { ManualClock } from './manual-clock.ts';
+import { nextTurn, type ManualClock } from './manual-clock.ts';
 
 /** How a run of a job has ended. */
 export interface TestRun {

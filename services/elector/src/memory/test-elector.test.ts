@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { describe, test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import { bundled } from '@herald/testbed';
 import { Elector } from '../elector.ts';
 import { compareTokens, leaderGuard } from '../guard/index.ts';
-import { createTestElector } from './index.ts';
-import type { TestElectorOptions } from './index.ts';
+import { createTestElector, type TestElectorOptions } from './index.ts';
 import { nextTurn } from './manual-clock.ts';
 
 const now = new Date('2030-01-01T03:00:00Z');

@@ -7,8 +7,8 @@ import {
   takeList,
   takeName,
   takeObject,
+  type NodeId,
 } from '@herald/core';
-import type { NodeId } from '@herald/core';
 import { Conditions, optionCheck } from '@herald/wire';
 import type { Profile } from '../campaign/candidate.ts';
 import type { Leadership } from '../term/leadership.ts';
@@ -29,8 +29,7 @@ import {
   refuseOperator,
 } from './stand-ins.ts';
 import { ManualClock } from './manual-clock.ts';
-import { TestElection } from './test-election.ts';
-import type { TestRun } from './test-election.ts';
+import { TestElection, type TestRun } from './test-election.ts';
 
 export interface TestElectorOptions extends Pick<
   ElectorOptions,

@@ -5,8 +5,12 @@ import { CertificateAuthority } from '@herald/certs';
 import { Conditions, generateKeyPair, watchExpiries } from '@herald/wire';
 import type { EtcdTls } from '../etcd/channel.ts';
 import { processClock } from '../time/clock.ts';
-import { checkedEtcdTls, openElectorCredentials, rememberingEtcdTls } from './credentials.ts';
-import type { ProtectionOptions } from './credentials.ts';
+import {
+  checkedEtcdTls,
+  openElectorCredentials,
+  rememberingEtcdTls,
+  type ProtectionOptions,
+} from './credentials.ts';
 
 const tls = { ca: '', cert: '', key: '' };
 

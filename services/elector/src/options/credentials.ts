@@ -1,14 +1,18 @@
 /** The credentials of an elector: its certificate, its signing key, and the public keys that it trusts. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Warn } from '@herald/core';
-import { checkEtcdMaterial, endsSoon, expiriesOf, openCredentials, within } from '@herald/wire';
-import type {
-  Conditions,
-  Credentials,
-  RecordCheck,
-  RecordSigner,
-  TlsKeeper,
-  TlsMaterial,
+import {
+  checkEtcdMaterial,
+  endsSoon,
+  expiriesOf,
+  openCredentials,
+  within,
+  type Conditions,
+  type Credentials,
+  type RecordCheck,
+  type RecordSigner,
+  type TlsKeeper,
+  type TlsMaterial,
 } from '@herald/wire';
 import { checked, oneLineMessage } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';

@@ -2,13 +2,11 @@
  * Finds settings that leave the connection to etcd less protected than they suggest. The commands
  * refuse them. The library only warns, because programs with such settings work.
  */
-import { hostKind, hostOf, takeText, takeBoolean } from '@herald/core';
-import type { Warn } from '@herald/core';
+import { hostKind, hostOf, takeText, takeBoolean, type Warn } from '@herald/core';
 import { keyPathsIn } from '@herald/wire';
 import type { EtcdTls } from '../etcd/channel.ts';
 import type { EtcdOptions } from './options.ts';
-import { takeEtcd } from './settings.ts';
-import type { GivenOptions } from './settings.ts';
+import { takeEtcd, type GivenOptions } from './settings.ts';
 
 interface EtcdProtection {
   readonly endpoints: readonly string[];

@@ -5,8 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseClusterName, parseNodeId } from '@herald/core';
-import { takeSettings } from './settings.ts';
-import type { ElectorSettings } from './settings.ts';
+import { takeSettings, type ElectorSettings } from './settings.ts';
 
 const plain = { insecure: true, elections: { payments: '10.0.0.7:8080' } };
 

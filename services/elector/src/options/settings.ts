@@ -2,7 +2,13 @@
  * Validates an elector's options, and fills in the defaults. Both the library and the commands use
  * this, so they accept and refuse the same values. `etcd-protection.ts` has the exceptions.
  */
-import { safeLogger, optionCheck } from '@herald/wire';
+import {
+  safeLogger,
+  optionCheck,
+  type Conditions,
+  type Credentials,
+  type PeerIdentity,
+} from '@herald/wire';
 import {
   ifAny,
   ifGiven,
@@ -25,8 +31,14 @@ import {
   takeTexts,
   takeWholeNumber,
   takeBoolean,
+  type Address,
+  type ClusterName,
+  type ElectionName,
+  type NodeId,
+  type Random,
+  type Take,
+  type Warn,
 } from '@herald/core';
-import type { Address, ClusterName, ElectionName, NodeId, Random, Take, Warn } from '@herald/core';
 import { registryMethods } from '@herald/member/metrics';
 import { defaultNodeId, processNodeId } from '@herald/member';
 import {
@@ -35,9 +47,8 @@ import {
   takeAdvertised,
   takeEndpoint,
   takeServiceAddress,
+  type ListenAddress,
 } from '@herald/program/embedding';
-import type { ListenAddress } from '@herald/program/embedding';
-import type { Conditions, Credentials, PeerIdentity } from '@herald/wire';
 import type { ProfileChange } from '../candidacy.ts';
 import { checkProfile, parsePrefix } from '../campaign/candidate.ts';
 import type { Checker } from '../campaign/health.ts';

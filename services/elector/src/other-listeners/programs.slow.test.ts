@@ -1,13 +1,12 @@
 /** What SIGTERM does to real programs that have an elector, and listeners that count the signal's listeners. */
 import { after, before, describe, test } from 'node:test';
-import { startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { startEtcd, type EtcdServer } from '@herald/testbed';
 import {
   assertEnds,
   assertEndsAsInit,
   needsPidNamespace,
+  type Row,
 } from '../test-support/signalled-leader.ts';
-import type { Row } from '../test-support/signalled-leader.ts';
 
 const programs: readonly Row[] = [
   [

@@ -2,15 +2,13 @@
  * A command and all processes that it starts, as one process session. The group has ended when no
  * process of the session is left.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { assert } from '@herald/core';
-import { ProcessSession } from '../last-will/index.ts';
-import type { GuardedGroup, KillMode } from '../last-will/index.ts';
+import { ProcessSession, type GuardedGroup, type KillMode } from '../last-will/index.ts';
 import { shellProgram, throughShell } from './exact-environment.ts';
 
 const pollMs = 5;

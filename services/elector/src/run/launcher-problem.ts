@@ -1,7 +1,6 @@
 /** Whether this system can start any command. Minimal images, such as distroless ones, cannot. */
 import { envProgram, shellProgram } from './exact-environment.ts';
-import { findProgram } from './find-program.ts';
-import type { ProgramProblem } from './find-program.ts';
+import { findProgram, type ProgramProblem } from './find-program.ts';
 
 /**
  * Reports a missing `sh` or `env`, which are needed to start any command; undefined if both exist.

@@ -3,11 +3,17 @@
  * unlike that of processes it also binds root.
  */
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { after, before, describe, test, type TestContext } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import { eventually, needsLinux, runProgram, startEtcd, startHerald } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
+import {
+  eventually,
+  needsLinux,
+  runProgram,
+  startEtcd,
+  startHerald,
+  type EtcdServer,
+  type Program,
+} from '@herald/testbed';
 import { formatJob, jobKey, readJob } from '../jobs/record.ts';
 
 const schedule = '0 0 1 1 *';

@@ -5,8 +5,7 @@
 import { messageOf } from '@herald/core';
 import { aborted } from '@herald/program';
 import type { Obstacle } from '../jobs/index.ts';
-import { CommandGroup } from './command-group.ts';
-import type { StopOptions } from './command-group.ts';
+import { CommandGroup, type StopOptions } from './command-group.ts';
 import { programProblem } from './find-program.ts';
 
 export class NextRun {

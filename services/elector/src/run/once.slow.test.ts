@@ -4,10 +4,16 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import { etcdctl, eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
-import { formatJob, jobKey, readJob } from '../jobs/record.ts';
-import type { Run } from '../jobs/record.ts';
+import {
+  etcdctl,
+  eventually,
+  startEtcd,
+  startHerald,
+  temporaryFolder,
+  type EtcdServer,
+  type Program,
+} from '@herald/testbed';
+import { formatJob, jobKey, readJob, type Run } from '../jobs/record.ts';
 
 const yearly = '0 0 1 1 *';
 const due = `${new Date().getUTCFullYear()}-01-01T00:00:00Z`;

@@ -4,8 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import { eventually, processRuns, startHerald } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import { eventually, processRuns, startHerald, type Program } from '@herald/testbed';
 import { formatJob, jobKey, readJob } from '../jobs/record.ts';
 import { RunScene, skip } from '../test-support/run-scene.ts';
 

@@ -4,15 +4,18 @@
  * One probe runs at a time, however many elections there are. The command may hold a password, and findings travel to
  * other members and to etcd, so no finding quotes it.
  */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { Logger } from '@herald/program/log';
-import { failedCheck } from '../campaign/health.ts';
-import type { CheckedService, Checker, CheckPace } from '../campaign/health.ts';
+import {
+  failedCheck,
+  type CheckedService,
+  type Checker,
+  type CheckPace,
+} from '../campaign/health.ts';
 import type { FailedCheck } from '../campaign/after-check.ts';
 import { oneLineMessage } from '../errors.ts';
 import { ProcessSession } from '../last-will/index.ts';

@@ -5,8 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually, runHerald, startEtcd, startHerald } from '@herald/testbed';
-import type { Program } from '@herald/testbed';
+import { eventually, runHerald, startEtcd, startHerald, type Program } from '@herald/testbed';
 import {
   escaping,
   guardianOf,

@@ -5,20 +5,23 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
-import type { TestContext } from 'node:test';
+import { after, before, describe, test, type TestContext } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { silentLogger } from '@herald/program/log';
-import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import {
+  eventually,
+  startEtcd,
+  startHerald,
+  temporaryFolder,
+  type EtcdServer,
+} from '@herald/testbed';
 import type { GuardedGroup } from '../last-will/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import { newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { failedCheck } from '../campaign/health.ts';
 import { CommandCheck } from './command-check.ts';
-import { Runner } from './runner.ts';
-import type { RunnerOptions } from './runner.ts';
+import { Runner, type RunnerOptions } from './runner.ts';
 
 /** Longer than any test waits. */
 const stopTimeoutMs = 600_000;

@@ -24,18 +24,15 @@ import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
-import type { DueRun, Obstacle } from '../jobs/index.ts';
-import { CommandFailed, formatTime, RunRemark } from '../jobs/index.ts';
+import { CommandFailed, formatTime, RunRemark, type DueRun, type Obstacle } from '../jobs/index.ts';
 import { removeNotice, writeNotice } from '../last-will/index.ts';
 import { untilAborted } from '../time/wait.ts';
 import type { CommandCheck } from './command-check.ts';
-import { CommandGroup } from './command-group.ts';
-import type { StopOptions } from './command-group.ts';
+import { CommandGroup, type StopOptions } from './command-group.ts';
 import { CrashLoop } from './crash-loop.ts';
 import { NextRun } from './next-run.ts';
 import { hasHandler, hasOwnHandler } from './signal-handlers.ts';
-import { noticeOf, prepareStandby } from './standby.ts';
-import type { Standby } from './standby.ts';
+import { noticeOf, prepareStandby, type Standby } from './standby.ts';
 
 /**
  * A run's background processes are ended this long before a hand-over would cut the run off, so

@@ -3,8 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { whyNotOwn, whyNotWritable } from '@herald/program';
-import { draftOf, isNotice, removeNotices } from '../last-will/index.ts';
-import type { Notice } from '../last-will/index.ts';
+import { draftOf, isNotice, removeNotices, type Notice } from '../last-will/index.ts';
 
 /** A signal, or the path of a file that is there while the command leads. */
 export type Standby =

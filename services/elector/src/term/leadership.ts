@@ -1,6 +1,5 @@
 /** The public view of one leadership: its token, its signal and its deadline. */
-import { fieldsToJson, printableToken } from '@herald/core';
-import type { FencingToken } from '@herald/core';
+import { fieldsToJson, printableToken, type FencingToken } from '@herald/core';
 import type { Ticket } from './ticket.ts';
 
 /** One leadership, from its start to its end. */

@@ -5,11 +5,9 @@ import { Conditions } from '@herald/wire';
 import { JumpingClock } from '../test-support/jumping-clock.ts';
 import { ownMode, planned } from './hand-over-mode.ts';
 import { Lease } from './lease.ts';
-import { abandonedMs, Term } from './term.ts';
-import type { HandOverRequest } from './term.ts';
+import { abandonedMs, Term, type HandOverRequest } from './term.ts';
 import { Ticket } from './ticket.ts';
-import { callingWork, runAs } from './work.ts';
-import type { WorkKind, WorkOptions } from './work.ts';
+import { callingWork, runAs, type WorkKind, type WorkOptions } from './work.ts';
 
 function lead(stopTimeoutMs = 1_000) {
   const clock = new JumpingClock();

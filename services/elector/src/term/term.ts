@@ -18,15 +18,19 @@ import type { Conditions } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { defaults } from '../config.ts';
 import { isAborted } from '../time/wait.ts';
-import { toLeadership } from './leadership.ts';
-import type { Leadership } from './leadership.ts';
+import { toLeadership, type Leadership } from './leadership.ts';
 import type { Ending } from './ending.ts';
 import { Streams } from './stream-ending.ts';
 import type { Ticket } from './ticket.ts';
-import { isPlanned } from './hand-over-mode.ts';
-import type { HandOverMode } from './hand-over-mode.ts';
-import { callingWork, WorkInProgress } from './work.ts';
-import type { Work, WorkFilter, WorkKind, WorkOptions } from './work.ts';
+import { isPlanned, type HandOverMode } from './hand-over-mode.ts';
+import {
+  callingWork,
+  WorkInProgress,
+  type Work,
+  type WorkFilter,
+  type WorkKind,
+  type WorkOptions,
+} from './work.ts';
 
 /** The `idleBecause` of `herald run`. */
 export const notStarted = 'its command has not passed its --check yet';

@@ -5,13 +5,11 @@
  *     entering ──key is there──▶ waiting ──lowest key──▶ leading
  *         └─────────────────────────┴───────────────────────┴──▶ ended
  */
-import { assert } from '@herald/core';
-import type { FencingToken, Version } from '@herald/core';
+import { assert, type FencingToken, type Version } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import type { Cause } from './cause.ts';
-import { causeOf, describeEnding } from './ending.ts';
-import type { Ending } from './ending.ts';
+import { causeOf, describeEnding, type Ending } from './ending.ts';
 import type { Lease } from './lease.ts';
 
 export type Phase = 'entering' | 'waiting' | 'leading' | 'ended';

@@ -3,10 +3,8 @@ import { credentials } from '@grpc/grpc-js';
 import { parseAddress, parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { heraldWith, ProgramHere } from '@herald/program/test-support';
-import { eventually, patienceMs } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
-import { ElectorClient } from '@herald/wire';
-import type { ConditionCode, StatusResponse } from '@herald/wire';
+import { eventually, patienceMs, type EtcdServer } from '@herald/testbed';
+import { ElectorClient, type ConditionCode, type StatusResponse } from '@herald/wire';
 import { formatProposal } from '../campaign/candidate.ts';
 import { electorCommand, runCommand } from '../command/index.ts';
 import { startElector } from '../create-elector.ts';
@@ -14,8 +12,7 @@ import type { Elector } from '../elector.ts';
 import type { EtcdTls, Method, OpenChannel } from '../etcd/channel.ts';
 import { openGrpcChannel } from '../etcd/grpc-channel.ts';
 import type { ElectorOptions, EtcdOptions } from '../options/options.ts';
-import { processClock } from '../time/clock.ts';
-import type { Clock } from '../time/clock.ts';
+import { processClock, type Clock } from '../time/clock.ts';
 
 interface EtcdCall {
   readonly method: Method;

@@ -5,10 +5,8 @@
 import { parseAddress, parseClusterName, parseElectionName } from '@herald/core';
 import { patienceMs } from '@herald/testbed';
 import type { Candidacy } from '../candidacy.ts';
-import { startRuntime } from '../runtime.ts';
-import type { ElectorRuntime } from '../runtime.ts';
-import { takeSettings } from '../options/settings.ts';
-import type { ElectorExtras, ElectorSettings } from '../options/settings.ts';
+import { startRuntime, type ElectorRuntime } from '../runtime.ts';
+import { takeSettings, type ElectorExtras, type ElectorSettings } from '../options/settings.ts';
 import type { MemoryGossip } from './memory-gossip.ts';
 
 export const election = parseElectionName('payments');

@@ -1,13 +1,10 @@
 /** Electors around an etcd that loses its history. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { compareVersions, parseNodeId } from '@herald/core';
-import type { Version } from '@herald/core';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { compareVersions, parseNodeId, type Version } from '@herald/core';
+import { eventually, patienceMs, startEtcd, type EtcdServer } from '@herald/testbed';
 import type { RaiseAnswer } from '../lineage/index.ts';
-import { election, newContestant } from './contest.ts';
-import type { Contestant, ContestantOptions } from './contest.ts';
+import { election, newContestant, type Contestant, type ContestantOptions } from './contest.ts';
 import { MemoryGossip } from './memory-gossip.ts';
 
 /** A request to raise the lineage if that is needed. */

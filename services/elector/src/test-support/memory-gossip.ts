@@ -1,8 +1,14 @@
 /** The gossip in memory, with what tests need to observe it and to disturb it. */
-import { formatVersion, parseAddress, parseClusterName, parseNodeId } from '@herald/core';
-import type { ElectionName, LeaderRecord, NodeId } from '@herald/core';
-import { Acceptance } from '@herald/member';
-import type { LeaseClock } from '@herald/member';
+import {
+  formatVersion,
+  parseAddress,
+  parseClusterName,
+  parseNodeId,
+  type ElectionName,
+  type LeaderRecord,
+  type NodeId,
+} from '@herald/core';
+import { Acceptance, type LeaseClock } from '@herald/member';
 import { StandaloneGossip } from '../standalone-gossip.ts';
 import { processClock } from '../time/clock.ts';
 

@@ -12,8 +12,9 @@ import {
   startEtcd,
   startHerald,
   temporaryFolder,
+  type EtcdServer,
+  type Program,
 } from '@herald/testbed';
-import type { EtcdServer, Program } from '@herald/testbed';
 
 /** For tests that need more of a command than its own process group. */
 export const skip = needsLinux('the sessions and signal handlers in /proc');

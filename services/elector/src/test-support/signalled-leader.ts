@@ -8,8 +8,10 @@ import {
   needsLinux,
   runProgram,
   startProgram,
+  type EtcdServer,
+  type Program,
+  type ProgramExit,
 } from '@herald/testbed';
-import type { EtcdServer, Program, ProgramExit } from '@herald/testbed';
 
 /** A test's title, the parts of its program, how that must end, and what it must have logged. */
 export type Row = readonly [title: string, parts: string, exit: ProgramExit, lines: string];

@@ -2,12 +2,9 @@
  * The source of all time in an elector. The campaign, the etcd client, the history and the jobs
  * have no timers of their own, so the simulator can run them unchanged in virtual time.
  */
-import { systemClock } from '@herald/member';
-import type { LeaseClock } from '@herald/member';
-import { startProcessTimer, timeLimit } from '@herald/program/clock';
-import type { Timeout } from '@herald/program/clock';
-import { firstOf } from './wait.ts';
-import type { Changes } from './wait.ts';
+import { systemClock, type LeaseClock } from '@herald/member';
+import { startProcessTimer, timeLimit, type Timeout } from '@herald/program/clock';
+import { firstOf, type Changes } from './wait.ts';
 
 /** How long `inSlices` may block the event loop at a time. */
 const sliceMs = { min: 5, max: 50 } as const;

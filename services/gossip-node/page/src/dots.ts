@@ -4,8 +4,7 @@
  */
 import type { Census, CensusEntry, MemberSummary } from './contract.ts';
 import { holds } from './knowledge.ts';
-import { treePositions } from './tree.ts';
-import type { TreePosition } from './tree.ts';
+import { treePositions, type TreePosition } from './tree.ts';
 
 /** More dots would cover each other. */
 const dotsMax = 1_500;

@@ -4,10 +4,15 @@
  */
 import type { Dot } from './dots.ts';
 import type { Role } from './electors.ts';
-import { addLink, pointAt, polarOf } from './link-path.ts';
-import type { Point, Polar, RingPosition } from './link-path.ts';
-import { placeNames, pointsAlong } from './place-names.ts';
-import type { Name } from './place-names.ts';
+import {
+  addLink,
+  pointAt,
+  polarOf,
+  type Point,
+  type Polar,
+  type RingPosition,
+} from './link-path.ts';
+import { placeNames, pointsAlong, type Name } from './place-names.ts';
 
 /** With more members, not all names are shown. */
 const namedMax = 60;

@@ -2,11 +2,9 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { ElectionFacts, MemberSummary } from './contract.ts';
-import { dotsOf } from './dots.ts';
-import type { Dot } from './dots.ts';
+import { dotsOf, type Dot } from './dots.ts';
 import type { Role } from './electors.ts';
-import { changeOf, holds, knowledgeOf } from './knowledge.ts';
-import type { Knowledge } from './knowledge.ts';
+import { changeOf, holds, knowledgeOf, type Knowledge } from './knowledge.ts';
 import { MemberTable } from './member-table.tsx';
 import { counted, listed } from './texts.ts';
 import { TreeCanvas } from './tree-canvas.tsx';

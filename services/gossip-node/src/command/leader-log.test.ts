@@ -9,13 +9,12 @@ import {
   parseElectionName,
   parseNodeId,
   splitAddress,
+  type LeaderRecord,
 } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { eventually } from '@herald/testbed';
 import { encodeRecord } from '@herald/wire';
-import { createGossipNode } from '../gossip-node.ts';
-import type { GossipNode, GossipNodeOptions } from '../gossip-node.ts';
+import { createGossipNode, type GossipNode, type GossipNodeOptions } from '../gossip-node.ts';
 import { createLeaderLog } from './leader-log.ts';
 
 test('each change of leader is logged once, and renewals and new addresses are not', async () => {

@@ -1,6 +1,5 @@
 /** Logs each change of leader, after the node has passed it on. Renewals are not logged. */
-import { limits } from '@herald/core';
-import type { ElectionName, HeldRecord, LeaderRecord } from '@herald/core';
+import { limits, type ElectionName, type HeldRecord, type LeaderRecord } from '@herald/core';
 import { dropOldest } from '@herald/member';
 import type { Logger } from '@herald/program/log';
 

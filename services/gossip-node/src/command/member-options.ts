@@ -2,8 +2,17 @@
  * Options that electors and nodes have in common, because both are members. If cluster or id are not given, they come
  * from the certificate.
  */
-import { limits, parseAddress, parseClusterName, parseNodeId, takeDestination } from '@herald/core';
-import type { Address, ClusterName, NodeId, Warn } from '@herald/core';
+import {
+  limits,
+  parseAddress,
+  parseClusterName,
+  parseNodeId,
+  takeDestination,
+  type Address,
+  type ClusterName,
+  type NodeId,
+  type Warn,
+} from '@herald/core';
 import { defaultNodeId } from '@herald/member';
 import {
   advertisedAddress,
@@ -16,8 +25,10 @@ import {
   tlsOptions,
   trustedKeysOption,
   wholeNumber,
+  type ListenAddress,
+  type OptionProblem,
+  type ParsedOptions,
 } from '@herald/program';
-import type { ListenAddress, OptionProblem, ParsedOptions } from '@herald/program';
 import type { PeerIdentity } from '@herald/wire';
 
 const defaultCluster = parseClusterName('default');

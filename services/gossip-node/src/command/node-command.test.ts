@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { credentials, status } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
+import { credentials, status, type ServiceError } from '@grpc/grpc-js';
 import { parseElectionName } from '@herald/core';
 import { heraldWith, ProgramHere, runHere } from '@herald/program/test-support';
 import {
@@ -14,8 +13,8 @@ import {
   runHerald,
   startHerald,
   temporaryFolder,
+  type EndedProgram,
 } from '@herald/testbed';
-import type { EndedProgram } from '@herald/testbed';
 import { channelOptions, NodeClient } from '@herald/wire';
 import { nodeCommand } from './node-command.ts';
 

@@ -1,6 +1,5 @@
 /** `herald node`: a gossip node as a process. */
-import { checkLabels, InvalidValueError, limits } from '@herald/core';
-import type { MemberLabels } from '@herald/core';
+import { checkLabels, InvalidValueError, limits, type MemberLabels } from '@herald/core';
 import { nodeWatchesMax } from '@herald/member';
 import { exposeKeys, exposeMember, LeaderMeter, Metrics, register } from '@herald/member/metrics';
 import {
@@ -13,13 +12,12 @@ import {
   securityProblems,
   text,
   wholeNumber,
+  type OptionProblem,
 } from '@herald/program';
-import type { OptionProblem } from '@herald/program';
 import type { Readiness } from '@herald/program/http';
 import { Registry } from 'prom-client';
 import { watchKeyFiles } from '@herald/wire';
-import { createGossipNode } from '../gossip-node.ts';
-import type { GossipNode } from '../gossip-node.ts';
+import { createGossipNode, type GossipNode } from '../gossip-node.ts';
 import { addNodeRoutes } from '../node-routes.ts';
 import { createAskElector } from '../page/index.ts';
 import { createLeaderLog } from './leader-log.ts';

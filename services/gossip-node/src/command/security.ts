@@ -3,11 +3,9 @@
  * replaced, or at once on SIGHUP.
  */
 import type { ClusterName } from '@herald/core';
-import { openKeyFiles, ProcessError } from '@herald/program';
-import type { CommandContext } from '@herald/program';
+import { openKeyFiles, ProcessError, type CommandContext } from '@herald/program';
 import type { EtcdPaths, FileReport, KeyFiles } from '@herald/wire';
-import { identityOf } from './member-options.ts';
-import type { memberOptions } from './member-options.ts';
+import { identityOf, type memberOptions } from './member-options.ts';
 
 export interface MemberSecurity {
   readonly cluster: ClusterName;

@@ -3,13 +3,10 @@
  * a certificate to an xDS server.
  */
 import type { Member } from '@herald/member';
-import { isLoopback, listenAddress } from '@herald/program';
-import type { CommandContext } from '@herald/program';
-import { Counter } from 'prom-client';
-import type { Registry } from 'prom-client';
+import { isLoopback, listenAddress, type CommandContext } from '@herald/program';
+import { Counter, type Registry } from 'prom-client';
 import { joinAddress } from '@herald/core';
-import { startPlainDiscovery } from '../xds/index.ts';
-import type { DiscoveryOptions } from '../xds/index.ts';
+import { startPlainDiscovery, type DiscoveryOptions } from '../xds/index.ts';
 import { startError } from './serve.ts';
 
 export const xdsListenOption = {

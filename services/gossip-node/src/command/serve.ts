@@ -1,13 +1,20 @@
 /** Shared by the processes of electors and nodes: HTTP, DNS, and errors that name the command's options. */
 import { MemberError } from '@herald/member';
-import { exposeCounts, startOperationsServer } from '@herald/program/http';
-import { ProcessError, warnOfLoopbackNames } from '@herald/program';
-import type { CommandContext, ListenAddress } from '@herald/program';
-import type { OperationsServerOptions, Readiness } from '@herald/program/http';
+import {
+  exposeCounts,
+  startOperationsServer,
+  type OperationsServerOptions,
+  type Readiness,
+} from '@herald/program/http';
+import {
+  ProcessError,
+  warnOfLoopbackNames,
+  type CommandContext,
+  type ListenAddress,
+} from '@herald/program';
 import type { Registry } from 'prom-client';
 import { joinAddress } from '@herald/core';
-import { startDnsServer } from '../dns/index.ts';
-import type { DnsSource } from '../dns/index.ts';
+import { startDnsServer, type DnsSource } from '../dns/index.ts';
 import type { memberOptions } from './member-options.ts';
 
 /**

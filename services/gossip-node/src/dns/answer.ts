@@ -7,8 +7,15 @@
  * validity. If a node cannot know who leads, it answers SERVFAIL.
  */
 import { isIP, isIPv6 } from 'node:net';
-import { parseAddress, parseElectionName, splitAddress } from '@herald/core';
-import type { ClusterName, ElectionName, Leader, Version } from '@herald/core';
+import {
+  parseAddress,
+  parseElectionName,
+  splitAddress,
+  type ClusterName,
+  type ElectionName,
+  type Leader,
+  type Version,
+} from '@herald/core';
 import type { Member } from '@herald/member';
 import type { Answer, Question } from 'dns-packet';
 import {

@@ -1,20 +1,21 @@
 /** Answers DNS questions over UDP and TCP, within the limits below. */
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { joinAddress, TokenBucket } from '@herald/core';
-import { dropOldest, systemClock } from '@herald/member';
-import type { LeaseClock } from '@herald/member';
-import { addressesFor, listenError, ProcessError } from '@herald/program';
-import type { RequestAddresses, ListenAddress } from '@herald/program';
+import { dropOldest, systemClock, type LeaseClock } from '@herald/member';
+import {
+  addressesFor,
+  listenError,
+  ProcessError,
+  type RequestAddresses,
+  type ListenAddress,
+} from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import { lookUpIPv4First } from '@herald/wire/look-up-host';
-import { answerQuestion, zoneOf } from './answer.ts';
-import type { DnsSource, ResolveHost } from './answer.ts';
+import { answerQuestion, zoneOf, type DnsSource, type ResolveHost } from './answer.ts';
 import { readQuery, writeReply } from './message.ts';
-import { openUdpPort } from './udp-port.ts';
-import type { Receive } from './udp-port.ts';
+import { openUdpPort, type Receive } from './udp-port.ts';
 
 export const dnsLimits = {
   /** The rate limit for one address. Further questions are dropped. A local resolver asks once per TTL. */

@@ -7,14 +7,11 @@ import { connect, createServer } from 'node:net';
 import { describe, test } from 'node:test';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
-import { decode, encode } from 'dns-packet';
-import type { Answer, Packet, RecordType } from 'dns-packet';
+import { decode, encode, type Answer, type Packet, type RecordType } from 'dns-packet';
 import { eventually, patienceMs } from '@herald/testbed';
 import { createGossipNode } from '../gossip-node.ts';
-import { answerQuestion, rcodes } from './answer.ts';
-import type { DnsSource } from './answer.ts';
-import { dnsLimits, startDnsServer } from './dns-server.ts';
-import type { DnsServerOptions } from './dns-server.ts';
+import { answerQuestion, rcodes, type DnsSource } from './answer.ts';
+import { dnsLimits, startDnsServer, type DnsServerOptions } from './dns-server.ts';
 
 const logger = createLogger({
   name: 'test',

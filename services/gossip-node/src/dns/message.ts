@@ -5,10 +5,12 @@ import {
   encode,
   RECURSION_DESIRED,
   TRUNCATED_RESPONSE,
+  type DecodedPacket,
+  type OptAnswer,
+  type Packet,
+  type Question,
 } from 'dns-packet';
-import type { DecodedPacket, OptAnswer, Packet, Question } from 'dns-packet';
-import { rcodes } from './answer.ts';
-import type { Reply } from './answer.ts';
+import { rcodes, type Reply } from './answer.ts';
 
 /** Datagram sizes: every resolver accepts the smaller one, and no network fragments the larger one. */
 const datagramBytes = { min: 512, max: 1_232 } as const;

@@ -1,7 +1,6 @@
 /** DNS records, and the names that stand for addresses in them. */
 import { isIPv6 } from 'node:net';
-import { encode } from 'dns-packet';
-import type { Answer, SrvAnswer, StringAnswer, TxtAnswer } from 'dns-packet';
+import { encode, type Answer, type SrvAnswer, type StringAnswer, type TxtAnswer } from 'dns-packet';
 
 /** A planned change ends a leadership at any moment, however long its lease is. */
 const leaderTtlSecondsMax = 1;

@@ -4,8 +4,7 @@
  * lets a program choose the source address. So for `0.0.0.0` and `::` this module opens one socket
  * for each address of the machine.
  */
-import { createSocket } from 'node:dgram';
-import type { Socket } from 'node:dgram';
+import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';

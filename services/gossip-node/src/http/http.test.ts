@@ -1,8 +1,14 @@
 /** Tests a node's routes over real sockets, and checks every answer against its OpenAPI description. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { Leader, LeaderRecord, Version } from '@herald/core';
+import {
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  type Leader,
+  type LeaderRecord,
+  type Version,
+} from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { EventStreams, startOperationsServer } from '@herald/program/http';
 import { eventually, patienceMs } from '@herald/testbed';

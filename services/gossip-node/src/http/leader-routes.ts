@@ -16,8 +16,11 @@ import {
   noParameters,
   sendProblem,
   versionText,
+  type HttpReply,
+  type HttpRoutes,
+  type KnownLeader,
+  type ProblemKind,
 } from '@herald/program/http';
-import type { HttpReply, HttpRoutes, KnownLeader, ProblemKind } from '@herald/program/http';
 import type { AnsweringMember } from '@herald/member';
 import type { LeaderAnswer } from '@herald/wire';
 import { z } from 'zod';

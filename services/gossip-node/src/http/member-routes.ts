@@ -10,12 +10,10 @@ import {
   sendProblem,
   versionReply,
   versionSchema,
+  type HttpRoutes,
 } from '@herald/program/http';
-import type { HttpRoutes } from '@herald/program/http';
-import { MemberError } from '@herald/member';
-import type { AnsweringMember } from '@herald/member';
-import { limits } from '@herald/core';
-import type { CensusEntry } from '@herald/core';
+import { MemberError, type AnsweringMember } from '@herald/member';
+import { limits, type CensusEntry } from '@herald/core';
 import { z } from 'zod';
 import { electionPath, sendUnknownElection } from './parameters.ts';
 

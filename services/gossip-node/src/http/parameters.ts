@@ -1,9 +1,7 @@
 /** Checks the election's name in the paths of a node's HTTP routes, and answers 404 for one that is unknown. */
-import { parseElectionName } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import { parseElectionName, type ElectionName } from '@herald/core';
 import { parsedBy } from '@herald/program';
-import { sendProblem } from '@herald/program/http';
-import type { HttpReply } from '@herald/program/http';
+import { sendProblem, type HttpReply } from '@herald/program/http';
 import { z } from 'zod';
 
 export const electionPath = z.object({ election: parsedBy(parseElectionName) });

@@ -1,6 +1,10 @@
 /** Answers with server-sent events, unless this process serves too many streams. */
-import { sendProblem } from '@herald/program/http';
-import type { EventStreams, HttpReply, ServerEvent } from '@herald/program/http';
+import {
+  sendProblem,
+  type EventStreams,
+  type HttpReply,
+  type ServerEvent,
+} from '@herald/program/http';
 
 /** The answer if this process serves too many streams. */
 export const tooManyStreams = {

@@ -3,16 +3,17 @@
  *
  * Rule P9.3: A slow reader skips outdated events, but never gets a version older than its last or its `Last-Event-ID`.
  */
-import { formatVersion, isNewer } from '@herald/core';
-import type { ElectionName, Version } from '@herald/core';
+import { formatVersion, isNewer, type ElectionName, type Version } from '@herald/core';
 import {
   addApiRoute,
   invalidRequest,
   leaderReply,
   leaderReplySchema,
   parseVersion,
+  type EventStreams,
+  type HttpRoutes,
+  type ServerEvent,
 } from '@herald/program/http';
-import type { EventStreams, HttpRoutes, ServerEvent } from '@herald/program/http';
 import type { AnsweringMember } from '@herald/member';
 import { z } from 'zod';
 import { knownLeaderIn } from './leader-routes.ts';

@@ -1,7 +1,12 @@
 /** The calls that the page's node makes to electors. */
 import type { Address, ElectionName } from '@herald/core';
-import { ElectorClient, insecureChannel } from '@herald/wire';
-import type { History, StatusResponse, TlsKeeper } from '@herald/wire';
+import {
+  ElectorClient,
+  insecureChannel,
+  type History,
+  type StatusResponse,
+  type TlsKeeper,
+} from '@herald/wire';
 
 export interface AskElector {
   /** The status of all the elector's elections. */

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
 import { limits, parseAddress, parseElectionName } from '@herald/core';
-import { Histories } from './histories.ts';
-import type { KnownHistory } from './histories.ts';
+import { Histories, type KnownHistory } from './histories.ts';
 
 const election = parseElectionName('payments');
 const everyElection = Array.from({ length: limits.electionsMax }, (_, at) =>

@@ -3,8 +3,7 @@
  * and all elections share one rate limit.
  */
 import { status } from '@grpc/grpc-js';
-import { limits, Semaphore, TokenBucket } from '@herald/core';
-import type { Address, ElectionName } from '@herald/core';
+import { limits, Semaphore, TokenBucket, type Address, type ElectionName } from '@herald/core';
 import { dropOldest } from '@herald/member';
 import type { ListedLeadership } from '@herald/wire';
 import type { AskElector } from './ask-elector.ts';

@@ -1,15 +1,12 @@
 /** The history of the election that a page shows. It is not part of the stream, because each reader chooses its own. */
 import type { ElectionName } from '@herald/core';
-import { addApiRoute, invalidRequest } from '@herald/program/http';
-import type { HttpRoutes } from '@herald/program/http';
+import { addApiRoute, invalidRequest, type HttpRoutes } from '@herald/program/http';
 import { z } from 'zod';
 import { electionPath, knownLeaderIn, sendUnknownElection } from '../http/index.ts';
 import type { AskElector } from './ask-elector.ts';
 import type { ElectorReports } from './elector-reports.ts';
-import { Histories } from './histories.ts';
-import type { HistorySource, KnownHistory } from './histories.ts';
-import { reachableElectors } from './overview.ts';
-import type { OverviewSource } from './overview.ts';
+import { Histories, type HistorySource, type KnownHistory } from './histories.ts';
+import { reachableElectors, type OverviewSource } from './overview.ts';
 
 const endSchema = z.object({
   cause: z.string(),

@@ -2,16 +2,12 @@
  * The present state for the page, in parts that are sent when they change. All readers share one update, and updates
  * are less frequent if they take long.
  */
-import { formatVersion } from '@herald/core';
-import type { Address } from '@herald/core';
+import { formatVersion, type Address } from '@herald/core';
 import type { AnsweringMember, Member } from '@herald/member';
-import { leaderReply } from '@herald/program/http';
+import { leaderReply, type KnownLeader, type ServerEvent } from '@herald/program/http';
 import { monotonicNowMs } from '@herald/program/clock';
-import type { KnownLeader, ServerEvent } from '@herald/program/http';
-import { groupConditions } from '@herald/wire';
-import type { ConditionGroup, MemberInfo } from '@herald/wire';
-import { knownLeaderIn } from '../http/index.ts';
-import type { LeaderSource } from '../http/index.ts';
+import { groupConditions, type ConditionGroup, type MemberInfo } from '@herald/wire';
+import { knownLeaderIn, type LeaderSource } from '../http/index.ts';
 import type { ElectorReports } from './elector-reports.ts';
 import type { Timeline } from './timeline.ts';
 

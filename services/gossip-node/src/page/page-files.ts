@@ -3,8 +3,13 @@
  * requests of its own origin.
  */
 import { readdir, readFile } from 'node:fs/promises';
-import { addApiRoute, noParameters, sendProblem } from '@herald/program/http';
-import type { HttpReply, HttpRoutes } from '@herald/program/http';
+import {
+  addApiRoute,
+  noParameters,
+  sendProblem,
+  type HttpReply,
+  type HttpRoutes,
+} from '@herald/program/http';
 import { z } from 'zod';
 
 const folder = new URL('static/', import.meta.url);

@@ -1,16 +1,21 @@
 /** The routes of the page: its files, a stream of the present state, and the history of an election. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Member } from '@herald/member';
-import { addApiRoute, invalidRequest, noParameters } from '@herald/program/http';
+import {
+  addApiRoute,
+  invalidRequest,
+  noParameters,
+  type EventStreams,
+  type HttpRoutes,
+  type ServerEvent,
+} from '@herald/program/http';
 import { heraldVersion } from '@herald/program';
-import type { EventStreams, HttpRoutes, ServerEvent } from '@herald/program/http';
 import { z } from 'zod';
 import { tooManyStreams, sendEvents } from '../http/index.ts';
 import type { AskElector } from './ask-elector.ts';
 import { ElectorReports } from './elector-reports.ts';
 import { addHistoryRoute } from './history-route.ts';
-import { updateEveryMs, Overview } from './overview.ts';
-import type { OverviewSource } from './overview.ts';
+import { updateEveryMs, Overview, type OverviewSource } from './overview.ts';
 import { addPageFiles } from './page-files.ts';
 import { Timeline } from './timeline.ts';
 

@@ -1,20 +1,22 @@
 /** Tests the page's routes with a real member and real sockets. */
 import assert from 'node:assert/strict';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
-import { request } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { parseAddress, parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { LeaderRecord } from '@herald/core';
+import {
+  parseAddress,
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  type LeaderRecord,
+} from '@herald/core';
 import { createLogger } from '@herald/program/log';
-import { startOperationsServer } from '@herald/program/http';
-import type { OperationsServerOptions } from '@herald/program/http';
+import { startOperationsServer, type OperationsServerOptions } from '@herald/program/http';
 import { temporaryFolder } from '@herald/testbed';
 import type { JobInfo } from '@herald/wire';
-import { createGossipNode } from '../gossip-node.ts';
-import type { GossipNode } from '../gossip-node.ts';
+import { createGossipNode, type GossipNode } from '../gossip-node.ts';
 import { addNodeRoutes } from '../node-routes.ts';
 import type { AskElector } from './ask-elector.ts';
 import { addPageFiles } from './page-files.ts';

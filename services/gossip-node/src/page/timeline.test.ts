@@ -1,8 +1,16 @@
 /** Feeds events to a timeline under a fake clock. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { memberState, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
-import type { HeldRecord, LeaderRecord, MemberStatus, MemberView } from '@herald/core';
+import {
+  memberState,
+  parseAddress,
+  parseElectionName,
+  parseNodeId,
+  type HeldRecord,
+  type LeaderRecord,
+  type MemberStatus,
+  type MemberView,
+} from '@herald/core';
 import { claim, vacancy } from '@herald/member/test-support';
 import type { PastEvent } from '@herald/page/contract';
 import { Timeline } from './timeline.ts';

@@ -3,8 +3,13 @@
  * moments of each other share one event, because a switch or a rack is often the cause. If the leader's own member
  * was lost, that is the cause given for the end of its leadership.
  */
-import type { ElectionName, HeldRecord, MemberView, Version } from '@herald/core';
-import { limits } from '@herald/core';
+import {
+  limits,
+  type ElectionName,
+  type HeldRecord,
+  type MemberView,
+  type Version,
+} from '@herald/core';
 import { dropOldest } from '@herald/member';
 import { LeaderSilence } from '@herald/member/metrics';
 import type { PastEvent } from '@herald/page/contract';

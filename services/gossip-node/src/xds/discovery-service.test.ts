@@ -2,15 +2,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { credentials, loadPackageDefinition, status } from '@grpc/grpc-js';
-import type { CallOptions, Client, ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
-import { loadSync } from '@grpc/proto-loader';
-import type { MessageTypeDefinition } from '@grpc/proto-loader';
-import { parseAddress, parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { Version } from '@herald/core';
+import {
+  credentials,
+  loadPackageDefinition,
+  status,
+  type CallOptions,
+  type Client,
+  type ClientDuplexStream,
+  type ServiceError,
+} from '@grpc/grpc-js';
+import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
+import {
+  parseAddress,
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  type Version,
+} from '@herald/core';
 import { patienceMs } from '@herald/testbed';
-import { createGossipNode } from '../gossip-node.ts';
-import type { GossipNode, GossipNodeOptions } from '../gossip-node.ts';
+import { createGossipNode, type GossipNode, type GossipNodeOptions } from '../gossip-node.ts';
 
 const definition = loadSync('envoy/discovery.proto', {
   includeDirs: [fileURLToPath(new URL('../../../../proto', import.meta.url))],

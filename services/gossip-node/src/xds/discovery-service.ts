@@ -3,11 +3,15 @@
  * elections that a client follows.
  */
 import type { Server, ServerInterceptingCall } from '@grpc/grpc-js';
-import { nodeWatchesMax, stoppingError, tooManyError } from '@herald/member';
-import type { Member } from '@herald/member';
+import { nodeWatchesMax, stoppingError, tooManyError, type Member } from '@herald/member';
 import type { RequestAddresses } from '@herald/program';
-import { addDiscoveryService, toServiceError } from '@herald/wire';
-import type { DiscoveryCall, IncomingDiscoveryRequest, ResourceKind } from '@herald/wire';
+import {
+  addDiscoveryService,
+  toServiceError,
+  type DiscoveryCall,
+  type IncomingDiscoveryRequest,
+  type ResourceKind,
+} from '@herald/wire';
 import { LeaderEndpoints } from './leader-endpoints.ts';
 import { Subscriptions } from './subscriptions.ts';
 

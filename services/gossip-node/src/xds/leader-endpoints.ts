@@ -8,14 +8,13 @@ import {
   parseAddress,
   parseElectionName,
   splitAddress,
+  type Address,
+  type ElectionName,
 } from '@herald/core';
-import type { Address, ElectionName } from '@herald/core';
 import type { Member } from '@herald/member';
-import { addressesFor } from '@herald/program';
-import type { RequestAddresses } from '@herald/program';
+import { addressesFor, type RequestAddresses } from '@herald/program';
 import type { Endpoint, LeaderAnswer } from '@herald/wire';
-import { lookUpIPv4First } from '@herald/wire/look-up-host';
-import type { Addresses } from '@herald/wire/look-up-host';
+import { lookUpIPv4First, type Addresses } from '@herald/wire/look-up-host';
 
 /**
  * Sent while nobody leads. Nothing listens there, so calls fail at once. An empty list of endpoints would be clearer,

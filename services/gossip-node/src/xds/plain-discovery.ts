@@ -3,12 +3,10 @@ import { setMaxListeners } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { joinAddress, limits } from '@herald/core';
-import { listenOn } from '@herald/member';
-import type { Member } from '@herald/member';
+import { listenOn, type Member } from '@herald/member';
 import type { ListenAddress } from '@herald/program';
 import { channelOptions } from '@herald/wire';
-import { addDiscovery } from './discovery-service.ts';
-import type { DiscoveryOptions } from './discovery-service.ts';
+import { addDiscovery, type DiscoveryOptions } from './discovery-service.ts';
 
 /** How long clients may take to read the end of their streams. */
 const drainMs = 500;

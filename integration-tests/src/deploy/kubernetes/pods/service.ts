@@ -2,8 +2,7 @@
  * The service beside each elector, as docs/DEPLOY.md asks for it. It runs in a pod as the text of `node --eval`, so it
  * imports nothing but Node.
  */
-import { createServer } from 'node:http';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';

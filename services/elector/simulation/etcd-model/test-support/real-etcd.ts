@@ -1,8 +1,6 @@
 /** A real etcd, called through plain gRPC clients, because etcd3's own calls retry, keep tokens and reword errors. */
-import { Metadata } from '@grpc/grpc-js';
-import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { Etcd3 } from 'etcd3';
-import type { IWatchCreateRequest, IWatchResponse } from 'etcd3';
+import { Metadata, type ClientDuplexStream } from '@grpc/grpc-js';
+import { Etcd3, type IWatchCreateRequest, type IWatchResponse } from 'etcd3';
 
 const serviceOf = {
   txn: 'KV',

@@ -8,8 +8,7 @@ import type {
   IWatchResponse,
 } from 'etcd3';
 import { messageOf } from '@herald/core';
-import { eventually, startEtcd } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import { eventually, startEtcd, type EtcdServer } from '@herald/testbed';
 import { EtcdModel } from '../index.ts';
 import { RealEtcd } from './real-etcd.ts';
 
