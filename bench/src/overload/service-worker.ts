@@ -9,7 +9,7 @@ import { monotonicNowMs } from '@herald/program/clock';
 import { portOf, serveWorker } from '@herald/testbed';
 import type { HeldLeadership } from './recovery.ts';
 
-export interface ServicePlan {
+interface ServicePlan {
   readonly id: string;
   readonly etcd: string;
   /** Its key folder. */

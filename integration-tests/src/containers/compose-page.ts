@@ -20,7 +20,7 @@ const question = /^(\w+=\$\()?(curl|herald (leader|status|convergence|members|do
 /** This command runs until the reader ends it. */
 const loopCommand = 'node examples/follow.js';
 
-export interface ComposePage extends AsyncDisposable {
+interface ComposePage extends AsyncDisposable {
   /** Runs the sections before this one that have not run yet, each as a subtest. */
   readonly runUntil: (heading: string) => Promise<void>;
   readonly runToEnd: () => Promise<void>;

@@ -19,7 +19,7 @@ export interface Setting {
   readonly slowParty?: SlowParty | undefined;
 }
 
-export type SlowParty =
+type SlowParty =
   | {
       /** One pause in each event that changes the leader, `afterMs` after its first hand-over has begun. */
       readonly kind: 'pause';

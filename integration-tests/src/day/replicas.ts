@@ -5,7 +5,7 @@ import type { Place } from './ground.ts';
 import type { OldAddress } from './plan.ts';
 import { nowMs } from './programs/journal.ts';
 
-export interface ReplicaSpec {
+interface ReplicaSpec {
   /** The prefix of the machines' names, and a host name for all ready replicas. */
   readonly name: string;
   /** The port of Herald's member. */

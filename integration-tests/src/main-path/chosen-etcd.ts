@@ -15,7 +15,7 @@ const execute = promisify(execFile);
 /** A slower registry would use up the three minutes that the whole run may take. */
 const pullTimeoutMs = 90_000;
 
-export interface ChosenEtcd extends Pick<TestEtcd, 'endpoint' | 'stop' | 'restart' | 'close'> {
+interface ChosenEtcd extends Pick<TestEtcd, 'endpoint' | 'stop' | 'restart' | 'close'> {
   /** Its version, and where it runs. */
   readonly description: string;
 }

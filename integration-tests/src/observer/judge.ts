@@ -40,7 +40,7 @@ export interface WrongVerdict {
   readonly text: string;
 }
 
-export function saysWell({ stdout }: Answer): boolean {
+function saysWell({ stdout }: Answer): boolean {
   return stdout.trimEnd().split('\n').at(-1) === 'All is well.';
 }
 

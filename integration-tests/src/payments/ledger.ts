@@ -21,7 +21,7 @@ const schema = `
   CREATE TRIGGER note BEFORE INSERT ON daily_total FOR EACH ROW EXECUTE FUNCTION note('job', 'due');
   CREATE TRIGGER note AFTER DELETE ON outbox FOR EACH ROW EXECUTE FUNCTION note('marked', 'id');`;
 
-export type LedgerKind = 'raised' | 'stored' | 'sent' | 'marked' | 'job';
+type LedgerKind = 'raised' | 'stored' | 'sent' | 'marked' | 'job';
 
 /** Adds the ledger. From then on the payment with the id `slow` takes 6 s, and the job 2 s. */
 export async function addLedger(database: Pool): Promise<void> {

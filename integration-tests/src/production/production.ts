@@ -27,7 +27,7 @@ export function seedList(...addresses: readonly string[]): readonly string[] {
   return [`${deadHost}:7400`, ...addresses];
 }
 
-export interface ProductionOptions {
+interface ProductionOptions {
   /** The script of the program `herald`. */
   readonly herald: string;
   /** The electors with a key folder of their own. Default: all share the folder `elector`. */

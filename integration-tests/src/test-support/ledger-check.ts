@@ -12,7 +12,7 @@ export interface LedgerEntry extends FencingToken {
   readonly revision: bigint;
 }
 
-export interface BrokenWrites {
+interface BrokenWrites {
   readonly lost: readonly string[];
   readonly overtaken: readonly string[];
   /** The latest leadership that has written. */

@@ -12,7 +12,7 @@ const anywhere = ['--listen', '--http-listen', '--dns-listen'].flatMap((flag) =>
   '127.0.0.1:0',
 ]);
 
-export interface ShownCluster {
+interface ShownCluster {
   /** The Prometheus metrics of each process. */
   readonly metrics: { readonly elector: string; readonly node: string };
   /** Where the elector answers. */

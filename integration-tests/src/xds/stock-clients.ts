@@ -13,9 +13,9 @@ import { startProgram } from '@herald/testbed';
 /** The method that they call. Its request and response are empty. */
 export const askPath = '/test.Leader/Ask';
 
-export type CommandWords = readonly [string, ...string[]];
+type CommandWords = readonly [string, ...string[]];
 
-export interface StockClient {
+interface StockClient {
   readonly language: string;
   /** A command that succeeds if the language's tools are present. Only their absence is a reason to skip a test. */
   readonly tools: CommandWords;

@@ -34,12 +34,12 @@ export interface PublishedChange {
   readonly publishedMs: number;
 }
 
-export interface ElectorEvents {
+interface ElectorEvents {
   readonly published: [change: PublishedChange];
   readonly ended: [elector: ElectorProcess, exit: ProgramExit];
 }
 
-export interface ElectorsOptions {
+interface ElectorsOptions {
   readonly places: readonly { readonly id: string; readonly address: string }[];
   /** Flags of the elector with that id, except for its id and address. */
   readonly flagsOf: (id: string) => readonly string[];
@@ -125,7 +125,7 @@ interface ElectorListener {
 }
 
 /** An elector's process. It keeps its id and address when it is restarted. */
-export class ElectorProcess {
+class ElectorProcess {
   readonly id: string;
   readonly address: string;
   readonly #flags: readonly string[];

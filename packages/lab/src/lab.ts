@@ -109,7 +109,7 @@ export interface Limits {
  * The total usage of all processes while nothing changes. A value is undefined if it cannot be
  * read.
  */
-export interface IdleUsage {
+interface IdleUsage {
   readonly cpuCores: number | undefined;
   readonly rssMiB: number | undefined;
   readonly framesPerNodePerSecond: number;

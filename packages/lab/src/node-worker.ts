@@ -36,7 +36,7 @@ export interface NodePlan {
 }
 
 /** What all nodes have in common. */
-export interface TierPlan {
+interface TierPlan {
   readonly keys?: KeysFolder;
   readonly logLevel: LogLevel;
   /**

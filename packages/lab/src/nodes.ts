@@ -29,7 +29,7 @@ const linkTimeoutMsPerNode = 200;
 const calmMs = 400;
 const calmTimeoutMs = 15_000;
 
-export interface NodesOptions {
+interface NodesOptions {
   readonly count: number;
   readonly perProcess: number;
   /** Ports of the first node, which also answers over HTTP. The system chooses those of the others. */
@@ -40,18 +40,18 @@ export interface NodesOptions {
   readonly onLine: (line: string) => void;
 }
 
-export interface LabNode {
+interface LabNode {
   readonly nodeId: string;
   readonly address: string;
 }
 
 /** A worker process with its nodes. Both fields are replaced when it is restarted. */
-export interface NodeGroup {
+interface NodeGroup {
   worker: Worker<NodeWorker>;
   nodes: readonly LabNode[];
 }
 
-export interface NodesEvents {
+interface NodesEvents {
   readonly ended: [group: NodeGroup, exit: ProgramExit];
 }
 

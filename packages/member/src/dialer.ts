@@ -33,7 +33,7 @@ import type { Gatekeeper } from './tls/index.ts';
 /** The code of a failure whose reason is in Herald's own words. */
 export type DialFailure = TlsFailureCode | 'slow-name';
 
-export interface DialerListener {
+interface DialerListener {
   /** @param certified With TLS: the identity in the peer's certificate. */
   dialed(link: LinkId, stream: FrameStream, certified: CertifiedIdentity | undefined): void;
   failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void;

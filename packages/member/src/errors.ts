@@ -1,6 +1,6 @@
 /** The one error of this package. */
 
-export type MemberErrorCode =
+type MemberErrorCode =
   /** The listening address is taken. */
   | 'ADDRESS_IN_USE'
   /** The listening address cannot be used: it is not one of this machine, or permission is missing. */

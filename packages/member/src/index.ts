@@ -10,7 +10,6 @@ export type { MemberLogger, MemberObserver } from './options.ts';
 export { dropOldest } from '@herald/wire';
 export { LogThrottle } from '@herald/wire';
 export { MemberError } from './errors.ts';
-export type { MemberErrorCode } from './errors.ts';
 export { listenOn } from './listen.ts';
 export { stoppingError, tooManyError } from './refusals.ts';
 export type { RecordsRefused } from './record-gate.ts';

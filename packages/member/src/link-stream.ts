@@ -37,7 +37,7 @@ export interface FrameStream {
   onEnd(listener: (reason: string, cause: CloseCause) => void): void;
 }
 
-export interface LinkStreamListener {
+interface LinkStreamListener {
   /** Called for a message with several pushes, before `frame` is called for each of them. */
   pushes?(message: PushesFrame): void;
   frame(frame: IncomingFrame): void;

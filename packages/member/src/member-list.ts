@@ -21,10 +21,10 @@ import { Twins } from './twins.ts';
  * The most members in one page, even if the caller asks for more. A page usually has some 50 kB,
  * and at most 300 kB.
  */
-export const membersPerPageMax = 500;
+const membersPerPageMax = 500;
 
 /** The most members that are chosen at random for one sample, even if the caller asks for more. */
-export const sampleBounds = { nodesMax: 64, electorsMax: 16 } as const;
+const sampleBounds = { nodesMax: 64, electorsMax: 16 } as const;
 
 /** Members that left are listed for this time. */
 const leftShownMs = 3_600_000;

@@ -26,7 +26,7 @@ export interface MemberStats extends FrameCounts {
 }
 
 /** The components of a member that count something. */
-export interface CountingParts {
+interface CountingParts {
   readonly admission: Admission;
   readonly engine: Engine;
   readonly gatekeeper: Gatekeeper | undefined;

@@ -15,7 +15,7 @@ import {
   type ParsedOptions,
 } from './command.ts';
 
-export type CommandLine<Table extends OptionTable> =
+type CommandLine<Table extends OptionTable> =
   | {
       readonly kind: 'options';
       readonly options: ParsedOptions<Table>;

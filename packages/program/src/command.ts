@@ -29,7 +29,7 @@ interface OptionEntry {
 }
 
 /** Has one value: the last one given. Required, unless it has a default or is `optional`. */
-export interface SingleOption extends OptionEntry {
+interface SingleOption extends OptionEntry {
   readonly repeatable?: false;
   readonly schema: z.ZodType<unknown, string>;
   /** The default value, as the user would write it. */
@@ -44,7 +44,7 @@ export interface SingleOption extends OptionEntry {
 }
 
 /** Can be given several times, or once with commas between its values. */
-export interface RepeatableOption extends OptionEntry {
+interface RepeatableOption extends OptionEntry {
   readonly repeatable: true;
   /** Values may contain commas, so each flag is one value. In the variable, commas still separate values. */
   readonly mayHoldCommas?: true;

@@ -3,14 +3,12 @@ export { defineCommand, defineOptions, flagName, problemsIn } from './command.ts
 export type {
   Command,
   CommandContext,
-  CommandOption,
   Environment,
   OptionProblem,
   OptionTable,
   ParsedOptions,
 } from './command.ts';
 export { readCommandLine } from './command-line.ts';
-export type { CommandLine } from './command-line.ts';
 export { takeEndpoint } from './endpoint.ts';
 export { flagsOf } from './help.ts';
 export { isLoopback, isWildcard, parseListenAddress } from './listen-address.ts';
@@ -18,18 +16,12 @@ export { addressesFor, warnOfLoopbackNames } from './loopback-names.ts';
 export type { RequestAddresses } from './loopback-names.ts';
 export type { ListenAddress } from './listen-address.ts';
 export { runCommandLine, runOneCommand, runProgram } from './run-program.ts';
-export type { ListedCommand, ProgramDefinition, ProgramIo } from './run-program.ts';
+export type { ListedCommand, ProgramDefinition } from './run-program.ts';
 export { heraldVersion } from './version.ts';
 export { visibleJson, visibleText } from '@herald/core';
 export { aborted } from './process-scope.ts';
 export type { Resource } from './process-scope.ts';
-export {
-  describeError,
-  exitCodeOf,
-  exitCodes,
-  listenError,
-  ProcessError,
-} from './process-error.ts';
+export { describeError, exitCodes, listenError, ProcessError } from './process-error.ts';
 export type { ExitCode, ProcessErrorCode } from './process-error.ts';
 export {
   advertisedAddress,

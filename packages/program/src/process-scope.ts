@@ -10,7 +10,7 @@ import { describeError, ProcessError } from './process-error.ts';
 
 export type Resource = AsyncDisposable | Disposable;
 
-export interface ProcessScopeOptions {
+interface ProcessScopeOptions {
   readonly logger: Logger;
   readonly shutdownTimeoutMs: number;
 }

@@ -45,7 +45,7 @@ export interface ProgramDefinition {
 }
 
 /** Input and output of a program. Tests pass their own. */
-export interface ProgramIo {
+interface ProgramIo {
   readonly argv: readonly string[];
   readonly env: Environment;
   readonly print: (text: string) => void;

@@ -60,7 +60,7 @@ export class StreamEnd implements EndOwner {
 }
 
 /** Schedules the network's events in virtual time. */
-export interface NetworkEvents {
+interface NetworkEvents {
   arrive(atMs: number, end: StreamEnd, arrival: Delivery): void;
   /** Schedules the call of `giveUp` for a sender that has been stalled since `sinceMs`. */
   expire(atMs: number, end: StreamEnd, sinceMs: number): void;

@@ -6,7 +6,7 @@ import { scenarios, type ScenarioName } from './scenarios/index.ts';
 import type { Scenario } from './scenarios/scenario.ts';
 import { Stage, type Figures } from './stage.ts';
 
-export interface SimulationPlan {
+interface SimulationPlan {
   readonly scenario: ScenarioName;
   readonly nodes: number;
   readonly seed: number;
@@ -30,7 +30,7 @@ export interface SimulationResult extends Omit<SimulationPlan, 'scenario'> {
   readonly peakMegabytes: number;
 }
 
-export interface RunHooks {
+interface RunHooks {
   /** Takes a line about what happens, with its virtual time. */
   readonly log?: ((atMs: number, line: string) => void) | undefined;
   /** For tests that break a rule on purpose. */

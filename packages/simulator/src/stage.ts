@@ -81,7 +81,7 @@ export type Figures = Partial<
 >;
 
 /** One change of leader, as it spread. */
-export interface ChangeSpread {
+interface ChangeSpread {
   /** When each member applied the change, in milliseconds after it was published. */
   readonly afterMs: ReadonlyMap<number, number>;
   /** The hop count of each copy of the change that was new to its receiver, in ascending order. */
@@ -90,7 +90,7 @@ export interface ChangeSpread {
   readonly pushes: number;
 }
 
-export interface ChangeOptions {
+interface ChangeOptions {
   /** Default: all live electors. */
   readonly publishers?: readonly number[];
   /**

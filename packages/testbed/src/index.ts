@@ -9,7 +9,6 @@ export { bundled } from './program/bundled.ts';
 export { limitCpu } from './program/cpu-limit.ts';
 export type { CpuLimit } from './program/cpu-limit.ts';
 export { heraldProgram, runHerald, startHerald } from './program/herald.ts';
-export type { HeraldOptions } from './program/herald.ts';
 export {
   bytesWritten,
   childrenOf,
@@ -28,7 +27,6 @@ export { Output } from './program/output.ts';
 export type { LogLine, ProgramExit } from './program/output.ts';
 export type { EndedProgram, Program, ProgramOptions } from './program/program.ts';
 export { serveWorker, Worker } from './program/worker.ts';
-export type { WorkerOptions } from './program/worker.ts';
 export { temporaryFolder } from './program/temporary-folder.ts';
 export type { TemporaryFolder } from './program/temporary-folder.ts';
 
@@ -38,10 +36,9 @@ export { EtcdMember } from './etcd/etcd-member.ts';
 export { startEtcdProxy } from './etcd/etcd-proxy.ts';
 export type { EtcdProxy } from './etcd/etcd-proxy.ts';
 export { startEtcd } from './etcd/etcd-server.ts';
-export type { EtcdServer, StartEtcdOptions } from './etcd/etcd-server.ts';
+export type { EtcdServer } from './etcd/etcd-server.ts';
 export { etcdctl } from './etcd/etcdctl.ts';
 export { findEtcd, findImage, putEtcdOnPath } from './etcd/find-etcd.ts';
-export type { EtcdSource } from './etcd/find-etcd.ts';
 export { openEtcd } from './etcd/open-etcd.ts';
 export { startTestEtcd } from './etcd/test-etcd.ts';
 export type { TestEtcd } from './etcd/test-etcd.ts';
@@ -51,14 +48,13 @@ export { setCutOff, watchConnections } from './network/cut-off.ts';
 export { dialThrough } from './network/dial-through.ts';
 export { takeFreePorts } from './network/free-ports.ts';
 export { listenOnLoopback, portOf } from './network/listen.ts';
-export type { Balancer } from './network/balancer.ts';
 export type { CutOffOrder } from './network/obey-cut-off.ts';
 export type { Machine } from './network/machine.ts';
 export { ownNetwork } from './network/own-network.ts';
 export type { OwnNetwork } from './network/own-network.ts';
 export type { NetworkCondition } from './network/proxied-connection.ts';
 export { accepts, startShippedProxy } from './network/shipped-proxy.ts';
-export type { ProxyAddresses, ProxyName, ShippedProxy } from './network/shipped-proxy.ts';
+export type { ProxyName, ShippedProxy } from './network/shipped-proxy.ts';
 export { Switchboard } from './network/switchboard.ts';
 export { TcpBalancer } from './network/tcp-balancer.ts';
 export { TcpProxy } from './network/tcp-proxy.ts';

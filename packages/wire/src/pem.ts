@@ -8,7 +8,7 @@
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { WireError } from './errors.ts';
 
-export interface PemBlock {
+interface PemBlock {
   /** Such as `CERTIFICATE`. */
   readonly label: string;
   /** The block alone, as OpenSSL writes it. */

@@ -35,7 +35,7 @@ const statusCodec = codecOf(
   trailersBytesMax,
 );
 
-export interface RichStatus {
+interface RichStatus {
   /** A gRPC status code. */
   readonly code: number;
   readonly message: string;

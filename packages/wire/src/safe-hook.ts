@@ -6,7 +6,7 @@
 import { messageOf, tryRead, visibleLines, visibleText } from '@herald/core';
 
 /** Reports the error that the callback `name` threw or rejected with. */
-export type FailureReport = (name: string, thrown: unknown) => void;
+type FailureReport = (name: string, thrown: unknown) => void;
 
 /** Wraps a callback, so that it reports a failure and returns undefined instead of throwing. */
 export function safeHook<Args extends readonly unknown[], Result>(

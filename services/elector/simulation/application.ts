@@ -14,7 +14,7 @@ import { defaults } from '#src/config';
 import type { DueRun } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
 
-export interface ApplicationOptions {
+interface ApplicationOptions {
   /** The election that has the job. */
   readonly election: ElectionName;
   readonly retry: boolean;

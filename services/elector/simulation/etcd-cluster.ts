@@ -12,7 +12,7 @@ const expiryIntervalMs = 500;
 /** How long bcrypt takes for one password. */
 const passwordCheckMs = 80;
 
-export const connectionDropped = (): Error => new Error('14 UNAVAILABLE: Connection dropped');
+const connectionDropped = (): Error => new Error('14 UNAVAILABLE: Connection dropped');
 
 export function isRead({ success = [], failure = [] }: ITxnRequest): boolean {
   return [...success, ...failure].every((each) => each.request_range !== undefined);

@@ -29,7 +29,7 @@ export interface Life {
   openCalls: number;
 }
 
-export interface MachineOptions {
+interface MachineOptions {
   readonly id: string;
   readonly port: number;
   readonly clock: ClockErrors;

@@ -17,7 +17,7 @@ import type { Call } from './pods/caller.ts';
 import { Terms } from './terms.ts';
 import { commandOf, Traffic } from './traffic.ts';
 
-export interface ReleaseOptions {
+interface ReleaseOptions {
   readonly cluster: Cluster;
   readonly page: Page;
   readonly serviceImage: string;

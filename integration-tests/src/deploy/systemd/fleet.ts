@@ -77,7 +77,7 @@ export class Host extends Container {
   }
 }
 
-export interface SystemdFleet {
+interface SystemdFleet {
   readonly hosts: readonly [Host, Host, Host];
   /** The operator's folder, which all machines see. */
   readonly home: string;

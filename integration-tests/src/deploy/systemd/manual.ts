@@ -12,7 +12,7 @@ import { runTool } from '../tools.ts';
 export const earlierVersion = '0.2.0';
 export const earlierCommit = commitOf(earlierVersion);
 
-export interface Section {
+interface Section {
   /** The first block of code that contains these words. */
   block(words: string): string;
   /** The first inline code that contains these words. */

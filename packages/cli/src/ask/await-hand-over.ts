@@ -17,7 +17,7 @@ const askEveryMs = 250;
  */
 const orderMsMax = 86_400_000;
 
-export interface HandOverWait {
+interface HandOverWait {
   readonly operator: Pick<Operator, 'status'>;
   /** `host:port`, for messages. */
   readonly elector: string;

@@ -64,7 +64,7 @@ export const historyCommand = (io: CommandIo) =>
     },
   });
 
-export function formatHistory(leaderships: readonly ListedLeadership[], screen: Screen): string {
+function formatHistory(leaderships: readonly ListedLeadership[], screen: Screen): string {
   const rows = historyRows(leaderships, screen.tone('now', 'good'));
   const columns = Object.keys(historyTitles) as readonly (keyof HistoryRow)[];
   const header = columns.map((column) => historyTitles[column].toUpperCase());

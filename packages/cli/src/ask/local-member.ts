@@ -41,7 +41,7 @@ export async function openElectorPorts(
   return (await Promise.all(addresses.map(ifOpen))).flat();
 }
 
-export interface LocalSearch {
+interface LocalSearch {
   /** The search closes this transport, so that it does not keep dialling. */
   readonly transport: Transport;
   /** The default addresses, which are asked first. */

@@ -7,7 +7,7 @@
  * A fault of etcd. If `fixedIn` lists no release of a minor version (3.4 or later), that minor
  * version never had the fault.
  */
-export interface EtcdBug {
+interface EtcdBug {
   /** What the fault does, as the end of a sentence that begins "it can …". */
   readonly does: string;
   /** The release that fixed the fault, for each minor version. */

@@ -19,7 +19,7 @@ import { downloadMetrics, readMetrics, type EtcdMetrics } from './etcd-metrics.t
 import { isStatusForRootOnly, judgeVersion } from './etcd-versions.ts';
 import { finding, note, skipped, type Finding } from './finding.ts';
 
-export interface EtcdQuestions {
+interface EtcdQuestions {
   readonly access: EtcdAccess;
   readonly signal: AbortSignal;
   /** The time limit for each endpoint. */

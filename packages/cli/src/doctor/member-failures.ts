@@ -5,7 +5,7 @@ import type { StalledStage } from '../ask/stalled-stage.ts';
 import { keyRemedies } from '../key-remedies.ts';
 import { finding, type Finding } from './finding.ts';
 
-export type MemberFailure = ConnectionFailure | StalledStage | 'slow-name';
+type MemberFailure = ConnectionFailure | StalledStage | 'slow-name';
 
 const progress = {
   name: 'the name was not resolved',

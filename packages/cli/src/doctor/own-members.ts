@@ -9,7 +9,7 @@ import { localAddresses } from './system.ts';
 /** A node of Kubernetes can have an address for each service of its cluster. */
 const hostsMax = { named: 64, searched: 6 };
 
-export interface OwnListeners {
+interface OwnListeners {
   /** On the ports of `--listen`, where a member is expected. */
   readonly expected: readonly Address[];
   /** On the further ports that an elector may take, and that any other program may use too. */

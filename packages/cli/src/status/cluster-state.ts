@@ -80,7 +80,7 @@ export interface ClusterState {
   readonly leaderships?: readonly ReportedLeadership[];
 }
 
-export interface Overflow {
+interface Overflow {
   /** The number of elections that have a leader. */
   readonly count: number;
   /**
@@ -122,7 +122,7 @@ export interface ElectionState {
 }
 
 /** How many members hold the newest change of an election. */
-export interface NewsState {
+interface NewsState {
   readonly members: number;
   readonly informed: number;
   /** The ids of some of the members that answered with an older change. */
@@ -157,7 +157,7 @@ export type CandidacyState = Pick<
   | 'awaitsCheck'
 >;
 
-export interface StatusContext {
+interface StatusContext {
   readonly client: Client;
   readonly connection: Connection;
   /** Default: all elections. */

@@ -14,9 +14,9 @@ import type { LeaderResult } from '../leader/results.ts';
 import type { TimeLimit } from './time-limit.ts';
 
 /** Why a call ended without a result. */
-export type EndReason = 'deadline' | 'aborted' | 'closed';
+type EndReason = 'deadline' | 'aborted' | 'closed';
 
-export interface CallPlan {
+interface CallPlan {
   readonly clock: Clock;
   readonly hooks: ClientHooks;
   /** Aborts when the client is closed. */
@@ -29,7 +29,7 @@ export interface CallPlan {
 }
 
 /** The progress of the work of `withLeader`. `work.ts` updates it. */
-export interface WorkProgress {
+interface WorkProgress {
   /** How many times the work was started. */
   runs: number;
   readonly trace: WorkTrace;

@@ -12,7 +12,7 @@ import { unansweredListing, type Attempt } from '../base/attempts.ts';
 import type { PendingCall } from './call.ts';
 import type { ClientErrorCode, HeraldClientError, OptionNames } from '../errors.ts';
 
-export interface FailureContext {
+interface FailureContext {
   readonly election: ElectionName;
   /** What was asked for, e.g. `the leader of payments`. */
   readonly question: string;

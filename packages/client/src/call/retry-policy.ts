@@ -29,7 +29,7 @@ export interface Retry {
 
 export const retry: Retry = { kind: 'retry', retryAfterMs: 0, isPushback: false };
 
-export type NextTry =
+type NextTry =
   /** Retry at once, at the newer leader. */
   | { readonly kind: 'follow' }
   | { readonly kind: 'wait'; readonly delayMs: number; readonly endsWithNews: boolean };

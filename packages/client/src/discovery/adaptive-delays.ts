@@ -9,7 +9,7 @@ import type { AttemptLog } from '../base/attempts.ts';
 import { delayTuning as tuning, type Delays } from '../base/tuning.ts';
 
 /** The inputs that decide when a search asks one more member. */
-export interface Hedge {
+interface Hedge {
   /** The usual round trip to the member that was asked last; `undefined` if it needs a new connection. */
   readonly roundTripMs: number | undefined;
   /** How long the client has waited without an answer from any member. */

@@ -21,7 +21,7 @@ import type { DiscoveryParts } from './parts.ts';
 import { endStream, type Found } from './search.ts';
 import { monitorTuning as tuning } from '../base/tuning.ts';
 
-export interface WatchListener {
+interface WatchListener {
   /** `isSilent` has changed. */
   onSilenceChanged(): void;
   onOverdue(): void;

@@ -13,7 +13,7 @@ import type { Subject } from './second-opinions.ts';
 import { monitorTuning as tuning } from '../base/tuning.ts';
 
 /** What the keeper needs of its monitor. */
-export interface WatchOwner {
+interface WatchOwner {
   /** The node fell silent, answered again, or was left. `hasFailed` is true if its watch has ended. */
   onChange(hasFailed: boolean): void;
   /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */

@@ -16,7 +16,7 @@ export type LowerCall = ReturnType<NextCall>;
 export type MessageContext = Parameters<LowerCall['sendMessageWithContext']>[0];
 
 /** Where messages go: one attempt of a call. */
-export interface Receiver<Message> {
+interface Receiver<Message> {
   sendMessageWithContext(context: MessageContext, message: Message): void;
   halfClose(): void;
 }

@@ -14,7 +14,7 @@ import { clientLimits } from '../base/tuning.ts';
  * Members before 0.6.0 allow 1,024 streams on a connection, and further requests wait until one
  * ends. Watches do not end, so they must leave some streams free.
  */
-export const watchesPerChannelMax = 1_000;
+const watchesPerChannelMax = 1_000;
 
 interface Channel<Stub> {
   readonly address: Address;

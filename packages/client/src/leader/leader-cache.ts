@@ -51,7 +51,7 @@ export interface Observation {
 }
 
 /** Why a record is rejected: the outcome to log for the request that brought it, and a text for people. */
-export interface Objection {
+interface Objection {
   readonly outcome: 'rejected' | 'untrusted';
   readonly detail: string;
 }
@@ -278,7 +278,7 @@ export interface Requirement {
 /** A call without options: any leader whose record is valid. */
 export const anyLeader: Requirement = { minEpoch: 0n, maxAgeMs: Infinity, allowExpired: false };
 
-export type UnmetRequirement = 'nothing-known' | 'vacant' | 'epoch-too-low' | 'expired' | 'too-old';
+type UnmetRequirement = 'nothing-known' | 'vacant' | 'epoch-too-low' | 'expired' | 'too-old';
 
 /** Why `known` does not meet the requirement now, or `undefined` if it does. */
 export function unmetRequirement(

@@ -77,7 +77,7 @@ export interface LeaderResult extends LeaderFacts {
 }
 
 /** How a result came about. */
-export type ResultOrigin = Omit<LeaderResult, keyof LeaderFacts>;
+type ResultOrigin = Omit<LeaderResult, keyof LeaderFacts>;
 
 export const fromCache: ResultOrigin = {
   verified: false,

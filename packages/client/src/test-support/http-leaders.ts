@@ -7,7 +7,7 @@ import { listenOnLoopback, patienceMs, takeFreePorts } from '@herald/testbed';
 import { createTestTier } from '../memory/index.ts';
 import type { Work } from '../work/work.ts';
 
-export interface CountingServer extends Disposable {
+interface CountingServer extends Disposable {
   readonly address: string;
   readonly port: number;
   readonly requests: number;

@@ -31,7 +31,7 @@ export function answerOf(record: LeaderRecord): LeaderAnswer {
   };
 }
 
-export interface TestNode extends AsyncDisposable {
+interface TestNode extends AsyncDisposable {
   readonly address: Address;
   readonly server: Server;
   /** Watches that are open. */

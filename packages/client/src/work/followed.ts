@@ -28,7 +28,7 @@ export interface Followed {
 }
 
 /** What earlier calls have found out. None of it is signed, so it is not part of the `LeaderCache`. */
-export interface Hints {
+interface Hints {
   /** The record whose leader has refused work and named a later epoch. */
   disowned?: KnownRecord | undefined;
   /** The advertised address at which the last `verify` has failed. */

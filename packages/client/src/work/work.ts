@@ -58,7 +58,7 @@ export interface OwnWorkContext extends WorkContext {
 }
 
 /** The options of `withLeader` that decide what happens to work whose leader is replaced. */
-export interface WorkRules {
+interface WorkRules {
   readonly idempotent: boolean;
   readonly lastAnswerMs: number;
   /** Whether `timeoutMs` is `Infinity`. */

@@ -4,7 +4,7 @@
  */
 import type { Random } from './random.ts';
 
-export interface BackoffRange {
+interface BackoffRange {
   /** Upper bound of the first delay; doubles with each failure. */
   readonly baseMs: number;
   /** Upper bound of every delay. */

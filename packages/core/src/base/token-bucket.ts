@@ -1,6 +1,6 @@
 /** A token bucket, which allows bursts but limits the average rate. */
 
-export interface Rate {
+interface Rate {
   readonly perSecond: number;
   /** How many tokens can be taken at once after an idle period. */
   readonly burst: number;

@@ -8,7 +8,7 @@
  *   machine.
  * - `loopback`: this machine, at an address that other machines cannot reach.
  */
-export type HostKind = 'wildcard' | 'loopback' | 'other';
+type HostKind = 'wildcard' | 'loopback' | 'other';
 
 /** @param host With or without the brackets of IPv6. */
 export function hostKind(host: string): HostKind {
@@ -18,7 +18,7 @@ export function hostKind(host: string): HostKind {
 }
 
 /** An IPv6 host has no brackets here, because sockets expect none. */
-export interface HostAndPort {
+interface HostAndPort {
   readonly host: string;
   readonly port: number;
 }

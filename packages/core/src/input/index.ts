@@ -5,7 +5,7 @@
  * the nearest one.
  */
 export { takeAddress, takeDestination } from './destinations.ts';
-export type { CallerLocation, Warn } from './destinations.ts';
+export type { Warn } from './destinations.ts';
 export {
   bareHost,
   dialableHost,
@@ -17,7 +17,6 @@ export {
   plainPeer,
   splitAddress,
 } from './hosts.ts';
-export type { HostAndPort, HostKind } from './hosts.ts';
 export { nearestName } from './nearest-name.ts';
 export {
   ifAny,

@@ -36,7 +36,7 @@ const slowTimeoutMs = 180_000;
 /** The idle figures are averaged over this time. */
 const idleSeconds = 6;
 
-export interface DemonstrationOptions {
+interface DemonstrationOptions {
   readonly lab: Lab;
   readonly ttlSeconds: number;
   /** Whether a worker process is killed at the end, with all its nodes. */

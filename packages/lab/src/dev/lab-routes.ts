@@ -37,7 +37,7 @@ const targetSchema = z.object({
 
 export type AskedControls = Pick<Controls, 'act' | 'targets'>;
 
-export interface LabRoutesOptions {
+interface LabRoutesOptions {
   readonly token: string;
   /** Returns undefined while the buttons are disabled. */
   readonly controls: () => AskedControls | undefined;

@@ -19,7 +19,7 @@ const otherSettings = [
   'TRUSTED_KEYS',
 ];
 
-export interface ShellScript extends AsyncDisposable {
+interface ShellScript extends AsyncDisposable {
   readonly path: string;
 }
 

@@ -17,7 +17,7 @@ const electorBackAfterMs = 1_000;
 const nodesBackAfterMs = 10_000;
 const newsTimeoutMs = 20_000;
 
-export interface StayUpOptions {
+interface StayUpOptions {
   readonly lab: Lab;
   readonly controls: Pick<Controls, 'staysDead'>;
   readonly pageUrl: string;

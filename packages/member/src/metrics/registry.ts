@@ -18,7 +18,7 @@ export interface MetricsRegistry {
 
 export const registryMethods = ['registerMetric', 'getSingleMetric', 'removeSingleMetric'];
 
-export interface RegisterOptions {
+interface RegisterOptions {
   /** The value of the label `elector`. Default: no such label, for a process with one member. */
   readonly elector?: string;
   /** Called if the registry already has another metric of this name. Herald's metric is then left out. */

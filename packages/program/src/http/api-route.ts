@@ -12,7 +12,7 @@ export type HttpRoutes = FastifyInstance;
 export type HttpReply = FastifyReply;
 
 /** One answer of a route. Problems need no schema, because they all have the same form. */
-export interface DescribedAnswer {
+interface DescribedAnswer {
   readonly description: string;
   /** `null` if there is no body. */
   readonly schema?: z.ZodType | null;
@@ -21,7 +21,7 @@ export interface DescribedAnswer {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-export interface ApiRoute<
+interface ApiRoute<
   Params extends z.ZodObject,
   Query extends z.ZodObject,
   Body extends z.ZodType = z.ZodUndefined,

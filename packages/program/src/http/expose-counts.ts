@@ -4,7 +4,7 @@
  */
 import { Counter, type Registry } from 'prom-client';
 
-export interface CountsDescription {
+interface CountsDescription {
   readonly name: string;
   readonly help: string;
   readonly label: string;

@@ -1,6 +1,5 @@
 /** HTTP servers of Herald's processes: health, metrics, and further routes. */
 export { exposeCounts } from './expose-counts.ts';
-export type { CountsDescription } from './expose-counts.ts';
 export { addApiRoute, invalidRequest, noParameters } from './api-route.ts';
 export type { HttpReply, HttpRoutes } from './api-route.ts';
 export { EventStreams } from './event-stream.ts';
@@ -15,7 +14,7 @@ export {
   versionSchema,
   versionText,
 } from './leader-reply.ts';
-export type { KnownLeader, LeaderReply } from './leader-reply.ts';
+export type { KnownLeader } from './leader-reply.ts';
 export { sendProblem } from './problem.ts';
 export type { ProblemKind } from './problem.ts';
 export { startOperationsServer } from './operations-server.ts';

@@ -54,7 +54,7 @@ export const leaderReplySchema = z
   .describe('Who leads, how old that answer is, and for how long it is valid');
 
 /** The type of the reply before it is converted to JSON. */
-export type LeaderReply = Omit<z.output<typeof leaderReplySchema>, 'version'> & {
+type LeaderReply = Omit<z.output<typeof leaderReplySchema>, 'version'> & {
   readonly version: Version;
 };
 

@@ -1,6 +1,6 @@
 /** The logs of Herald's processes. */
 export { createLogger } from './logger.ts';
-export { logLevels, silentLogger } from './log-levels.ts';
+export { silentLogger } from './log-levels.ts';
 export { openLogDestination } from './log-sink.ts';
 export type { LogDestination } from './log-sink.ts';
-export type { Logger, LoggerOptions, LogLevel } from './logger.ts';
+export type { Logger, LogLevel } from './logger.ts';

@@ -9,7 +9,7 @@ export type { Logger } from 'pino';
 
 export type LogLevel = (typeof logLevels)[number];
 
-export interface LoggerOptions {
+interface LoggerOptions {
   /** The `name` in each line. */
   readonly name: string;
   readonly level: LogLevel;

@@ -9,7 +9,7 @@ import type { Election, Member } from './member.ts';
 export type RequestKind = 'lookup' | 'watch' | 'members' | 'confirm';
 
 /** What the checks hear of. */
-export interface NetworkObserver {
+interface NetworkObserver {
   onDial(address: Address): void;
   /** A request has reached a member. */
   onRequest(kind: RequestKind): void;

@@ -81,7 +81,7 @@ export class EtcdCluster implements AsyncDisposable {
 }
 
 /** Asks all endpoints, and resolves with the first answer. */
-export async function anyOf<Answer>(
+async function anyOf<Answer>(
   endpoints: readonly string[],
   question: (endpoint: string) => Promise<Answer>,
 ): Promise<Answer> {

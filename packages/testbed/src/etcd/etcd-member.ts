@@ -7,7 +7,7 @@ import { isHealthy, type EtcdCredentials } from './ask-etcd.ts';
 /** Log lines that are kept for the error message if the member fails to start. */
 const keptLinesMax = 100;
 
-export interface MemberPlan {
+interface MemberPlan {
   readonly name: string;
   /** The URL for its clients. */
   readonly clientEndpoint: string;

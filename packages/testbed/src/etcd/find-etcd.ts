@@ -25,7 +25,7 @@ export type EtcdSource =
   | { readonly kind: 'binary'; readonly path: string; readonly version: string }
   | { readonly kind: 'docker'; readonly image: string };
 
-export interface FindEtcdOptions extends Pick<DownloadOptions, 'releaseUrl'> {
+interface FindEtcdOptions extends Pick<DownloadOptions, 'releaseUrl'> {
   /**
    * If true, only the local programs `etcd` and `etcdctl` will do, and neither an external etcd nor
    * a container. Tests need this, because they stop, kill and damage the etcd that they use.

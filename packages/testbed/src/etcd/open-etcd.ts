@@ -16,7 +16,7 @@ import { untilServing } from './etcd-member.ts';
 import { listenFlags, startEtcd, type StartEtcdOptions } from './etcd-server.ts';
 import { findEtcd, type EtcdSource } from './find-etcd.ts';
 
-export interface OpenEtcdOptions extends Pick<StartEtcdOptions, 'env' | 'log' | 'port' | 'signal'> {
+interface OpenEtcdOptions extends Pick<StartEtcdOptions, 'env' | 'log' | 'port' | 'signal'> {
   /** Default: what `findEtcd` finds. */
   readonly source?: EtcdSource;
 }

@@ -10,7 +10,7 @@ import {
 } from '../program/program.ts';
 import { run } from '../program/run.ts';
 
-export interface HostParts {
+interface HostParts {
   readonly machine: Machine;
   /** Holds the host's `etc` and `home`. */
   readonly folder: string;

@@ -37,7 +37,7 @@ mount -t tmpfs testbed /dev/shm
 echo up
 exec sleep infinity`;
 
-export interface HostOptions {
+interface HostOptions {
   /** Any address that starts with `10.`. Default: the network's next one. */
   readonly address?: string;
   /** How far its wall clock is ahead, or behind if negative. Needs `faketime`. */

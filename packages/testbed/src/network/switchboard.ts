@@ -16,7 +16,7 @@ const host = '127.0.0.1';
 const firstLineBytesMax = 64;
 
 /** The condition of the network between two processes. */
-export type NetworkRule = (dialer: string, dialed: string) => NetworkCondition;
+type NetworkRule = (dialer: string, dialed: string) => NetworkCondition;
 
 const clear: NetworkRule = () => ({ kind: 'clear' });
 

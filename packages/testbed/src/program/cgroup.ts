@@ -9,7 +9,7 @@ import { join, relative } from 'node:path';
 import { eventually } from '../eventually.ts';
 import { watchOver } from './watchdog.ts';
 
-export interface Cgroup {
+interface Cgroup {
   readonly version: 1 | 2;
   readonly path: string;
 }

@@ -17,7 +17,7 @@ import { watchOver, type DutyHandle } from './watchdog.ts';
  */
 type Variables = Readonly<Record<string, string>>;
 
-export interface HeraldOptions extends Omit<ProgramOptions, 'env'> {
+interface HeraldOptions extends Omit<ProgramOptions, 'env'> {
   /** The program of another build; default: this one's. */
   readonly program?: string | undefined;
 }

@@ -2,7 +2,7 @@
 import { eventually } from '../eventually.ts';
 import { Program } from './program.ts';
 
-export interface FileLock extends AsyncDisposable {
+interface FileLock extends AsyncDisposable {
   /** Resolves when a process has tried to open the file. Linux ends the lock 45 s later. */
   met(): Promise<void>;
 }

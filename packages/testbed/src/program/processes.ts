@@ -175,7 +175,7 @@ export async function childrenOf(parentPid: number): Promise<readonly ChildProce
   return (await Promise.all(found)).flat();
 }
 
-export interface ListedProcess extends ChildProcess {
+interface ListedProcess extends ChildProcess {
   readonly parent: number;
 }
 

@@ -8,7 +8,7 @@ const timeoutMsDefault = 30_000;
 /** Enough for the command lines of all processes of a desktop. */
 const outputBytesMax = 2 ** 26;
 
-export interface ExecOptions {
+interface ExecOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
   readonly cwd?: string;
   readonly signal?: AbortSignal | undefined;

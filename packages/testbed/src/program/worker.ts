@@ -31,7 +31,7 @@ type WorkerResponse =
   | { readonly id: number; readonly value: unknown }
   | { readonly id: number; readonly error: unknown };
 
-export interface WorkerOptions extends ProgramOptions {
+interface WorkerOptions extends ProgramOptions {
   /** A command prefix before Node, such as a shell that sets limits. */
   readonly before?: readonly string[];
   readonly nodeFlags?: readonly string[];

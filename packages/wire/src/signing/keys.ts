@@ -20,7 +20,7 @@ export interface SigningKey {
 }
 
 /** A public key whose signatures are accepted. */
-export interface TrustedKey {
+interface TrustedKey {
   readonly keyId: string;
   readonly publicKey: KeyObject;
 }

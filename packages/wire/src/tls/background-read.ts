@@ -12,7 +12,7 @@ import { textIn } from '../pem.ts';
 import { withFile } from '../with-file.ts';
 import { checkKeyFile, unreadable } from './text-file.ts';
 
-export interface BackgroundRead {
+interface BackgroundRead {
   /** Once it aborts, the file is no longer opened. */
   readonly signal: AbortSignal;
   /** Called if the read is late, with the file that holds it up. That may be another reader's. */

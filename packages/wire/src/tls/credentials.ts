@@ -21,7 +21,7 @@ interface SingleKeys {
 }
 
 /** Give exactly one of: the folder `keys`, single keys, or `insecure`. */
-export interface CredentialOptions extends SingleKeys {
+interface CredentialOptions extends SingleKeys {
   readonly keys?: string | undefined;
   readonly insecure?: boolean | undefined;
 }

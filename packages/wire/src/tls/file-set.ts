@@ -17,7 +17,7 @@ export type FileTexts<Name extends string> = { readonly [File in Name]?: string 
  */
 export type FileReport = (outcome: 'replaced' | 'refused', text: string) => void;
 
-export interface FileSetOptions<Name extends string, Opened> {
+interface FileSetOptions<Name extends string, Opened> {
   readonly paths: { readonly [File in Name]?: string | undefined };
   /**
    * Builds the value to use from the contents. To reject them, it must throw and change nothing. If

@@ -16,13 +16,13 @@ import { TlsKeeper } from './tls-keeper.ts';
 import { checkEtcdMaterial, type EtcdMaterial } from './tls-material.ts';
 
 /** Credentials for etcd, and the CA that must have signed etcd's certificate. */
-export interface EtcdSecrets extends EtcdMaterial {
+interface EtcdSecrets extends EtcdMaterial {
   readonly password?: string;
 }
 
 export type EtcdPaths = { readonly [Part in keyof EtcdSecrets]?: string | undefined };
 
-export interface KeySources {
+interface KeySources {
   /** Absent for plain text. */
   readonly party?: PartyPaths | undefined;
   readonly etcd?: EtcdPaths | undefined;

@@ -15,7 +15,7 @@ export type TlsFailureCode =
   | 'ended'
   | 'cut-off';
 
-export interface TlsFailure {
+interface TlsFailure {
   readonly code: TlsFailureCode;
   /** The problem and its fix, as human-readable text. */
   readonly explanation: string;

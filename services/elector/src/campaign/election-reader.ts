@@ -39,7 +39,7 @@ export interface RenewalRead extends OwnKeys {
 }
 
 /** An election's candidates before and after a change that the watch reported. */
-export interface ElectionChange {
+interface ElectionChange {
   readonly election: ElectionName;
   readonly before: readonly CandidateKey[];
   readonly after: readonly CandidateKey[];

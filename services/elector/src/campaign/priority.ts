@@ -17,7 +17,7 @@ import type { CandidateKey } from './election-cache.ts';
  */
 export type StandbySince = ReadonlyMap<bigint, number>;
 
-export interface Preference {
+interface Preference {
   /**
    * Since when each preferred candidate has been on standby. Pass it to the next call of `prefer`.
    */
@@ -52,7 +52,7 @@ export function prefer(
   return { standing, favourite: best?.proposal.leader.id };
 }
 
-export interface LeadingCandidacy {
+interface LeadingCandidacy {
   readonly priority: number;
   /** Each leadership, by the signal that aborts at its end. */
   readonly terms: AsyncIterable<{ readonly open: { readonly signal: AbortSignal } }>;

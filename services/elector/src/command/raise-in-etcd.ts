@@ -18,7 +18,7 @@ import {
 } from '../lineage/index.ts';
 import { withEtcd, type AskedEtcdOptions } from './ask-etcd.ts';
 
-export interface RaiseInEtcdRequest {
+interface RaiseInEtcdRequest {
   readonly atLeast: number | undefined;
   /** Whether the operator has confirmed that no elector runs. */
   readonly alone: boolean;

@@ -23,7 +23,7 @@ export interface EtcdCredentials {
   readonly user: EtcdUser | undefined;
 }
 
-export interface TrialOptions extends Pick<EtcdSessionOptions, 'endpoints' | 'openChannel'> {
+interface TrialOptions extends Pick<EtcdSessionOptions, 'endpoints' | 'openChannel'> {
   /** The newest that are known. It must not call a program's function. */
   readonly latest: () => EtcdCredentials;
   /** A key that every elector may read. */

@@ -56,7 +56,7 @@ const refusals = {
   ],
 } as const;
 
-export type RefusalKind = keyof typeof refusals;
+type RefusalKind = keyof typeof refusals;
 
 const codeByRefusal: Readonly<Record<RefusalKind, ElectorErrorCode>> = {
   member: 'ETCD_UNREACHABLE',

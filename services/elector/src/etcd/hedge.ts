@@ -4,7 +4,7 @@ import type { Clock } from '../time/clock.ts';
 /** An answer needs up to three turns of a busy event loop to leave, arrive and be read. */
 const turnsMin = 4;
 
-export interface Hedging {
+interface Hedging {
   readonly clock: Clock;
   /** With 0, all attempts start at once. */
   readonly delayMs: number;

@@ -15,7 +15,7 @@ import type { RawHeader } from './session.ts';
 
 const proxySeconds = 1;
 
-export interface LeaseAnswer {
+interface LeaseAnswer {
   readonly header: RawHeader;
   readonly ID: string;
   /** In seconds; 0 or less when etcd does not know the lease. */

@@ -15,7 +15,7 @@ const warnAfterMs = 500;
 /** That command serves only the default address. */
 const trialHint = 'for a trial, run "herald dev --etcd-only"';
 
-export interface WaitForEtcdOptions {
+interface WaitForEtcdOptions {
   readonly endpoints: readonly string[];
   readonly waitMs: number;
   readonly random: Random;

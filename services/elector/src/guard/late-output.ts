@@ -23,7 +23,7 @@ export interface Connection {
   readonly serverListeners: readonly unknown[];
 }
 
-export interface LateOutput {
+interface LateOutput {
   /** Drops writes after the end. They would be an uncaught error, or destroy the stream before its goodbye has left. */
   mute(): void;
   /**

@@ -36,7 +36,7 @@ const stepMs = 25;
  */
 const stalledStepMs = 100;
 
-export interface ReleasedKey {
+interface ReleasedKey {
   readonly election: ElectionName;
   readonly token: FencingToken;
   /** When a caller last named this token as that of the current leadership. */

@@ -22,7 +22,7 @@ export interface Listener {
 }
 
 /** The parts that a shutdown closes. */
-export interface ElectorParts extends Pick<
+interface ElectorParts extends Pick<
   ElectorContext,
   'clock' | 'etcd' | 'gossip' | 'logger' | 'recorder'
 > {

@@ -8,7 +8,7 @@ import { markKey, readMark } from '../lineage/index.ts';
 import { historyKey, readEntries } from './entries.ts';
 import { listLeaderships, type Known } from './list.ts';
 
-export interface AskedHistory {
+interface AskedHistory {
   readonly clusterPath: string;
   readonly election: ElectionName;
   readonly etcd: Pick<Etcd, 'get' | 'readKeys' | 'readValues'>;

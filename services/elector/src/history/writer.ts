@@ -53,7 +53,7 @@ const unrecorded: Cause = {
   detail: 'the leader did not crash, but could not record the cause',
 };
 
-export interface HistoryWriterOptions extends Pick<
+interface HistoryWriterOptions extends Pick<
   LoopContext,
   | 'changeLevel'
   | 'clock'

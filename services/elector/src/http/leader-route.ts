@@ -25,7 +25,7 @@ import type { Leadership } from '../term/leadership.ts';
 import type { Gossip } from '../gossip.ts';
 
 /** The part of an elector that the route uses. `Elector` implements it. */
-export interface AskedElector {
+interface AskedElector {
   readonly id: NodeId;
   readonly elections: readonly AskedCandidacy[];
   readonly member: Pick<Gossip, 'answer'>;

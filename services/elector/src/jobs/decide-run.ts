@@ -54,7 +54,7 @@ export interface JobLeader {
   readonly end: (RunEnd & { readonly atMs: number }) | undefined;
 }
 
-export type RunStep =
+type RunStep =
   | ({ readonly do: 'write' } & JobChange)
   /** Claim a new run by writing this change to etcd. */
   | ({ readonly do: 'claim' } & JobChange)
@@ -63,7 +63,7 @@ export type RunStep =
   | { readonly do: 'refuse'; readonly last: Misdated };
 
 /** A run, or else the job's start. */
-export type Misdated = Pick<Run, 'dueMs'> & Partial<Pick<Run, 'by'>>;
+type Misdated = Pick<Run, 'dueMs'> & Partial<Pick<Run, 'by'>>;
 
 /**
  * Rule P11.3: The leader runs the latest due time that has passed, if that is later than the due

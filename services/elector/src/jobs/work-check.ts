@@ -36,7 +36,7 @@ interface Check extends Pick<CheckedRun, 'begunDueMs'> {
   progressAtMs: number;
 }
 
-export interface WorkCheckOptions {
+interface WorkCheckOptions {
   readonly obstacle: Obstacle;
   readonly hasStandby: () => boolean;
   readonly clock: Pick<Clock, 'nowMs' | 'sleep' | 'timeout'>;

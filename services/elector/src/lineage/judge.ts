@@ -17,7 +17,7 @@ import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
 /** Lineages are 32 bits wide on the wire. */
 export const lineageMax = 2 ** 32 - 1;
 
-export interface Mark {
+interface Mark {
   /** Counter of etcd's histories; 0 is the first. */
   readonly lineage: number;
   /**

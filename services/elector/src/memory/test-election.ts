@@ -34,7 +34,7 @@ export interface TestRun {
   readonly detail: string;
 }
 
-export interface TestElectionOptions extends ElectorContext {
+interface TestElectionOptions extends ElectorContext {
   /** Each election has its own clock, so that only one job becomes due at a time. */
   readonly clock: ManualClock;
   readonly jobs: ElectorJobs;

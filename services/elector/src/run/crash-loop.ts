@@ -21,7 +21,7 @@ const reportedBelowMs = 10_000;
 /** A report lasts until the next run, here or on a standby, would have failed too. That includes a hand-over. */
 const reportMs = reportedBelowMs + 2_000;
 
-export interface EndedCommand {
+interface EndedCommand {
   readonly begunMs: number;
   readonly exitCode: number;
   readonly hasEndedItself: boolean;

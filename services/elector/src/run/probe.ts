@@ -32,7 +32,7 @@ const pollMs = 10;
 /** A shell's exit codes for a program that it cannot execute, and for one that it cannot find. */
 const notRunCodes: readonly (number | null)[] = [126, 127];
 
-export interface ProbeOptions extends CheckPace {
+interface ProbeOptions extends CheckPace {
   /** The user's text for the shell. Nothing is ever inserted into it. */
   readonly command: string;
   /** Added to this process's variables. An undefined value removes one. */

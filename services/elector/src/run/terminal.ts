@@ -19,7 +19,7 @@ const shellMsMax = 10_000;
 /** The device number of `/dev/tty`, which stands for the terminal of whichever process opens it. */
 const ownTerminal = 5 << 8;
 
-export interface TerminalListeners {
+interface TerminalListeners {
   /** The terminal is lost, this process was its foreground job, and a standard stream is on it. */
   readonly onAbandoned: () => void;
   /** A SIGHUP that does not come with the loss of the terminal. */

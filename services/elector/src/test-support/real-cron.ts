@@ -42,7 +42,7 @@ mount -t tmpfs cron /dev/shm
 library=$(faketime -f +0 printenv LD_PRELOAD)
 exec env LD_PRELOAD="$library" FAKETIME_TIMESTAMP_FILE="$PWD/time" FAKETIME_FMT=%s FAKETIME_NO_CACHE=1 NO_FAKE_STAT=1 ${cron} -f -L 0`;
 
-export interface RealCron extends AsyncDisposable {
+interface RealCron extends AsyncDisposable {
   /**
    * Sets cron's clock, and resolves when all jobs of that minute have ended. The jobs themselves
    * see the real time.

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http2';
 import { portOf } from '@herald/testbed';
 
-export interface RefusingMember extends AsyncDisposable {
+interface RefusingMember extends AsyncDisposable {
   readonly endpoint: string;
   /** Paths of the calls that it refused. */
   readonly refused: readonly string[];

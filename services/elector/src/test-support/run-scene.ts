@@ -105,7 +105,7 @@ export class RunScene implements AsyncDisposable {
   }
 }
 
-export interface RunElection {
+interface RunElection {
   readonly run: (id: string, ...options: readonly string[]) => Program;
   /** Runs a command other than the election's usual one. */
   readonly runOther: (

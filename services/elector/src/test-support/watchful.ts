@@ -1,7 +1,7 @@
 /** Follows the electors of one process, and counts the leaderships that begin while another elector leads. */
 import type { Contestant } from './contest.ts';
 
-export interface LeaderCheck extends AsyncDisposable {
+interface LeaderCheck extends AsyncDisposable {
   readonly overlaps: number;
   /** How often that elector stopped leading. */
   interruptions(name: string): number;

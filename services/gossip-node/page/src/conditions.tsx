@@ -5,7 +5,7 @@ import { listed } from './texts.ts';
 
 const rankOf = { problem: 0, warning: 1, info: 2 } as const;
 
-export interface ConditionsProps {
+interface ConditionsProps {
   readonly conditions: readonly ConditionFacts[];
   /** The lines of the outage above. Their texts are not repeated. */
   readonly causes: readonly string[];

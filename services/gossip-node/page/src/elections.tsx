@@ -12,7 +12,7 @@ import { useNow } from './use-now.ts';
  */
 const unsortedMax = 6;
 
-export interface ElectionsProps {
+interface ElectionsProps {
   readonly elections: readonly ElectionFacts[];
   readonly jobs: readonly JobFacts[];
   /** When the node sent these elections. */

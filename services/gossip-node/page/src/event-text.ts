@@ -3,7 +3,7 @@ import { formatSpan } from '@herald/core/wording';
 import type { PastEvent } from './contract.ts';
 import { counted, listed } from './texts.ts';
 
-export interface EventText {
+interface EventText {
   readonly tone: 'good' | 'bad' | 'plain';
   readonly headline: string;
   readonly detail: string;

@@ -11,7 +11,7 @@ const columns = Object.keys(historyTitles) as readonly (keyof HistoryRow)[];
 /** On a narrow screen each leadership takes six lines, so only this many are shown at first. */
 const recentMax = 3;
 
-export interface HistoryPanelProps {
+interface HistoryPanelProps {
   readonly election: string;
   /** Undefined if only electors know of the election. */
   readonly facts: ElectionFacts | undefined;

@@ -15,7 +15,7 @@ const labels: Readonly<Record<LabAction, string>> = {
   start: 'Start',
 };
 
-export interface LabButtonsProps {
+interface LabButtonsProps {
   readonly token: string | undefined;
   readonly isLost: boolean;
 }

@@ -7,7 +7,7 @@
 import { formatSpan } from '@herald/core/wording';
 import type { ElectionFacts } from './contract.ts';
 
-export interface LeaderSummary {
+interface LeaderSummary {
   readonly tone: 'good' | 'bad' | 'unknown';
   /** Names the leader, or states that nobody leads. */
   readonly headline: string;

@@ -11,7 +11,7 @@ const rowsMax = 500;
 /** `node-2` before `node-10`. */
 const byName = new Intl.Collator('en', { numeric: true });
 
-export interface MemberTableProps {
+interface MemberTableProps {
   readonly members: readonly MemberSummary[];
   readonly roles: ReadonlyMap<string, Role>;
   readonly census: Census | undefined;

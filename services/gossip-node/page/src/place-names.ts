@@ -12,7 +12,7 @@ export interface Name {
   readonly gap: number;
 }
 
-export interface PlacedName extends Point {
+interface PlacedName extends Point {
   readonly text: string;
 }
 

@@ -5,7 +5,7 @@ import type { ElectionFacts, PastEvent } from './contract.ts';
 import { describeEvent, describeLeaderships } from './event-text.ts';
 import { keepUnits } from './texts.ts';
 
-export interface TimelineProps {
+interface TimelineProps {
   readonly events: readonly PastEvent[];
   /** The chosen election. */
   readonly facts: ElectionFacts | undefined;

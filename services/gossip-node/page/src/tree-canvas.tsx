@@ -7,7 +7,7 @@ import type { Role } from './electors.ts';
 import { TreePainter } from './tree-painter.ts';
 import type { Wave } from './wave.ts';
 
-export interface TreeCanvasProps {
+interface TreeCanvasProps {
   readonly dots: readonly Dot[];
   readonly roles: ReadonlyMap<string, Role>;
   readonly zones: readonly string[];

@@ -22,7 +22,7 @@ const edgeRoom = 16;
 /** One colour for each zone. All further zones share the last one. */
 const zoneColours = 8;
 
-export interface TreeScene {
+interface TreeScene {
   readonly dots: readonly Dot[];
   readonly roles: ReadonlyMap<string, Role>;
   /** In the order of their colours. */

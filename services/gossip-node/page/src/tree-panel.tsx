@@ -17,7 +17,7 @@ import { describeReplay, describeWave, waveOf } from './wave.ts';
  */
 const stepsOfWave = 30;
 
-export interface TreePanelProps {
+interface TreePanelProps {
   readonly members: readonly MemberSummary[];
   readonly roles: ReadonlyMap<string, Role>;
   readonly query: CensusQuery;

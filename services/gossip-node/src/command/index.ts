@@ -8,5 +8,4 @@ export {
   memberOptions,
 } from './member-options.ts';
 export { openSecurity } from './security.ts';
-export type { MemberSecurity } from './security.ts';
 export { checkListeners, serveDns, serveHttp, startError } from './serve.ts';

@@ -117,7 +117,7 @@ export const memberOptions = defineOptions({
   ...tlsFiles,
 });
 
-export type MemberProcessOptions = ParsedOptions<typeof memberOptions>;
+type MemberProcessOptions = ParsedOptions<typeof memberOptions>;
 
 /**
  * Where a member listens. With `--insecure` the default is loopback, because plain text is for trials on one machine.

@@ -7,7 +7,7 @@ import { openKeyFiles, ProcessError, type CommandContext } from '@herald/program
 import type { EtcdPaths, FileReport, KeyFiles } from '@herald/wire';
 import { identityOf, type memberOptions } from './member-options.ts';
 
-export interface MemberSecurity {
+interface MemberSecurity {
   readonly cluster: ClusterName;
   readonly keys: KeyFiles;
 }

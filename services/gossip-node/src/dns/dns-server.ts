@@ -37,7 +37,7 @@ export const dnsLimits = {
 /** The names of the response codes, as operators know them from other DNS servers. */
 const rcodeNames = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'] as const;
 
-export interface DnsServer extends AsyncDisposable {
+interface DnsServer extends AsyncDisposable {
   /** Where it listens. Port 0 has been replaced by the port that the system chose. */
   readonly address: ListenAddress;
   /** `CLUSTER.herald` */

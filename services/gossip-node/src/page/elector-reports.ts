@@ -24,7 +24,7 @@ export interface JobFacts {
   readonly last?: Pick<JobRun, 'dueMs' | 'electorId' | 'result'> | undefined;
 }
 
-export type HandOverFacts = Pick<HandOver, 'step' | 'waitingFor'>;
+type HandOverFacts = Pick<HandOver, 'step' | 'waitingFor'>;
 
 /** The last answer of one elector. */
 export interface ElectorFacts {

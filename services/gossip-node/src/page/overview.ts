@@ -18,7 +18,7 @@ export const updateEveryMs = 250;
 const cpuShareMax = 0.02;
 
 /** The whole state of one part. */
-export interface OverviewPart extends ServerEvent {
+interface OverviewPart extends ServerEvent {
   readonly event: 'conditions' | 'elections' | 'electors' | 'jobs' | 'members' | 'timeline';
   /**
    * Changes whenever the part has to be sent again. The key stays the same if only the ages in the

@@ -11,7 +11,7 @@ import { addDiscovery, type DiscoveryOptions } from './discovery-service.ts';
 /** How long clients may take to read the end of their streams. */
 const drainMs = 500;
 
-export interface PlainDiscovery extends AsyncDisposable {
+interface PlainDiscovery extends AsyncDisposable {
   /** `host:port` */
   readonly address: string;
 }

@@ -8,7 +8,7 @@ import type {
   PastEvent,
 } from '../contract.ts';
 
-export interface MadeUpFleet {
+interface MadeUpFleet {
   readonly elections: readonly ElectionFacts[];
   readonly jobs: readonly JobFacts[];
   readonly members: readonly MemberSummary[];
