@@ -21,6 +21,7 @@ export const sections = {
     'Node service': 'docs/PRODUCTION.md',
     'Its example': 'examples/payments/README.md',
     'Elector as a sidecar': 'docs/SIDECAR.md',
+    'Gossip nodes': 'docs/GOSSIP.md',
     'Gossip between services': 'docs/JOIN.md',
     Fencing: 'docs/FENCING.md',
     Testing: 'docs/TESTING.md',
