@@ -207,8 +207,8 @@ export const lists = [
       [
         'P4.3',
         'a vouched validity counts from the reply',
-        '...timeToLive, askedAtMs,',
-        '...timeToLive, askedAtMs: clock.nowMs(),',
+        'askedAtMs,\n      termAgeMs',
+        'askedAtMs: clock.nowMs(), termAgeMs',
       ],
     ],
   },

@@ -186,7 +186,7 @@ export const lists = [
       [
         'P11.1',
         'a new schedule does not wait for the last run',
-        'this.#state.turns.take(',
+        'this.#state.queue.take(',
         '((act) => act())(',
       ],
       ['P11.1', 'a process forgets the run that it has begun', 'this.#state.begun = run;', ''],
