@@ -11,6 +11,7 @@ import { basename, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { putEtcdOnPath, readFlags, temporaryFolder } from '@herald/testbed';
 import ts from 'typescript';
+import { readFirstFailure } from './first-failure.mjs';
 import { mutate, mutations } from './mutations.mjs';
 import { built, matchesFilter } from './test-files.mjs';
 
@@ -47,17 +48,22 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 /** For each test file, the promise of its first failure without an edit. */
 const ownFailures = new Map();
 const results = [];
+const timedOut = [];
 const waiting = mutants.values();
-await Promise.all(
+const [idleCopy] = await Promise.all(
   mutants.slice(0, CONCURRENCY).map(async () => {
     const copy = await copyTree();
     for (const mutant of waiting) {
-      const result = { ...mutant, ...(await judge(copy, mutant)) };
-      results.push(result);
-      console.log(lineOf(result));
+      const outcome = await judge(copy, mutant);
+      if (outcome.isTimeout) timedOut.push(mutant);
+      else record(mutant, outcome);
     }
+    return copy;
   }),
 );
+// The tests of other mutants may have caused a timeout, so it counts only if it happens without them too.
+if (timedOut.length > 0) console.log(`\ntrying ${timedOut.length} again alone, after a timeout`);
+for (const mutant of timedOut) record(mutant, await judge(idleCopy, mutant));
 
 const withVerdict = (wanted) => results.filter(({ verdict }) => verdict === wanted);
 const [killed, survived, invalid] = ['killed', 'survived', 'invalid'].map(withVerdict);
@@ -68,6 +74,12 @@ console.log(
     `(${unexplained.length} without a reason), ${invalid.length} invalid`,
 );
 process.exitCode = unexplained.length + invalid.length > 0 ? 1 : 0;
+
+function record(mutant, outcome) {
+  const result = { ...mutant, ...outcome };
+  results.push(result);
+  console.log(lineOf(result));
+}
 
 function lineOf({ verdict, rule, name, detail }) {
   return `${verdict.padEnd(8)} ${rule.padEnd(5)} ${name}\n${' '.repeat(15)}${detail}`;
@@ -124,7 +136,7 @@ async function judge(copy, { file, code, tests, harmless }) {
   if ((await ownFailures.get(failure.test)) !== undefined) {
     return { verdict: 'invalid', detail: `${failure.test} fails without the edit, too` };
   }
-  return { verdict: 'killed', detail };
+  return { verdict: 'killed', detail, isTimeout: failure.isTimeout };
 }
 
 async function firstFailure(copy, tests) {
@@ -147,20 +159,11 @@ async function runUntilFailure(copy, test) {
   });
   running.add(child);
   const exited = once(child, 'exit');
-  let title;
-  let isBroken = false;
-  for await (const line of createInterface(child.stdout)) {
-    title ??= /^\s*not ok \d+ - (.*)/.exec(line)?.[1];
-    if (title === undefined) continue;
-    // A misspelt name in an edit fails every test, and proves nothing.
-    isBroken ||= /name: '(Reference|Syntax)Error'/.test(line);
-    if (line.trim() !== '...') continue;
-    child.kill('SIGKILL');
-    break;
-  }
+  const failure = await readFirstFailure(createInterface(child.stdout));
+  if (failure !== undefined) child.kill('SIGKILL');
   const [code, signal] = await exited;
   running.delete(child);
-  if (title !== undefined) return { title, isBroken };
+  if (failure !== undefined) return failure;
   if (code === 0) return undefined;
   return { title: `ended with ${signal ?? code}, and no test failed`, isBroken: true };
 }
