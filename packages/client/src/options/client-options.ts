@@ -31,8 +31,8 @@ import type { FailureReader } from '../call/work-failure.ts';
 
 export interface ClientOptions extends SecurityOptions {
   /**
-   * `host:port` of some nodes. It is enough that one of them answers, because the client learns of
-   * other nodes from that one.
+   * `host:port` of some nodes. A new client needs one that answers and is not cut off from the
+   * cluster, because it learns of the other nodes from that one.
    */
   readonly seeds: readonly string[];
   /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */

@@ -87,9 +87,10 @@ export interface ElectorOptions extends ProtectionOptions {
    */
   readonly preemptDelayMs?: number;
   /**
-   * A health check, `({ election, address, signal }) => …`, which is called every second. If it
-   * returns false or throws, the leadership ends at once. It also ends if three checks in a row
-   * take longer than 1 s. After three good checks the elector is on standby again.
+   * A health check, `({ election, address, signal }) => …`, which is called every second. It has to
+   * return true, or the elector never leads. If it returns false or throws, the leadership ends at
+   * once. It also ends if three checks in a row take longer than 1 s. After three good checks the
+   * elector is on standby again.
    */
   readonly health?: HealthCheck;
   /**
