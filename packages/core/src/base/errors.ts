@@ -57,9 +57,9 @@ export function brandErrors(
     value(this: unknown, value: unknown): boolean {
       if (this !== kind) return Function.prototype[Symbol.hasInstance].call(this, value);
       if (typeof value !== 'object' || value === null) return false;
-      const isOfRelease = (): boolean =>
+      const isFromOlderRelease = (): boolean =>
         'name' in value && value.name === name && fields.every((field) => field in value);
-      return tryRead(() => brand in value || isOfRelease()) === true;
+      return tryRead(() => brand in value || isFromOlderRelease()) === true;
     },
   });
 }

@@ -19,9 +19,9 @@ export class TokenBucket {
 
   /** Takes one token. Returns false if there is none. */
   take(nowMs: number): boolean {
-    const grownMs = Math.max(0, nowMs - this.#filledAtMs);
-    this.#filledAtMs += grownMs;
-    this.add((grownMs * this.#rate.perSecond) / 1_000);
+    const elapsedMs = Math.max(0, nowMs - this.#filledAtMs);
+    this.#filledAtMs += elapsedMs;
+    this.add((elapsedMs * this.#rate.perSecond) / 1_000);
     if (this.#tokens < 1) return false;
     this.#tokens--;
     return true;

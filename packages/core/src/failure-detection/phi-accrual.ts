@@ -14,7 +14,7 @@ export const beatLateMs = 1000;
 /**
  * The most irregular link may be silent this many times as long as a steady one. More would break the 15 s of P14.1.
  */
-const patienceFactorMax = 2;
+const thresholdFactorMax = 2;
 
 /** A link counts as silent from a phi of 8, which is this many standard deviations above the mean. */
 const silentDeviations = 5.612;
@@ -62,7 +62,7 @@ export class PhiAccrual {
 
   /** The bounds apply to the distribution, so that phi is 8 whenever a link becomes silent. */
   #sample(gapMs: number): void {
-    const longestMs = patienceFactorMax * (this.#beatMs + beatLateMs);
+    const longestMs = thresholdFactorMax * (this.#beatMs + beatLateMs);
     const samples = this.#samplesMs;
     if (samples.length === samplesMax) samples.shift();
     samples.push(Math.min(gapMs, longestMs));

@@ -14,7 +14,7 @@ import {
 } from '../test-support/fixtures.ts';
 import { PlaneBench } from '../test-support/plane-bench.ts';
 
-const [up, below, beside] = [link1, link2, link3];
+const [parentLink, childLink, otherChildLink] = [link1, link2, link3];
 
 /** Service 0 is the pilot. */
 function record(service: number, renewal: number, parts: Partial<RecordParts> = {}) {
@@ -26,9 +26,9 @@ function record(service: number, renewal: number, parts: Partial<RecordParts> = 
 function memberWith(services: number, place: 'root' | 'on the way', issuer?: string): PlaneBench {
   const bench = new PlaneBench();
   if (place === 'root') bench.tree.publish(record(0, 0), 0, 0);
-  else bench.receive(up, push(record(0, 0)), 0);
+  else bench.receive(parentLink, push(record(0, 0)), 0);
   for (let service = 1; service < services; service++)
-    bench.receive(below, push(record(service, 0, issuer === undefined ? {} : { issuer })), 0);
+    bench.receive(childLink, push(record(service, 0, issuer === undefined ? {} : { issuer })), 0);
   bench.wake(500);
   bench.take();
   return bench;
@@ -43,8 +43,8 @@ function linksPushed(bench: PlaneBench): LinkId[] {
 describe('P6.9: among more than ten services', () => {
   it('the root sends the renewals of a ninth of the lease together, also to where they came from', () => {
     const bench = memberWith(11, 'root');
-    bench.receive(below, push(record(1, 1)), 1_000);
-    bench.receive(below, push(record(2, 1)), 1_200);
+    bench.receive(childLink, push(record(1, 1)), 1_000);
+    bench.receive(childLink, push(record(2, 1)), 1_200);
     bench.wake(1_330);
     assert.deepEqual(linksPushed(bench), []);
     assert.equal(Math.round(bench.tree.nextWakeMs), 1_333);
@@ -56,14 +56,14 @@ describe('P6.9: among more than ten services', () => {
 
   it('a renewal goes up at once, and down when it comes back as part of a batch', () => {
     const bench = memberWith(11, 'on the way');
-    bench.receive(below, push(record(1, 1)), 1_000);
-    assert.deepEqual(linksPushed(bench), [up]);
+    bench.receive(childLink, push(record(1, 1)), 1_000);
+    assert.deepEqual(linksPushed(bench), [parentLink]);
     const copy = record(1, 1);
-    bench.receive(up, push(copy), 1_300);
+    bench.receive(parentLink, push(copy), 1_300);
     const sends = ofKind(bench.take(), 'send');
     assert.deepEqual(
       sends.map(({ link }) => link),
-      [below, beside],
+      [childLink, otherChildLink],
     );
     assert.ok(sends.every(({ frame }) => frame.kind === 'push' && frame.sealed === copy));
     bench.wake(1_600);
@@ -74,9 +74,9 @@ describe('P6.9: among more than ten services', () => {
     for (const parts of [{ validityMs: 60_000 }, { issuer: 'e2' }]) {
       const bench = memberWith(11, 'on the way');
       const first = record(1, 1);
-      bench.receive(below, push(first), 1_000);
+      bench.receive(childLink, push(first), 1_000);
       bench.take();
-      bench.receive(up, push(record(1, 1, parts)), 1_300);
+      bench.receive(parentLink, push(record(1, 1, parts)), 1_300);
       const sent = ofKind(bench.take(), 'send').flatMap(({ frame }) =>
         frame.kind === 'push' ? frame.sealed : [],
       );
@@ -86,16 +86,16 @@ describe('P6.9: among more than ten services', () => {
 
   it('a renewal that does not come back goes down after a sixth of the lease, counted from its issue', () => {
     const bench = memberWith(11, 'on the way');
-    bench.receive(below, push(record(1, 1), { ageMs: 100 }), 1_100);
+    bench.receive(childLink, push(record(1, 1), { ageMs: 100 }), 1_100);
     bench.take();
     assert.equal(bench.tree.nextWakeMs, 1_500);
     bench.wake(1_500);
-    assert.deepEqual(linksPushed(bench), [below, beside]);
+    assert.deepEqual(linksPushed(bench), [childLink, otherChildLink]);
   });
 
   it('a member that leaves sends what is waiting', () => {
     const bench = memberWith(11, 'root');
-    bench.receive(below, push(record(1, 1)), 1_000);
+    bench.receive(childLink, push(record(1, 1)), 1_000);
     bench.tree.pushAllPending(1_001);
     assert.equal(linksPushed(bench).length, 3);
   });
@@ -110,8 +110,8 @@ describe('P6.9: among more than ten services', () => {
     it(`${what} never waits`, () => {
       for (const place of ['root', 'on the way'] as const) {
         const bench = memberWith(11, place);
-        bench.receive(below, frame, atMs);
-        assert.deepEqual(linksPushed(bench), [up, beside]);
+        bench.receive(childLink, frame, atMs);
+        assert.deepEqual(linksPushed(bench), [parentLink, otherChildLink]);
       }
     });
   }
@@ -119,7 +119,7 @@ describe('P6.9: among more than ten services', () => {
 
 it('P6.9: nothing waits among ten services, or among many elections of one service', () => {
   for (const bench of [memberWith(10, 'root'), memberWith(50, 'root', 'e1')]) {
-    bench.receive(below, push(record(1, 1)), 1_000);
-    assert.deepEqual(linksPushed(bench), [up, beside]);
+    bench.receive(childLink, push(record(1, 1)), 1_000);
+    assert.deepEqual(linksPushed(bench), [parentLink, otherChildLink]);
   }
 });

@@ -22,7 +22,7 @@ const unbatchedIssuersMax = 10;
 const countIssuersEveryMs = 1000;
 
 /** A renewal waits until its age is this share of its validity, so waits do not add up over hops. */
-const waitShare = { atRoot: 1 / 9, onTheWay: 1 / 6 } as const;
+const waitShare = { atRoot: 1 / 9, belowRoot: 1 / 6 } as const;
 
 export class RenewalBatcher {
   readonly #outbox: Outbox;
@@ -48,12 +48,12 @@ export class RenewalBatcher {
    *
    * @param before The record that it has replaced; undefined if it came as a repair.
    */
-  takes(election: ElectionName, before: HeldRecord | undefined, nowMs: number): boolean {
+  tryEnqueue(election: ElectionName, before: HeldRecord | undefined, nowMs: number): boolean {
     const { peers, records } = this.#plane;
     const { held, parent } = records.require(election);
-    const up = this.#linkToRoot;
+    const parentLink = this.#linkToRoot;
     this.#waiting.delete(election);
-    if (parent === up || before === undefined || !this.#hasManyIssuers(nowMs)) return false;
+    if (parent === parentLink || before === undefined || !this.#hasManyIssuers(nowMs)) return false;
     const { record } = held.sealed;
     if (record.kind !== 'leader' || !isSameChange(before.sealed.record.version, record.version))
       return false;
@@ -61,12 +61,12 @@ export class RenewalBatcher {
     // leader's retraction does.
     const leftMs = validForMs(before, nowMs);
     if (leftMs < record.validityMs / 2 || leftMs > validForMs(held, nowMs)) return false;
-    if (up !== undefined) {
-      const next = peers.get(up);
+    if (parentLink !== undefined) {
+      const next = peers.get(parentLink);
       if (next?.eager !== true) return false;
       this.#plane.push([next], election, 'eager', nowMs);
     }
-    const share = up === undefined ? waitShare.atRoot : waitShare.onTheWay;
+    const share = parentLink === undefined ? waitShare.atRoot : waitShare.belowRoot;
     const dueMs = nowMs - held.ageAtApplyMs + share * record.validityMs;
     this.#waiting.set(election, dueMs);
     this.#dueMs = Math.min(this.#dueMs, dueMs);
@@ -74,7 +74,7 @@ export class RenewalBatcher {
   }
 
   /** A second copy of the held record has arrived. If it comes from the root, it is part of a batch. */
-  cameBack(sealed: SealedRecord, from: LinkId, nowMs: number): void {
+  receiveDuplicate(sealed: SealedRecord, from: LinkId, nowMs: number): void {
     const { election, issuer } = sealed.record;
     if (from !== this.#linkToRoot || !this.#waiting.delete(election)) return;
     // The batch is recognised by the objects that it arrived with, so this copy is the one to forward.
@@ -100,9 +100,9 @@ export class RenewalBatcher {
 
   /** Also sends to the peer that brought the record, because it waits, and only a whole batch saves checks. */
   #sendDown(election: ElectionName, nowMs: number): void {
-    const up = this.#linkToRoot;
+    const parentLink = this.#linkToRoot;
     const tree = [...this.#plane.peers.values()].filter(({ eager }) => eager);
-    for (const { known, link } of tree) if (link.id !== up) known.delete(election);
+    for (const { known, link } of tree) if (link.id !== parentLink) known.delete(election);
     this.#plane.push(tree, election, 'eager', nowMs);
   }
 

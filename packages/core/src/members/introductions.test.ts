@@ -2,25 +2,25 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { Bench, Wire, contacts, member } from '../test-support/fixtures.ts';
+import { Bench, FakeNetwork, contacts, member } from '../test-support/fixtures.ts';
 
 /**
  * Lets a newcomer's only neighbour introduce `count` members. Returns how many the newcomer knows
  * after each second.
  */
 function joined(count: number, seconds: number, areThere: boolean): number[] {
-  const [teller, newcomer] = contacts(2);
-  assert.ok(teller !== undefined && newcomer !== undefined);
+  const [introducer, newcomer] = contacts(2);
+  assert.ok(introducer !== undefined && newcomer !== undefined);
   const others = contacts(count, 'm');
   const members = others.map((of) => member(of));
   const benches = [
-    new Bench({ self: teller, members, tuning: { fanout: 0 } }),
-    new Bench({ self: newcomer, seeds: [teller], tuning: { fanout: 1, rotationMs: 0 } }),
+    new Bench({ self: introducer, members, tuning: { fanout: 0 } }),
+    new Bench({ self: newcomer, seeds: [introducer], tuning: { fanout: 1, rotationMs: 0 } }),
   ];
-  const wire = new Wire(benches);
-  if (areThere) wire.others = new Set(others.map(({ address }) => address));
+  const network = new FakeNetwork(benches);
+  if (areThere) network.others = new Set(others.map(({ address }) => address));
   return Array.from({ length: seconds }, () => {
-    wire.advance(1000, 20);
+    network.advance(1000, 20);
     return benches[1]?.engine.members().length ?? 0;
   });
 }

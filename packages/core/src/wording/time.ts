@@ -32,11 +32,11 @@ function inTwoUnits(count: number, perLarge: number, large: string, small: strin
   return count % perLarge === 0 ? whole : `${whole} ${count % perLarge} ${small}`;
 }
 
-/** `2027-03-01 03:00:00` in UTC, or only the time of day if the date is that of `besideMs`. */
-export function formatMoment(ms: number, besideMs?: number): string {
+/** `2027-03-01 03:00:00` in UTC, or only the time of day if the date is that of `referenceMs`. */
+export function formatMoment(ms: number, referenceMs?: number): string {
   const [date, time] = partsOf(ms);
   if (date === undefined || time === undefined) return 'unknown';
-  return besideMs !== undefined && partsOf(besideMs)[0] === date ? time : `${date} ${time}`;
+  return referenceMs !== undefined && partsOf(referenceMs)[0] === date ? time : `${date} ${time}`;
 }
 
 function partsOf(ms: number): readonly string[] {

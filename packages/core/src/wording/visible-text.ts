@@ -11,7 +11,7 @@ const controls = /[\p{Cc}\p{Cs}]/gu;
  * Invisible characters that JSON does not escape. A joiner is allowed after a non-ASCII character,
  * because emoji and some scripts need it there.
  */
-const leftByJson = /(?!(?<=\P{ASCII})\p{Join_Control})[\u007f-\u009f\p{Zl}\p{Zp}\p{Cf}]/gu;
+const notEscapedByJson = /(?!(?<=\P{ASCII})\p{Join_Control})[\u007f-\u009f\p{Zl}\p{Zp}\p{Cf}]/gu;
 
 /** `text` on one line. Invisible characters are written as in JSON: `\n`, `\u001b`. */
 export function visibleText(text: string): string {
@@ -25,7 +25,7 @@ export function visibleLines(text: string): string {
 
 /** Escapes all invisible characters in JSON. Other output keeps its line ends and colours. */
 export function visibleJson(json: string): string {
-  return json.replace(leftByJson, escaped);
+  return json.replace(notEscapedByJson, escaped);
 }
 
 function escaped(character: string): string {
