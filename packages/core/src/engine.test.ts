@@ -23,7 +23,7 @@ describe('the engine, with arbitrary inputs', () => {
   });
 
   for (const answer of ['nobody answers', 'all refuse'] as const) {
-    it(`P6: wakes rarely when nothing happens and, of the members that it dials, ${answer}`, () => {
+    it(`P6: an idle engine does not busy-loop (outcome of its dials: ${answer})`, () => {
       fc.assert(
         fc.property(arbitraryRun, (run) => {
           const shell = shellAfter(run);
@@ -44,10 +44,10 @@ describe('the engine, with arbitrary inputs', () => {
   }
 });
 
-// Arbitrary runs deliver two such states in this order only by chance.
-describe('the engine, with a late state of another member', () => {
+// The random inputs above do not reliably deliver an older state after a newer one, so this case is explicit.
+describe('the engine, with member states that arrive out of order', () => {
   for (const status of ['up', 'left'] as const) {
-    it(`P2.5: keeps the newer state, whose status is ${status}`, () => {
+    it(`P2.5: an older state does not overwrite a newer one with status ${status}`, () => {
       const shell = new CheckedShell({ role: 'node', seeds: [], tuning: {}, seed: 1 });
       shell.take({ kind: 'greeted', by: contact('peer') });
       const link = shell.engine.links()[0]?.id ?? assert.fail('the peer has a link');

@@ -4,7 +4,7 @@ import { fc } from '@herald/testbed/properties';
 import { Backoff } from './backoff.ts';
 import { seededRandom } from './random.ts';
 
-test('delays are spread from 0 to a bound that doubles up to its maximum', () => {
+test('each delay is below a ceiling that doubles with every failure, up to capMs', () => {
   fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 1, max: 100 }), (seed, failures) => {
       const random = seededRandom(seed);

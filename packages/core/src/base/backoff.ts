@@ -1,6 +1,6 @@
 /**
- * How long to wait after a failure: exponential back-off with full jitter (Marc Brooker, "Exponential Backoff And Jitter",
- * AWS Architecture Blog, 2015), so that processes that failed together do not return together.
+ * How long to wait after a failure: exponential back-off with full jitter (Marc Brooker, "Exponential Backoff
+ * And Jitter", AWS Architecture Blog, 2015), so that processes that failed together do not return together.
  */
 import type { Random } from './random.ts';
 
@@ -33,7 +33,7 @@ export class Backoff {
     return leastMs + this.#random() * (ceilingMs - leastMs);
   }
 
-  /** After a success: the next failure counts as the first. */
+  /** Call this after a success, so that the delays start again from `baseMs`. */
   reset(): void {
     this.#ceilingMs = this.#range.baseMs;
   }

@@ -1,4 +1,4 @@
-/** The error for an invalid value, and what the error classes of all packages share. */
+/** `InvalidValueError`, and helpers for the error classes of all Herald packages. */
 import { tryRead } from './thrown.ts';
 
 /**
@@ -39,12 +39,12 @@ export function describeGiven(value: unknown): string {
 }
 
 /**
- * Makes `instanceof kind` true for the errors of every copy of Herald in a process. Subclasses keep
- * the usual test.
+ * Makes `instanceof kind` work even if several copies of Herald are loaded in one process. For subclasses of
+ * `kind`, `instanceof` still checks the prototype chain.
  *
  * @param name The `name` property of the errors of this class.
- * @param fields Older releases did not mark their errors with a symbol. Their errors are recognised
- *   by `name` and by these properties.
+ * @param fields Older releases did not mark their errors with a symbol. Their errors are recognised by `name` and
+ *   by these properties.
  */
 export function brandErrors(
   kind: { readonly prototype: Error },

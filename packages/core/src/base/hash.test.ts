@@ -1,11 +1,11 @@
-/** The hashes by which members compare what they hold. */
+/** Tests the hash function that members use to compare their data. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import { hashOf } from './hash.ts';
 
 describe('hash', () => {
-  it('differs when the text, a number, its upper half or their order differs', () => {
+  it('the hash depends on the text, the numbers (including bits above 32) and their order', () => {
     const hashes = [
       hashOf('a'),
       hashOf('b'),
@@ -19,7 +19,7 @@ describe('hash', () => {
     assert.equal(new Set(hashes).size, hashes.length);
   });
 
-  it('gives similar inputs no more collisions than chance would', () => {
+  it('similar inputs collide about as rarely as random hashes', () => {
     const seen = new Set<number>();
     for (let name = 0; name < 1000; name++) {
       for (let n = 0; n < 300; n++) seen.add(hashOf(`node-${name}`, n) | 0);

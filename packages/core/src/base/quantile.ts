@@ -1,6 +1,6 @@
 /**
- * The smallest of `samples` that at least `share` of them do not exceed; undefined if there are none. This is the
- * nearest rank, so every result is a value that was measured.
+ * The nearest-rank quantile of `samples`, or undefined if there are none. A `share` of 0.5 gives the median. The
+ * result is always one of the samples, never an interpolation.
  */
 export function quantile(samples: readonly number[], share: number): number | undefined {
   const sorted = [...samples].sort((a, b) => a - b);

@@ -7,13 +7,13 @@ import { fc } from '@herald/testbed/properties';
 import { jittered, pickOne, pickSome, seededRandom } from './random.ts';
 
 describe('randomness', () => {
-  it('repeats for the same seed, and differs for neighbouring seeds', () => {
+  it('the same seed gives the same sequence, and the next seed gives a different one', () => {
     const draw = (seed: number): number[] => Array.from({ length: 20 }, seededRandom(seed));
     assert.deepEqual(draw(7), draw(7));
     assert.notDeepEqual(draw(7), draw(8));
   });
 
-  it('is spread evenly over [0, 1)', () => {
+  it('values are uniformly distributed over [0, 1)', () => {
     const random = seededRandom(3);
     const buckets = Array.from({ length: 10 }, () => 0);
     for (let n = 0; n < 100_000; n++) {
@@ -24,7 +24,7 @@ describe('randomness', () => {
     for (const count of buckets) assert.ok(count > 9500 && count < 10_500, `${count}`);
   });
 
-  it('picks distinct elements, at most all of them, and does not modify the list', () => {
+  it('pickSome returns up to count distinct elements without modifying the list', () => {
     fc.assert(
       fc.property(fc.nat(), fc.nat({ max: 20 }), fc.nat({ max: 25 }), (seed, length, count) => {
         const items = Array.from({ length }, (_, n) => n);
@@ -39,7 +39,7 @@ describe('randomness', () => {
     assert.deepEqual(pickSome([1, 2, 3], -1, seededRandom(1)), []);
   });
 
-  it('every element is as likely as the others', () => {
+  it('pickSome picks every element with equal probability', () => {
     const random = seededRandom(5);
     const counts = [0, 0, 0, 0, 0];
     for (let n = 0; n < 10_000; n++) {
@@ -50,7 +50,7 @@ describe('randomness', () => {
     for (const count of counts) assert.ok(count > 3800 && count < 4200, `${count}`);
   });
 
-  it('jitters in both directions within the given share', () => {
+  it('jittered varies a value by up to the given fraction', () => {
     assert.equal(
       jittered(100, 0.2, () => 0),
       80,

@@ -53,7 +53,7 @@ export function pickSomeInPlace<T>(pool: T[], count: number, random: Random): T[
   return pool.slice(0, taken);
 }
 
-/** `value` spread uniformly over ±`share` of itself, e.g. 0.2 for ±20 %. */
+/** Adds uniform random jitter to `value`. A `share` of 0.2 means ±20 %. */
 export function jittered(value: number, share: number, random: Random): number {
   return value * (1 - share + 2 * share * random());
 }

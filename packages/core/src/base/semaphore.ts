@@ -1,4 +1,4 @@
-/** Limits how many tasks run at once. The others wait in order, and the caller bounds their number. */
+/** Limits how many tasks run at once. Further tasks wait in a FIFO queue, whose length the caller must limit. */
 export class Semaphore {
   readonly #waiting: (() => void)[] = [];
   #free: number;

@@ -24,7 +24,7 @@ export function tryRead<Value>(read: () => Value): Value | undefined {
   }
 }
 
-/** `instanceof` for any value. */
+/** An `instanceof` check that returns false instead of throwing. */
 export function isInstance<Instance>(
   value: unknown,
   kind: abstract new (...args: never[]) => Instance,
@@ -51,6 +51,6 @@ export function messageOf(thrown: unknown): string {
 
 /** Replaces each line break, with the white space around it, by one space. */
 export function inOneLine(text: string): string {
-  // A pattern that looks for the line break itself takes quadratic time on many spaces without one.
+  // Match any white space, because a regex that requires `\n` takes quadratic time on a long run of plain spaces.
   return text.replace(/\s+/g, (space) => (space.includes('\n') ? ' ' : space));
 }

@@ -12,26 +12,27 @@
 export const beatLateMs = 1000;
 
 /**
- * The most irregular link may be silent this many times as long as a steady one. More would break the 15 s of P14.1.
+ * Jitter raises a link's silence threshold by at most this factor. A larger factor would break rule P14.1, which
+ * requires detecting a frozen member within 15 s.
  */
 const thresholdFactorMax = 2;
 
-/** A link counts as silent from a phi of 8, which is this many standard deviations above the mean. */
+/** Phi reaches its threshold of 8 when the silence is this many standard deviations above the mean gap. */
 const silentDeviations = 5.612;
 
 /**
- * At the default `beatMs`, the samples cover two and a half minutes. More samples remember rare
- * delays for longer, but also detect a failure late for longer after a single stall.
+ * The window size: 2.5 minutes at the default `beatMs`. A larger window remembers rare delays for longer, but a
+ * single stall then slows failure detection for longer too.
  */
 const samplesMax = 50;
 
 export class PhiAccrual {
   readonly #beatMs: number;
   readonly #samplesMs: number[] = [];
-  /** The time that the gaps have covered since a sample was last due. */
+  /** The time that has accumulated towards the next sample. One sample is taken per `beatMs`. */
   #unsampledMs = 0;
   #meanMs: number;
-  /** The time from the mean gap until the link counts as silent. */
+  /** How far a gap must exceed the mean before the link counts as silent. */
   #marginMs = beatLateMs;
 
   constructor(beatMs: number) {
@@ -39,15 +40,15 @@ export class PhiAccrual {
     this.#meanMs = beatMs;
   }
 
-  /** The silence at which phi reaches 8. At the default `beatMs`, it is between 4 and 8 s. */
+  /** The duration of silence after which phi reaches 8. At the default `beatMs`, it is between 4 and 8 s. */
   get silentAfterMs(): number {
     return this.#meanMs + this.#marginMs;
   }
 
   /**
-   * Records the time between two frames. The paper samples every gap, but here any frame replaces a heartbeat, so a gap
-   * below `beatMs` shows only how much the peer had to send. It counts as a punctual heartbeat, and a link yields one
-   * sample per `beatMs` however busy it is. So traffic that starts or stops does not change the score.
+   * Records the time between two frames. The paper samples every gap, but here every frame counts as a heartbeat,
+   * so short gaps only reflect the amount of traffic. A gap below `beatMs` is therefore rounded up to `beatMs`, and
+   * only one sample is taken per `beatMs`. This makes phi independent of the traffic.
    */
   recordGap(gapMs: number): void {
     this.#unsampledMs += gapMs;
@@ -60,7 +61,7 @@ export class PhiAccrual {
     return tailScore((silentDeviations * (silenceMs - this.#meanMs)) / this.#marginMs);
   }
 
-  /** The bounds apply to the distribution, so that phi is 8 whenever a link becomes silent. */
+  /** Adds a sample. The mean and the margin are clamped, not the threshold, so phi is always 8 at `silentAfterMs`. */
   #sample(gapMs: number): void {
     const longestMs = thresholdFactorMax * (this.#beatMs + beatLateMs);
     const samples = this.#samplesMs;

@@ -22,7 +22,7 @@ const others = [
   ...['[:]', '[:::]', '[0:0:0]', '[::0::]', '[::ffff:0.0.0.x]'],
 ];
 
-test('a host is classified correctly in every spelling', () => {
+test('hostKind recognises wildcard and loopback addresses in every notation', () => {
   for (const host of wildcards) assert.equal(hostKind(host), 'wildcard', host);
   for (const host of loopbacks) assert.equal(hostKind(host), 'loopback', host);
   for (const host of others) assert.equal(hostKind(host), 'other', host);
@@ -44,7 +44,7 @@ test('an IPv6 host has brackets before a port, and none when passed to a socket'
   }
 });
 
-test('a wildcard listener is reached at loopback, and any other listener at its own host', () => {
+test('dialableHost maps wildcard hosts to loopback and keeps other hosts', () => {
   const hosts = ['0.0.0.0', '0', '::', '[::]', '::ffff:0.0.0.0', '::1', '10.0.0.7', 'node-1'];
   const dialled = [
     '127.0.0.1',

@@ -10,7 +10,7 @@ test('the nearest name is the one with the fewest edits', () => {
   assert.equal(nearestName('--nodeid', flags), '--node-id');
 });
 
-test('a name with swapped letters wins over one with another letter', () => {
+test('a name with transposed letters is preferred to one with a substituted letter', () => {
   assert.equal(nearestName('--jion', ['--json', '--join']), '--join');
   assert.equal(nearestName('--jion', ['--join', '--json']), '--join');
 });

@@ -1,9 +1,9 @@
 /** Suggests a known name for a misspelt one. */
 
 /**
- * The known name that needs the fewest edits to become `name`. It is returned only if it needs at
- * most one edit, or edits to at most a third of its letters. Of those names, one with the same letters
- * comes first, because two swapped letters count as two edits but are only one slip.
+ * Returns the known name with the smallest edit distance to `name`. The distance may be at most 1, or a third of
+ * the known name's length. Anagrams are preferred, because two transposed letters count as two edits but are a
+ * single typo.
  */
 export function nearestName(name: string, knownNames: Iterable<string>): string | undefined {
   let nearest: string | undefined;

@@ -18,7 +18,7 @@ test('a token parses the same from numbers, bigints and decimal strings', () => 
   );
 });
 
-test('any other value is rejected with the field, the value and the expected form', () => {
+test('the error for an invalid token names the field, the value and the expected form', () => {
   const wanted = 'must be a whole number from 0 to 2^63 - 1';
   const notExact = 'must be a bigint or a text above 2^53 - 1, where a number is not exact';
   for (const [epoch, rule] of [

@@ -1,4 +1,4 @@
-/** P6.9: which renewals wait for the root of the tree, and for how long. */
+/** P6.9: tests which renewals are batched at the root of the broadcast tree, and how long they are delayed. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseElectionName, type LinkId } from '../model/ids.ts';
@@ -16,7 +16,7 @@ import { PlaneBench } from '../test-support/plane-bench.ts';
 
 const [parentLink, childLink, otherChildLink] = [link1, link2, link3];
 
-/** Service 0 is the pilot. */
+/** Builds a service's record. Service 0 sorts first, so its elector is the root of the tree. */
 function record(service: number, renewal: number, parts: Partial<RecordParts> = {}) {
   const election = parseElectionName(`s${String(service).padStart(2, '0')}`);
   return sealed({ election, issuer: `e${service}`, version: version(1, renewal), ...parts });
@@ -40,8 +40,8 @@ function linksPushed(bench: PlaneBench): LinkId[] {
   );
 }
 
-describe('P6.9: among more than ten services', () => {
-  it('the root sends the renewals of a ninth of the lease together, also to where they came from', () => {
+describe('P6.9: renewal batching with more than ten services', () => {
+  it('the root collects renewals for a ninth of the lease, then sends the batch on all tree links', () => {
     const bench = memberWith(11, 'root');
     bench.receive(childLink, push(record(1, 1)), 1_000);
     bench.receive(childLink, push(record(2, 1)), 1_200);
@@ -54,7 +54,7 @@ describe('P6.9: among more than ten services', () => {
     assert.equal(ofKind(effects, 'send').length, 2 * 3);
   });
 
-  it('a renewal goes up at once, and down when it comes back as part of a batch', () => {
+  it('a member forwards a renewal to its parent at once, and to its children when the batch arrives', () => {
     const bench = memberWith(11, 'on the way');
     bench.receive(childLink, push(record(1, 1)), 1_000);
     assert.deepEqual(linksPushed(bench), [parentLink]);
@@ -70,7 +70,7 @@ describe('P6.9: among more than ten services', () => {
     assert.deepEqual(linksPushed(bench), []);
   });
 
-  it('P4.3: a copy with another validity or issuer does not replace the record that waits', () => {
+  it('P4.3: a duplicate with a different validity or issuer does not replace the queued renewal', () => {
     for (const parts of [{ validityMs: 60_000 }, { issuer: 'e2' }]) {
       const bench = memberWith(11, 'on the way');
       const first = record(1, 1);
@@ -84,7 +84,7 @@ describe('P6.9: among more than ten services', () => {
     }
   });
 
-  it('a renewal that does not come back goes down after a sixth of the lease, counted from its issue', () => {
+  it('if no batch arrives, a renewal is sent to the children once it is a sixth of the lease old', () => {
     const bench = memberWith(11, 'on the way');
     bench.receive(childLink, push(record(1, 1), { ageMs: 100 }), 1_100);
     bench.take();
@@ -93,7 +93,7 @@ describe('P6.9: among more than ten services', () => {
     assert.deepEqual(linksPushed(bench), [childLink, otherChildLink]);
   });
 
-  it('a member that leaves sends what is waiting', () => {
+  it('a leaving member flushes its queued renewals', () => {
     const bench = memberWith(11, 'root');
     bench.receive(childLink, push(record(1, 1)), 1_000);
     bench.tree.pushAllPending(1_001);
@@ -107,7 +107,7 @@ describe('P6.9: among more than ten services', () => {
     ['a late renewal', push(record(1, 1)), 1_600],
     ['a repair', push(record(1, 1), { mode: 'repair' }), 1_000],
   ] as const) {
-    it(`${what} never waits`, () => {
+    it(`${what} is forwarded at once, without batching`, () => {
       for (const place of ['root', 'on the way'] as const) {
         const bench = memberWith(11, place);
         bench.receive(childLink, frame, atMs);
@@ -117,7 +117,7 @@ describe('P6.9: among more than ten services', () => {
   }
 });
 
-it('P6.9: nothing waits among ten services, or among many elections of one service', () => {
+it('P6.9: renewals are not batched with ten or fewer electors, however many elections they lead', () => {
   for (const bench of [memberWith(10, 'root'), memberWith(50, 'root', 'e1')]) {
     bench.receive(childLink, push(record(1, 1)), 1_000);
     assert.deepEqual(linksPushed(bench), [parentLink, otherChildLink]);

@@ -1,11 +1,11 @@
 /**
- * Lets the renewals of many services share messages and signature checks. A punctual renewal first travels only up the
- * tree to its root, the elector that issues the pilot's records. A few times a second, the root signs all that it has
- * gathered as one batch, and sends that down the tree. If the batch does not come, the members on the way send the
- * renewal down by themselves. So nothing depends on the root, or on all members gathering.
+ * Batches the renewals of many services, to save messages and signature checks. An on-time renewal first travels
+ * only up the broadcast tree to its root, the elector of the pilot election (`pilot.ts`). A few times a second, the
+ * root signs the queued renewals as one batch and sends it down the tree. If no batch arrives, the members on the
+ * path send the renewal down themselves. So delivery does not depend on the root, or on every member batching.
  *
- * Rule P6.9: If more than ten electors lead, a renewal waits for up to a ninth of its lease, or a sixth if the root is
- * lost or of an earlier release. Changes, retractions, repairs and late renewals never wait.
+ * Rule P6.9: If more than ten electors lead, a renewal waits for up to a ninth of its lease, or a sixth if the root
+ * is lost or runs an earlier release. Changes, retractions, repairs and late renewals never wait.
  */
 import type { ElectionName, LinkId, NodeId } from '../model/ids.ts';
 import type { Outbox } from '../state/outbox.ts';
@@ -15,20 +15,20 @@ import type { Pilot } from './pilot.ts';
 import { recordStatus, validForMs, type HeldRecord, type SealedRecord } from '../model/record.ts';
 
 /**
- * Up to this many electors can renew their records without being gathered. Each sends all its
- * renewals in one message, so waiting would save little.
+ * Renewals are batched only if more than this many electors lead. Each elector already sends all its renewals in
+ * one message, so with few electors batching would save little.
  */
 const unbatchedIssuersMax = 10;
 const countIssuersEveryMs = 1000;
 
-/** A renewal waits until its age is this share of its validity, so waits do not add up over hops. */
+/** A renewal is queued until its age reaches this fraction of its validity, so delays do not add up over hops. */
 const waitShare = { atRoot: 1 / 9, belowRoot: 1 / 6 } as const;
 
 export class RenewalBatcher {
   readonly #outbox: Outbox;
   readonly #plane: LeaderPlane;
   readonly #pilot: Pilot;
-  /** The elections whose renewal has not been sent down yet, and until when each may wait. */
+  /** The deadline of each queued renewal that has yet to be sent down the tree. */
   readonly #waiting = new Map<ElectionName, number>();
   #dueMs = Infinity;
   #issuers = { count: 0, countedAtMs: -Infinity };
@@ -44,9 +44,9 @@ export class RenewalBatcher {
   }
 
   /**
-   * Takes the record that has just been applied, unless it has to be spread at once.
+   * Queues the record that was just applied for the next batch. Returns false if the caller must send it at once.
    *
-   * @param before The record that it has replaced; undefined if it came as a repair.
+   * @param before The previous record; undefined if the new record arrived as a repair.
    */
   tryEnqueue(election: ElectionName, before: HeldRecord | undefined, nowMs: number): boolean {
     const { peers, records } = this.#plane;
@@ -57,8 +57,8 @@ export class RenewalBatcher {
     const { record } = held.sealed;
     if (record.kind !== 'leader' || !isSameChange(before.sealed.record.version, record.version))
       return false;
-    // A renewal is urgent if the former one is running out, or if it shortens the validity, as a
-    // leader's retraction does.
+    // Do not delay a renewal if the previous record is past half its validity, or if the renewal brings the expiry
+    // forward, as it does when a leader retracts its record.
     const leftMs = validForMs(before, nowMs);
     if (leftMs < record.validityMs / 2 || leftMs > validForMs(held, nowMs)) return false;
     if (parentLink !== undefined) {
@@ -73,11 +73,14 @@ export class RenewalBatcher {
     return true;
   }
 
-  /** A second copy of the held record has arrived. If it comes from the root, it is part of a batch. */
+  /**
+   * Handles a duplicate of the stored record. If it comes from the root's direction, it is part of the awaited
+   * batch.
+   */
   receiveDuplicate(sealed: SealedRecord, from: LinkId, nowMs: number): void {
     const { election, issuer } = sealed.record;
     if (from !== this.#linkToRoot || !this.#waiting.delete(election)) return;
-    // The batch is recognised by the objects that it arrived with, so this copy is the one to forward.
+    // Store and forward this copy, because the records of a signed batch are recognised by object identity.
     const slot = this.#plane.records.require(election);
     const { record } = slot.held.sealed;
     if (record.issuer === issuer && validityOf(sealed) === validityOf(slot.held.sealed))
@@ -88,7 +91,7 @@ export class RenewalBatcher {
   /** Sends all waiting renewals down the tree if one of them is due by `dueMs`. */
   wake(dueMs: number, nowMs: number): void {
     if (dueMs < this.#dueMs) return;
-    // The renewal that this wake was planned for has usually come back by now.
+    // Recompute the deadline, because the renewal that set it has usually arrived in a batch and left the queue.
     this.#dueMs = Math.min(...this.#waiting.values());
     if (dueMs < this.#dueMs || this.#waiting.size === 0) return;
     const records = [...this.#waiting.keys()].flatMap((it) => this.#plane.held(it)?.sealed ?? []);
@@ -98,7 +101,10 @@ export class RenewalBatcher {
     for (const { record } of records) this.#sendDown(record.election, nowMs);
   }
 
-  /** Also sends to the peer that brought the record, because it waits, and only a whole batch saves checks. */
+  /**
+   * Sends a renewal to all children, including the child that it came from. That child is waiting for the batch,
+   * and only a complete batch saves signature checks.
+   */
   #sendDown(election: ElectionName, nowMs: number): void {
     const parentLink = this.#linkToRoot;
     const tree = [...this.#plane.peers.values()].filter(({ eager }) => eager);
@@ -106,7 +112,7 @@ export class RenewalBatcher {
     this.#plane.push(tree, election, 'eager', nowMs);
   }
 
-  /** Undefined at the root. */
+  /** The link to our parent in the broadcast tree; undefined if this member is the root. */
   get #linkToRoot(): LinkId | undefined {
     const { election } = this.#pilot;
     return election === undefined ? undefined : this.#plane.records.get(election)?.parent;

@@ -26,12 +26,12 @@ function joined(count: number, seconds: number, areThere: boolean): number[] {
 }
 
 describe('a newcomer', () => {
-  it('learns a fleet of 5,000 from one neighbour within seconds', () => {
+  it('a joining member learns of 5,000 members from one neighbour within seconds', () => {
     const known = joined(5000, 20, true);
     assert.equal(known.at(-1), 5002, known.join(' '));
   });
 
-  it('P6: accepts only a few hundred of 5,000 members that a neighbour invented', () => {
+  it('P6: a joining member accepts only a few hundred of 5,000 fake members from one neighbour', () => {
     const known = joined(5000, 60, false);
     assert.ok((known.at(-1) ?? Infinity) < 400, known.join(' '));
   });

@@ -3,7 +3,7 @@ import type { Address, NodeId } from './ids.ts';
 
 export type Role = 'node' | 'elector';
 
-/** How to reach a member. Each run of a member, from a start to its end, is called a life. */
+/** The identity and address of one generation of a member. */
 export interface Contact {
   readonly nodeId: NodeId;
   /** Grows with each restart of the same node id. */
@@ -20,9 +20,7 @@ export interface CertifiedIdentity {
   readonly nodeId?: NodeId;
 }
 
-/**
- * Rule P10.4: A member must have the id that its certificate names. Returns why it does not match, if it does not.
- */
+/** Rule P10.4: A member must have the id that its certificate names. Returns a description of the mismatch, if any. */
 export function identityMismatch(
   certified: CertifiedIdentity | undefined,
   member: Contact,

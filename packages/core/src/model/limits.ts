@@ -61,9 +61,9 @@ export const limits = {
    * fifteenth of a millisecond at 1 Gbit/s. A state that is larger than this is sent alone.
    */
   memberPageBytesMax: 8192,
-  /** Members that a census names as lagging. This is enough to see which ones are slow. */
+  /** The maximum number of lagging members that a census lists. This is enough to see which members are slow. */
   censusBehindMax: 32,
-  /** Members in one frame of a census with details: 128 × 350 bytes at the most. */
+  /** The maximum number of entries in one `census-reply` frame. Each takes at most 350 bytes. */
   censusEntriesPerFrameMax: 128,
   /** A census takes no longer than this. */
   censusMsMax: 10_000,
@@ -96,9 +96,9 @@ export const limits = {
   jobRunsMax: 20,
   /** How many leaderships of an election are kept and reported. */
   leadershipsMax: 20,
-  /** Hops a record can claim; a tree over 20 000 members is far shallower. */
+  /** The highest hop count of a record. A broadcast tree of 20 000 members is far shallower. */
   hopsMax: 255,
-  /** No lease lives longer than a day without a renewal. */
+  /** The longest validity of a record: one day. */
   validityMsMax: 86_400_000,
   /** Free text in a refusal. */
   detailBytesMax: 512,

@@ -11,7 +11,7 @@ describe('age and validity', () => {
     ageAtApplyMs: 100,
   });
 
-  it('P4: the age is what it was on arrival plus the time held', () => {
+  it("P4: a record's age is its age on arrival plus the time since then", () => {
     assert.equal(ageMs(claim, 500), 100);
     assert.equal(ageMs(claim, 1500), 1100);
     assert.equal(ageMs(claim, 400), 100, 'a reading from before the arrival adds nothing');
@@ -23,7 +23,7 @@ describe('age and validity', () => {
     assert.equal(validForMs(claim, 90_000), 0);
   });
 
-  it('P4: a record is current until the millisecond at which the lease can have ended', () => {
+  it('P4: a record expires exactly when its age reaches validityMs', () => {
     assert.equal(recordStatus(claim, 3399), 'current');
     assert.equal(recordStatus(claim, 3400), 'expired');
   });
@@ -33,7 +33,7 @@ describe('age and validity', () => {
     assert.equal(recordStatus(old, 0), 'expired');
   });
 
-  it('P4: a vacancy is vacant, never current, never expired', () => {
+  it('P4: a record without a leader has the status "vacant" at any age', () => {
     const vacancy = held(sealed({ version: version(1), vacancy: true }));
     assert.equal(recordStatus(vacancy, 0), 'vacant');
     assert.equal(recordStatus(vacancy, 1e9), 'vacant');

@@ -48,7 +48,7 @@ export interface EngineTuning {
    * that a frame needs to reach the member and come back.
    */
   readonly suspicionMs: number;
-  /** How long a link may take to greet. */
+  /** The timeout of a link's handshake. */
   readonly handshakeMs: number;
   /**
    * The longest back-off of an address that fails. The back-off starts at 200 ms and doubles each

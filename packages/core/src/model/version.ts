@@ -8,7 +8,7 @@
 
 /** Version of a leader record. All parts are ≥ 0 and only grow. */
 export interface Version {
-  /** Counter of etcd histories, raised only by an operator. */
+  /** Raised by an operator after etcd has lost its data and restarted its revisions. */
   readonly lineage: number;
   /** etcd create revision of the leader's key. The fencing token is (lineage, epoch). */
   readonly epoch: bigint;
@@ -27,7 +27,7 @@ export function compareVersions(a: Version, b: Version): number {
   return 0;
 }
 
-/** Whether `a` is strictly newer than `b`; everything is newer than nothing. */
+/** Whether `a` is strictly newer than `b`. Always true if `b` is undefined. */
 export function isNewer(a: Version, b: Version | undefined): boolean {
   return b === undefined || compareVersions(a, b) > 0;
 }

@@ -5,7 +5,7 @@ import { describe, it } from 'node:test';
 import { Lateness } from './lateness.ts';
 
 describe('lateness', () => {
-  it('is the delay of a wake, and the worst value is kept for a while', () => {
+  it('the worst timer delay is reported until it leaves the time window', () => {
     const lateness = new Lateness(0);
     lateness.inputHandled(100, 0);
     assert.equal(lateness.inputArrived(true, 110), 10);
@@ -19,7 +19,7 @@ describe('lateness', () => {
     assert.ok(!lateness.isBusy(5000));
   });
 
-  it('includes a frame that arrives while a wake is overdue, but not the silence of peers', () => {
+  it('a frame counts as late only if it arrives while the timer is overdue', () => {
     const lateness = new Lateness(0);
     lateness.inputHandled(100, 0);
     assert.equal(lateness.inputArrived(false, 50), 0);

@@ -18,7 +18,7 @@ export class Lateness {
   #lastMs: number;
   #worstMs = 0;
   #worstAtMs = -Infinity;
-  /** When the earliest `wake` input was due that the engine has requested but not yet received. */
+  /** The due time of the earliest `wake` input that is still outstanding. */
   #wakeDueMs = Infinity;
 
   constructor(nowMs: number) {
@@ -38,7 +38,7 @@ export class Lateness {
     return lateMs;
   }
 
-  /** Records when the next wake is due. An overdue wake stays overdue. */
+  /** Records when the next wake is due. If a wake is already overdue, its due time is kept. */
   inputHandled(nextWakeMs: number, nowMs: number): void {
     if (this.#wakeDueMs > nowMs) this.#wakeDueMs = Math.max(nextWakeMs, nowMs);
   }
@@ -48,14 +48,14 @@ export class Lateness {
     return nowMs - this.#worstAtMs > windowMs ? 0 : this.#worstMs;
   }
 
-  /** Whether this member is too busy to distinguish the slowness of others from its own. */
+  /** Whether this member is so overloaded that a timeout may be its own fault rather than the peer's. */
   isBusy(nowMs: number): boolean {
     return this.ms(nowMs) > busyMs;
   }
 
   /**
-   * Whether the present input may have waited in this member's queue. Unlike `isBusy`, this also
-   * holds during a long backlog of quick inputs, before the overdue timer has had its turn.
+   * Whether the current input may have waited in this member's queue. Unlike `isBusy`, this is also true during a
+   * long backlog of quick inputs, before the overdue timer has fired.
    */
   isBehind(nowMs: number): boolean {
     return this.isBusy(nowMs) || nowMs - this.#wakeDueMs > busyMs;

@@ -41,7 +41,7 @@ export class LinkClock {
   #leastBeforeMs = Infinity;
   #windowSinceMs = -Infinity;
 
-  /** The smallest of the latest round trips, milliseconds; 0 when none was measured. */
+  /** The shortest recent round-trip time, in milliseconds; 0 if none has been measured yet. */
   get roundTripMs(): number {
     if (this.#roundTrips.length === 0) return 0;
     return Math.min(...this.#roundTrips.map(({ ms }) => ms));

@@ -1,14 +1,14 @@
 /**
- * Formats the cause of a leadership's end. Its summary is a label and a detail. For a lost lease, the detail is a
- * sentence of its own, which repeats the label or begins with a lesser cause. Such details stay in etcd across upgrades,
- * so they are reworded when they are shown.
+ * Formats the reason why a leadership ended. The stored summary has the form `label: detail`. For a lost lease, the
+ * detail may repeat the label or begin with a secondary cause. Summaries stay in etcd across upgrades, so they are
+ * reworded on display.
  */
 import { formatSpan } from './time.ts';
 
 const lostLease =
   /^(etcd unreachable|refused by etcd|revoked in etcd|event loop blocked): (?:this process was (blocked for \d+ ms or more)(?:, and |$))?(.*)$/s;
 
-/** Details that begin by repeating their label. One that was cut short has lost its closing bracket. */
+/** Matches a detail that repeats its label. The closing bracket is optional, because the text may be truncated. */
 const repetition =
   /^etcd (?:was unreachable|refused) \((.*?)\)?$|^etcd was slow or unreachable: (.*)$/s;
 

@@ -9,7 +9,7 @@ function rowOf(end: object) {
   return historyRows([ended, leading], 'now')[0];
 }
 
-test('a range is rounded outwards, and an exact gap to the nearest figure', () => {
+test("a gap's lower bound is rounded down, its upper bound up, and an exact gap to the nearest value", () => {
   const gaps = [
     [21, 21, '21 ms'],
     [79_400, 79_400, '1 min 19 s'],
@@ -21,18 +21,18 @@ test('a range is rounded outwards, and an exact gap to the nearest figure', () =
     assert.equal(rowOf({ gap: { minMs, maxMs } })?.gap, text);
 });
 
-test('the bounds of an end are rounded outwards', () => {
+test('an end time is rounded up for "before" and down for "after"', () => {
   assert.equal(rowOf({})?.to, 'before 1970-01-01 00:00:02');
   assert.equal(rowOf({ earliestMs: 900 })?.to, 'after 1970-01-01 00:00:00');
 });
 
-test('the gap after the last leadership is still growing', () => {
+test('the gap after the last leadership is marked "so far"', () => {
   const end = { summary: 'vanished', earliestMs: 0, latestMs: 1, gap: { minMs: 0, maxMs: 9_600 } };
   const [row] = historyRows([{ lineage: 1, epoch: '4', end }], 'now');
   assert.deepEqual([row?.epoch, row?.gap], ['1:4', 'up to 9.6 s so far']);
 });
 
-test('a stored cause names the main party first, and once', () => {
+test('a stored end reason is shown with its main cause first and without repetition', () => {
   const blocked = 'this process was blocked for 1747 ms or more';
   const also = 'also, the process was blocked for 1.7 s or more';
   const causes = {

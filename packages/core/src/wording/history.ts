@@ -14,7 +14,7 @@ export const historyTitles = {
 
 export type HistoryRow = Readonly<Record<keyof typeof historyTitles, string>>;
 
-/** Times are in milliseconds since 1970. An absent fact is unknown. */
+/** Times are in milliseconds since 1970. Optional fields are undefined if their value is unknown. */
 interface HistoryEntry {
   readonly lineage: number;
   readonly epoch: bigint | string;
@@ -31,8 +31,8 @@ interface End {
 }
 
 /**
- * @param leaderships Newest last, like the result.
- * @param openEnd Stands for the end of a leadership that has none.
+ * @param leaderships Oldest first. The rows have the same order.
+ * @param openEnd The text of the "To" column for a leadership without a recorded end.
  */
 export function historyRows(
   leaderships: readonly HistoryEntry[],

@@ -1,4 +1,4 @@
-/** The wording that the commands and the web UI share, so that both report the same in the same way. */
+/** Text formatting that the CLI and the web UI share, so that their output is consistent. */
 export { historyRows, historyTitles } from './history.ts';
 export type { HistoryRow } from './history.ts';
 export { formatMoment, formatSpan } from './time.ts';

@@ -12,7 +12,7 @@ function parse(text: string): number {
   return parts.reduce((sum, part) => sum + toMs(part), 0);
 }
 
-test('a duration has the units that people use', () => {
+test('formatSpan chooses readable units, from milliseconds to days', () => {
   const texts = {
     0: '0 ms',
     3: '3 ms',
@@ -32,7 +32,7 @@ test('a duration has the units that people use', () => {
   for (const [ms, text] of Object.entries(texts)) assert.equal(formatSpan(Number(ms)), text);
 });
 
-test('a duration is off by a twentieth at most, and a bound stays a bound', () => {
+test('formatSpan is accurate to 5 % and respects the rounding direction', () => {
   const anyScale = fc.nat(11_000).map((power) => Math.round(10 ** (power / 1_000)));
   fc.assert(
     fc.property(anyScale, (ms) => {
@@ -43,6 +43,6 @@ test('a duration is off by a twentieth at most, and a bound stays a bound', () =
   );
 });
 
-test('a time out of range is unknown', () => {
+test('formatMoment returns "unknown" for an out-of-range timestamp', () => {
   assert.equal(formatMoment(9e15, 0), 'unknown');
 });

@@ -1,6 +1,6 @@
 /** Formats durations and times for people. */
 
-/** An upper bound is rounded up, and a lower bound or a remaining time down, so that it stays true. */
+/** Round upper bounds up, and lower bounds and remaining times down, so that the displayed bound still holds. */
 export type Rounding = 'nearest' | 'up' | 'down';
 
 const rounders = { nearest: Math.round, up: Math.ceil, down: Math.floor } as const;
