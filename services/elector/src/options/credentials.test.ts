@@ -63,22 +63,8 @@ test('certificates for etcd must be valid at the start, and later the last valid
   given = { cert: 'half a file', key: signingKey };
   assert.equal(tls(), before);
   assert.equal(tls(), before);
+  // The error's own `etcd.tls.` is cut off, so the warning names the option only once.
   assert.match(log.join('\n'), /^etcd\.tls: cert.* The previous ones stay in use$/);
-});
-
-test('a warning about invalid certificates for etcd names the option only once', () => {
-  const { trustedKey } = generateKeyPair();
-  using conditions = new Conditions({ nowMs: () => 0 });
-  const log: string[] = [];
-  let given: EtcdTls = {};
-  const tls = checkedEtcdTls(
-    () => given,
-    conditions,
-    (field, text) => log.push(`${field}: ${text}`),
-  );
-  given = { ca: trustedKey };
-  tls();
-  assert.match(log.join('\n'), /^etcd\.tls: ca: holds PUBLIC KEY; /);
 });
 
 test("the watch over expiries calls the program's function only while its last answer is a reason to warn", async () => {
