@@ -11,7 +11,7 @@ const healthAfter = (checks: readonly Kind[], failuresMax: number) =>
     unchecked,
   );
 
-/** The rule as the manual states it, for the checks that follow a pass. */
+/** Whether a service is still healthy after a passing check and then `checks`, according to the manual. */
 const isTolerated = (checks: readonly Kind[], failuresMax: number) =>
   checks
     .filter((kind) => kind !== 'not-started')
@@ -24,7 +24,7 @@ const start = fc.array(fc.constantFrom<Kind>(...kinds, 'extra-pass'));
 const failures = fc.array(fc.constantFrom(...kinds), { maxLength: 6 });
 const limit = fc.integer({ min: 1, max: 5 });
 
-test('K1: a leadership has the same tolerance after the pass of an extra check as after a regular one', () => {
+test('K1: a leader tolerates as many failed checks after a passing extra check as after a passing regular check', () => {
   fc.assert(
     fc.property(start, failures, limit, (before, after, max) => {
       for (const pass of ['pass', 'extra-pass'] as const) {
@@ -36,7 +36,7 @@ test('K1: a leadership has the same tolerance after the pass of an extra check a
   );
 });
 
-test('K1: a service that has never passed is unhealthy, and its command fails at the start timeout', () => {
+test('K1: a service that has never passed a check is unhealthy, and its command fails at the start timeout', () => {
   fc.assert(
     fc.property(failures, limit, (checks, max) => {
       const health = healthAfter(checks, max);
@@ -45,7 +45,7 @@ test('K1: a service that has never passed is unhealthy, and its command fails at
   );
 });
 
-test('until a regular pass, a command is ready only after a pass, and is not killed before its start timeout', () => {
+test('until a regular check passes, a command is ready only if its latest check passed, and cannot fail before the start timeout', () => {
   fc.assert(
     fc.property(start, limit, (checks, max) => {
       const health = healthAfter(checks, max);
@@ -56,7 +56,7 @@ test('until a regular pass, a command is ready only after a pass, and is not kil
   );
 });
 
-test('after a regular pass, a command stays ready until it has failed, also before its start timeout', () => {
+test('once a regular check has passed, a command is ready until too many checks fail, regardless of the start timeout', () => {
   fc.assert(
     fc.property(start, failures, limit, (before, after, max) => {
       const state = commandState(healthAfter([...before, 'pass', ...after], max), false);

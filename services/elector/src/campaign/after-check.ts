@@ -5,8 +5,9 @@
  * several in a row count. An unhealthy service has to pass several checks, so that a flapping service does not move the
  * leadership each time.
  *
- * Extra checks fill a long interval while a service starts. The pass of one gives the same tolerance as any other. But it
- * does not end the start, because it may have met a temporary server, as in a database's first start.
+ * If the check interval is long, *extra* checks run between the regular checks while a service starts. A passing extra
+ * check makes the service healthy, with the usual failure tolerance. But it does not end the startup phase, because it
+ * may have reached a temporary server, such as the one that a database runs on its first start.
  */
 import { pace } from '../config.ts';
 
@@ -15,13 +16,13 @@ export const kinds = ['failure', 'own-timeout', 'timeout', 'inconclusive', 'not-
 
 export interface FailedCheck {
   readonly kind: (typeof kinds)[number];
-  /** Continues "the health check ". `herald status` of earlier builds knows the trouble by these words. */
+  /** The text that follows "the health check " in messages. Older versions of `herald status` match on this text. */
   readonly what: string;
   readonly detail: string;
   readonly isMistake?: boolean;
 }
 
-/** An extra check that fails has no result. */
+/** `extra-pass` is a passing extra check. A failing extra check is ignored, so it produces no result. */
 export type CheckResult = FailedCheck | { readonly kind: 'pass' } | { readonly kind: 'extra-pass' };
 
 export interface Health {
@@ -29,8 +30,8 @@ export interface Health {
   /** A regular check has passed. */
   readonly hasStarted: boolean;
   /**
-   * The check itself works, so its failures are the service's. An error is an answer too, because a database may refuse
-   * for long, unless it shows a mistake in the check.
+   * The check has been seen to work, so failures are attributed to the service. A thrown error counts too, because a
+   * database may refuse connections for a long time. An error that indicates a bug in the check does not count.
    */
   readonly hasAnswered: boolean;
   readonly passesInRow: number;
@@ -49,7 +50,7 @@ export const unchecked: Health = {
   lastFailure: { what: 'has not run', detail: 'it has not run', isHang: false },
 };
 
-/** @param failuresMax After how many checks in a row without a pass a service is unhealthy. */
+/** @param failuresMax The number of consecutive failed checks that make a service unhealthy. */
 export function afterCheck(health: Health, result: CheckResult, failuresMax = 1): Health {
   const { answersToReturn, silencesMax } = pace.health;
   if (result.kind === 'not-started') return health;
@@ -70,8 +71,8 @@ export function afterCheck(health: Health, result: CheckResult, failuresMax = 1)
   const timeoutsInRow = kind === 'timeout' ? health.timeoutsInRow + 1 : 0;
   const isExplicit = kind === 'failure' || kind === 'own-timeout';
   const isTolerated = failuresInRow < Math.max(failuresMax, isExplicit ? 1 : silencesMax);
-  // Callers stop waiting for a service that hangs (P5.8). A refusal, a reset or an error is no
-  // hang, because a service that drains fails in those ways while it still answers requests.
+  // Callers stop waiting for a service that hangs (P5.8). A refusal, a reset or an error does not count as a hang,
+  // because a service that drains fails in those ways while it still answers requests.
   const isHang = kind === 'own-timeout' || timeoutsInRow >= silencesMax;
   return {
     isHealthy: health.isHealthy && isTolerated,

@@ -70,7 +70,7 @@ export class Campaign {
   #unsavedTicket: Ticket | undefined;
   /** The earliest time at which this elector may become a candidate again. */
   #standAtMs = 0;
-  /** Undefined while the latest leadership has had no record. */
+  /** When the latest leadership's record was last published; undefined if it has not been published yet. */
   #publishedAtMs: number | undefined;
 
   constructor(
@@ -198,8 +198,8 @@ export class Campaign {
   }
 
   /**
-   * @param problem Why the service cannot lead. The campaign stays out of the election until the
-   *   problem is cleared.
+   * @param problem Why the service cannot lead. The campaign does not take part in the election until the problem is
+   *   cleared.
    */
   setHealth(problem: ElectorError | undefined): void {
     // A hand-over continues, because a stopping service closes its port before its work has ended.
@@ -280,7 +280,7 @@ export class Campaign {
     this.announce();
   }
 
-  /** The first half of `lead`: the leadership begins, but has no record yet. */
+  /** The first half of `lead`: starts the leadership without publishing its leader record. */
   begin(): void {
     const { ticket } = this;
     if (ticket?.phase !== 'waiting' || ticket === this.#unsavedTicket || !ticket.lead()) return;
@@ -295,12 +295,12 @@ export class Campaign {
     this.#changes.notify();
   }
 
-  /** Publishes the first record of the leadership, unless it has one. */
+  /** Publishes the leadership's first leader record, unless that has been done already. */
   announce(): void {
     if (this.#publishedAtMs === undefined) this.#publish();
   }
 
-  /** Renews the record of the leadership, if it has one that is no newer than `sinceMs`. */
+  /** Republishes the leader record, if it was last published at or before `sinceMs`. */
   publishRenewal(sinceMs: number): void {
     if (this.#publishedAtMs !== undefined && this.#publishedAtMs <= sinceMs) this.#publish();
   }
@@ -349,7 +349,7 @@ export class Campaign {
     return this.#ticket?.ending === 'unhealthy' && this.#isHanging;
   }
 
-  /** Publishes that the ended ticket does not lead, although its key is still in etcd. */
+  /** Retracts the ended ticket's leader record, so callers stop using this elector while its key is still in etcd. */
   retract(): void {
     if (this.#ticket !== undefined)
       this.publisher.retract(this.#ticket.version, this.hasEndedByHang);
@@ -362,7 +362,7 @@ export class Campaign {
   leave(isReleased: boolean): void {
     const ticket = this.#ticket;
     if (ticket !== undefined) {
-      // No successor can lead yet, but callers must no longer be sent here.
+      // No successor can lead yet, but callers must no longer be routed to this elector.
       if (!isReleased) this.retract();
       // A sole candidate would lead again right after stepping down, so it waits longer before it
       // rejoins.
@@ -441,7 +441,7 @@ export class Campaign {
     const { changeLevel = 'info', recorder } = this.#context;
     if (before === 'leading' && ticket.cause !== undefined) {
       recorder?.ended(this.election, ticket);
-      // Cron would mail a warning about a command that has done its work.
+      // Log a successful exit at info level, because cron would email a warning.
       const level = ticket.cause.exitCode === 0 ? 'info' : changeLevel;
       this.#log(level, 'leadership ended', ticket, { reason, cause: describeCause(ticket.cause) });
     }

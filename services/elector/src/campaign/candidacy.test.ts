@@ -1,4 +1,4 @@
-/** The campaign against a real etcd: one leader, growing epochs, quick successions, no overlap. */
+/** Tests campaigns against a real etcd: one leader at a time, increasing epochs, and fast failover. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseNodeId, type LeaderRecord } from '@herald/core';
@@ -35,7 +35,7 @@ after(async () => {
   await etcd[Symbol.asyncDispose]();
 });
 
-/** Each test gets its own tier and prefix, so that tests do not interfere in etcd. */
+/** Each test gets its own in-memory gossip and key prefix, so that tests do not interfere in etcd. */
 function newGround() {
   const gossip = new MemoryGossip(parseNodeId('tier'));
   const prefix = `test-${++prefixCount}`;
@@ -51,7 +51,7 @@ function newGround() {
     stack.use(contestant);
     return contestant;
   };
-  /** Writes the mark as an earlier elector would have left it. */
+  /** Creates the `.lineage` key in etcd by starting and closing an elector that never campaigns. */
   const mark = async (): Promise<void> => {
     const elsewhere = new MemoryGossip(parseNodeId('elsewhere'));
     const marker = await join('marker', { gossip: elsewhere, health: () => false });
@@ -93,7 +93,7 @@ const waitForAllInLine = (contestants: readonly { readonly candidacy: Candidacy 
   );
 
 describe('succession', { concurrency: 4 }, () => {
-  test('of five candidates one leads; each step-down hands over at once, to a higher epoch', async () => {
+  test('among five candidates, each step-down passes leadership to another candidate with a higher epoch', async () => {
     await using ground = newGround();
     const five = await Promise.all(['a', 'b', 'c', 'd', 'e'].map((name) => ground.join(name)));
     await using watch = checkOneLeader(five);
@@ -113,7 +113,7 @@ describe('succession', { concurrency: 4 }, () => {
     assert.equal(watch.overlaps, 0);
   });
 
-  test('the successor of a step-down is published, after the vacancy or instead of it', async () => {
+  test("after a step-down, no vacancy record is published later than the successor's leader record", async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -131,7 +131,7 @@ describe('succession', { concurrency: 4 }, () => {
     assert.ok(vacancy === undefined || vacancy.version.epoch === epoch);
   });
 
-  test('a lone leader that steps down leaves a vacancy, waits, and leads again', async () => {
+  test('a sole candidate that steps down publishes a vacancy record, and later leads again', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -139,7 +139,7 @@ describe('succession', { concurrency: 4 }, () => {
     await a.candidacy.stepDown('test');
     assert.equal(a.candidacy.isLeader(), false);
     await waitForLeader([a]);
-    // The vacancy follows the first read that succeeds, which can be after `stepDown` has returned.
+    // The vacancy record is published after the next successful etcd read, possibly after `stepDown` has returned.
     const vacancies = ground.gossip.published.filter(({ kind }) => kind === 'vacancy');
     assert.deepEqual(
       vacancies.map(({ version }) => version.epoch),
@@ -161,8 +161,8 @@ describe('succession', { concurrency: 4 }, () => {
   });
 });
 
-describe('leadership as a scope', { concurrency: 4 }, () => {
-  test('P1.7: an elector that is closed while it gets its lease leaves no key', async () => {
+describe('the lifetime of a leadership', { concurrency: 4 }, () => {
+  test('P1.7: closing an elector during its lease grant leaves no key in etcd', async () => {
     await using ground = newGround();
     let onLease = (): void => undefined;
     const etcdCall = (connection: string): void => {
@@ -178,7 +178,7 @@ describe('leadership as a scope', { concurrency: 4 }, () => {
     assert.deepEqual(await etcd.keys(`${ground.path}/`), []);
   });
 
-  test('each leadership has its epoch, and a signal that ends with it', async () => {
+  test('leadership() yields a new epoch for each leadership, with a signal that aborts when the leadership ends', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     const seen: bigint[] = [];
@@ -198,7 +198,7 @@ describe('leadership as a scope', { concurrency: 4 }, () => {
     assert.match(reasons[1] ?? '', new RegExp(`epoch ${seen[1]} ended: stepped down: number 2`));
   });
 
-  test('the iteration ends when the elector closes, and when its signal aborts', async () => {
+  test('the leadership() iterator ends when the elector closes or the signal aborts', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -219,7 +219,7 @@ describe('leadership as a scope', { concurrency: 4 }, () => {
   });
 });
 
-describe('the application', { concurrency: 4 }, () => {
+describe('health checks and proclaim()', { concurrency: 4 }, () => {
   test('a health check that throws or hangs counts as failed', async () => {
     await using ground = newGround();
     const throwing = await ground.join('a', {
@@ -233,13 +233,13 @@ describe('the application', { concurrency: 4 }, () => {
     assert.match(await etcdctl(etcd.endpoint, 'get', '--prefix', ground.path), /^$/);
   });
 
-  test('a change of address and metadata is published with a higher sequence, and survives a new epoch', async () => {
+  test('proclaim() publishes the new address and metadata, which also apply to the next leadership', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     await a.candidacy.proclaim({ address: '10.1.2.3:99', metadata: { zone: 'x' } });
-    // A JavaScript program may hand in a number.
+    // A JavaScript caller may pass a number as a metadata value.
     await a.candidacy.proclaim({ metadata: { zone: 7 } as never });
     const record = ground.gossip.held(election)?.sealed.record;
     assert.ok(record?.kind === 'leader');
@@ -259,14 +259,14 @@ describe('the application', { concurrency: 4 }, () => {
   });
 });
 
-/** Waits for a deadline that only a renewal from now on can give. */
+/** Waits until a lease renewal that was sent after this call has extended the leader's deadline. */
 function waitForRenewal({ candidacy }: Contestant, ttlSeconds: number): Promise<boolean> {
   const leaseEndsMs = monotonicNowMs() + ttlSeconds * 1_000;
   return eventually('a renewal', () => monotonicNowMs() + candidacy.leadingForMs() > leaseEndsMs);
 }
 
 describe('faults', { concurrency: 4 }, () => {
-  test("deleting the leader's key ends the leadership, and later writes are fenced off", async () => {
+  test("deleting the leader's key ends the leadership, and the next leadership has a higher epoch", async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -285,7 +285,7 @@ describe('faults', { concurrency: 4 }, () => {
     assert.ok(a.candidacy.epoch > epoch);
   });
 
-  test('the leader stays if etcd is killed and comes back within the lease', async () => {
+  test('the leader keeps leading if etcd is killed and restarts within the lease TTL', async () => {
     await using server = await startEtcd();
     await using ground = newGround();
     const a = await ground.join('a', { endpoint: server.endpoint, ttlSeconds: 30 });
@@ -299,7 +299,7 @@ describe('faults', { concurrency: 4 }, () => {
     assert.equal(watch.interruptions('a'), 0);
   });
 
-  test('a failed deletion is retried, and the election continues', async () => {
+  test('an elector that steps down while etcd is unreachable removes its old key later, and leads again', async () => {
     await using ground = newGround();
     await using proxy = await TcpProxy.start(etcd.endpoint);
     const a = await ground.join('a', { endpoint: proxy.endpoint });
@@ -314,7 +314,7 @@ describe('faults', { concurrency: 4 }, () => {
     assert.equal((await etcd.keys(`${ground.path}/`)).length, 1);
   });
 
-  test('P1.7: a closing elector gives its lease back although its member of etcd is gone', async () => {
+  test('P1.7: a closing elector revokes its lease through another endpoint if its current endpoint is down', async () => {
     await using ground = newGround();
     await using proxy = await TcpProxy.start(etcd.endpoint);
     await using refusing = await startRefusingMember(14, 'etcdserver: no leader');
@@ -329,7 +329,7 @@ describe('faults', { concurrency: 4 }, () => {
     assert.deepEqual(await etcd.keys(`${ground.path}/`), []);
   });
 
-  test('P1.7: if no member of etcd serves, a closing elector makes one round of them', async () => {
+  test('P1.7: a closing elector stops retrying the lease revocation if every etcd endpoint fails', async () => {
     await using ground = newGround();
     await using proxy = await TcpProxy.start(etcd.endpoint);
     await using refusing = await startRefusingMember(14, 'etcdserver: no leader');
@@ -347,7 +347,7 @@ describe('faults', { concurrency: 4 }, () => {
 });
 
 describe('foreign candidates', { concurrency: 4 }, () => {
-  test('etcdctl elect --listen names our leader', async () => {
+  test("etcdctl elect --listen prints Herald's current leader", async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -367,7 +367,7 @@ describe('foreign candidates', { concurrency: 4 }, () => {
     await eventually('etcdctl names b', () => listener.stdout.includes('"id":"b"'));
   });
 
-  test('an etcdctl elect candidate takes over, is vouched for, and hands back', async () => {
+  test('an etcdctl elect candidate that wins the election is published as the leader until it resigns', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -413,7 +413,7 @@ describe('keys that are not candidates', { concurrency: 4 }, () => {
     priority: 0,
   });
 
-  test('P1: a key without a lease is deleted, and its elector never named', async () => {
+  test('P1: a candidate key without a lease is deleted, and is never published as the leader', async () => {
     await using ground = newGround();
     await etcdctl(etcd.endpoint, 'put', `${ground.path}/1a2b3c`, dead);
     const a = await ground.join('a');
@@ -432,7 +432,7 @@ describe('keys that are not candidates', { concurrency: 4 }, () => {
     assert.ok(a.candidacy.isLeader());
   });
 
-  test('keys deeper below an election belong to other users, and are left alone', async () => {
+  test("keys in a sub-path of an election's prefix are neither deleted nor counted as candidates", async () => {
     await using ground = newGround();
     const deeper = `${ground.path}/other-cluster/payments/1a2b3c`;
     await etcdctl(etcd.endpoint, 'put', deeper, dead);
@@ -443,7 +443,7 @@ describe('keys that are not candidates', { concurrency: 4 }, () => {
   });
 });
 
-describe('the tier', { concurrency: 4 }, () => {
+describe('gossip', { concurrency: 4 }, () => {
   const claimOf = (epoch: bigint, sequence = epoch) => ({
     kind: 'leader' as const,
     election,
@@ -453,7 +453,7 @@ describe('the tier', { concurrency: 4 }, () => {
     leader: { id: parseNodeId('z'), address: '10.0.0.9:1', metadata: {} },
   });
 
-  test('a vacancy is published if the tier still names a leader of an empty election', async () => {
+  test('an elector publishes a vacancy record if gossip still names a leader but etcd has no candidates', async () => {
     await using ground = newGround();
     await ground.mark();
     const put = await etcdctl(etcd.endpoint, 'put', 'x', '1', '-w', 'json');
@@ -467,14 +467,14 @@ describe('the tier', { concurrency: 4 }, () => {
     );
   });
 
-  test('nothing is published for an election that is empty and unknown', async () => {
+  test('an elector publishes nothing for an election that has no candidates and no earlier record', async () => {
     await using ground = newGround();
     const a = await ground.join('a', { health: () => false });
     await eventually('a has looked', () => a.candidacy.trouble !== '');
     assert.deepEqual(ground.gossip.published, []);
   });
 
-  test('P6: electors are introduced to each other through etcd, until they leave', async () => {
+  test("P6: electors use the addresses in each other's etcd keys as gossip seeds while those keys exist", async () => {
     await using ground = newGround();
     const tiers = ['a', 'b'].map((name) => new MemoryGossip(parseNodeId(name)));
     const [a, b] = await Promise.all(

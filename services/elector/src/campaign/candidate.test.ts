@@ -33,7 +33,7 @@ test('the value is human-readable JSON', () => {
   );
 });
 
-test('a profile that only just fits is still read as ours', () => {
+test('a profile at the size limit is still parsed as a Herald candidate', () => {
   const metadata = { a: 'x'.repeat(1_000), b: 'x'.repeat(1_000), c: 'x'.repeat(1_000), d: '' };
   const left = 3_584 - formatProposal({ ...profile, metadata }).length;
   const read = (length: number) =>
@@ -45,13 +45,13 @@ test('a profile that only just fits is still read as ours', () => {
   assert.deepEqual([read(left + 1).kind, read(left + 1).takesOrders], ['herald', false]);
 });
 
-test('a candidate that is not a member has no elector address', () => {
+test('a candidate with isMember: false is parsed without an elector address', () => {
   const value = formatProposal({ ...profile, isMember: false });
   assert.ok(value.includes(profile.electorAddress), 'earlier builds expect an address');
   assert.equal(readProposal(value, 1n).leader.electorAddress, undefined);
 });
 
-test('a candidate without a priority has the lowest', () => {
+test('a candidate without a priority gets priority 0', () => {
   const value = JSON.stringify({ ...JSON.parse(formatProposal(profile)), priority: undefined });
   const { kind, priority } = readProposal(value, 5n);
   assert.deepEqual([kind, priority], ['herald', 0]);
@@ -70,13 +70,13 @@ test('a foreign candidate is named after its lease, and its value is used as its
   assert.deepEqual(leader, { id: 'etcd-75871234abcd', address: '10.9.9.9:80', metadata: {} });
 });
 
-test('text that no record could carry is left out', () => {
+test("a foreign candidate's address is empty if its value is too long or has control characters", () => {
   assert.equal(readProposal('a\nb', 1n).leader.address, '');
   assert.equal(readProposal('x'.repeat(limits.addressBytesMax + 1), 1n).leader.address, '');
   assert.equal(readProposal('\u0007', 1n).leader.address, '');
 });
 
-test('JSON that only resembles ours counts as a foreign candidate', () => {
+test("a value in Herald's JSON format with an invalid field is parsed as a foreign candidate", () => {
   const ours = JSON.parse(formatProposal(profile)) as Record<string, unknown>;
   const spoilt = [
     { herald: 2 },
@@ -95,7 +95,7 @@ test('JSON that only resembles ours counts as a foreign candidate', () => {
   }
 });
 
-test('any value can be turned into a record', () => {
+test('any candidate value parses to a leader that can be encoded in a leader record', () => {
   const metadata = fc.dictionary(fc.string(), fc.string({ maxLength: 2_000 }), { maxKeys: 40 });
   const anyValue = fc.oneof(
     fc.string(),
@@ -124,7 +124,7 @@ test('any value can be turned into a record', () => {
   );
 });
 
-test('a profile that others could not read is refused, and the error names what is too long', () => {
+test('checkProfile() rejects an invalid address or oversized metadata, and names the field', () => {
   checkProfile(profile);
   assert.throws(() => checkProfile({ ...profile, address: 'a\nb' }), /address/);
   assert.throws(

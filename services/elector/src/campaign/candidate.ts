@@ -3,10 +3,10 @@
  * candidates that are not Herald's can take part. They can store any text and still lead, whereas
  * Herald's values are human-readable JSON.
  *
- * Rule P1.6: Two clusters on one etcd never meet, because keys are `PREFIX/CLUSTER/ELECTION/LEASE`.
- * Herald neither deletes deeper keys nor fetches their values. If etcd refuses one election, the
- * elector leaves it, reports why and retries, while the others go on (`read-plan.ts`). It gives up
- * its lease only if etcd also refuses to delete its key there, and then only once.
+ * Rule P1.6: Two clusters on one etcd never share keys, because keys are `PREFIX/CLUSTER/ELECTION/LEASE`. Herald
+ * neither deletes deeper keys nor fetches their values. If etcd refuses one election, the elector leaves it, reports
+ * why and retries, while its other elections continue (`read-plan.ts`). It gives up its lease only if etcd also refuses
+ * to delete its key in that election, and then only once.
  */
 import {
   assert,
@@ -77,7 +77,7 @@ export interface Profile {
   readonly isMember?: boolean;
   /** Entries that clients receive while this candidate leads. */
   readonly metadata: Readonly<Record<string, string>>;
-  /** The candidate's lease time, in seconds. */
+  /** The TTL of the candidate's lease, in seconds. */
   readonly ttlSeconds: number;
   /** A leader hands over to a candidate with a higher priority. */
   readonly priority: number;

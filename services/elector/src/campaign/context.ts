@@ -11,12 +11,12 @@ import type { Clock } from '../time/clock.ts';
 import type { Checker, HealthCheck } from './health.ts';
 import type { PauseKey } from './pause-key.ts';
 
-/** What every elector has, including one in memory. */
+/** The settings and services of every elector, including the in-memory elector of `herald/testing`. */
 export interface ElectorContext {
   /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly ttlSeconds: number;
-  /** How long a planned change waits for work in progress. */
+  /** How long a graceful hand-over waits for work in progress. */
   readonly stopTimeoutMs: number;
   /** How long a candidate of higher priority must have been on standby before a leader hands over to it. */
   readonly preemptDelayMs: number;
@@ -40,22 +40,22 @@ export interface ElectorContext {
   readonly conditions: Conditions;
 }
 
-/** What the control loop and its helpers need in addition. `herald/testing` has no such loop. */
+/** The additional dependencies of the control loop and its helpers. `herald/testing` has no control loop. */
 export interface LoopContext extends ElectorContext {
   readonly etcd: Etcd;
   readonly lineageTracker: LineageTracker;
-  /** Whether this elector signs for leaders that are not Herald's. */
+  /** Whether this elector signs leader records for candidates that are not Herald's. */
   readonly allowForeign: boolean;
   readonly leaseObserver: LeaseObserver | undefined;
   readonly meter: Meter;
 }
 
-/** Is told of this elector's leaderships. Only `close` may wait. `HistoryWriter` implements it. */
+/** Records the start and end of this elector's leaderships. Only `close` is asynchronous. See `HistoryWriter`. */
 export interface LeadershipRecorder {
   /** @returns the former leader, if this elector has seen it lead */
   began(election: ElectionName, ticket: Ticket): NodeId | undefined;
   ended(election: ElectionName, ticket: Ticket): void;
-  /** Records the ends of the leaderships, within the limit. */
+  /** Finishes recording the ended leaderships, waiting at most `limitMs`. */
   close(limitMs: number): Promise<void>;
 }
 

@@ -1,14 +1,14 @@
 /**
- * The single loop that runs all elections of an elector. Events only trigger its next *pass*
- * (`pass-timer.ts`), and after any failure it starts over. Beside the loop, the elector renews its
- * lease (`renewer.ts`), and publishes the records of silent leaders (`vouching.ts`).
+ * The single loop that runs all elections of an elector. Events only trigger its next *pass* (`pass-timer.ts`), and
+ * after any failure it starts over. Beside the loop, the elector renews its lease (`renewer.ts`), and publishes records
+ * on behalf of leaders whose own records are overdue (`vouching.ts`).
  *
- * One lease carries all keys, and one read covers all elections. So a thousand elections need no
- * more calls to etcd than one, but they are all lost with the lease. A pass has three steps:
+ * All keys are attached to one lease, and one read covers all elections. So a thousand elections need no more calls to
+ * etcd than one, but they are all lost with the lease. A pass has three steps:
  *
  *   1. release: delete ended keys and revoke ended leases, because successors wait for that;
  *   2. read, and then decide and act for each election (`reconciler.ts`);
- *   3. stand: create the missing keys. The next read shows these keys, and whether they lead.
+ *   3. campaign: create the missing keys. The next read shows these keys, and whether they lead.
  */
 import { Backoff, type ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
@@ -60,7 +60,7 @@ export class ControlLoop implements LoopHandle {
   #signingKeyId = '';
   #renewer: Renewer | undefined;
   #acting: Promise<void> | undefined;
-  /** Since when the reads of the passes have been failing. */
+  /** When the current run of failed etcd reads began; undefined if the last read succeeded. */
   #unreadSinceMs: number | undefined;
   #running: Promise<unknown> | undefined;
 
@@ -78,7 +78,7 @@ export class ControlLoop implements LoopHandle {
     this.#reader = new ElectionReader([...profiles.keys()], context, (election) => {
       this.#setAside(election);
     });
-    // While etcd's history is refused, that is the cause of every failure.
+    // If etcd has lost its history, every failure results from that, and needs no report of its own.
     const isExcused = (): boolean => lineageTracker.refusal !== undefined;
     this.#trouble = new Trouble({ activity: 'campaigning', isExcused }, conditions, logger);
     this.#membership = new MembershipCheck(gossip, logger, () => clock.nowMs());
@@ -118,7 +118,7 @@ export class ControlLoop implements LoopHandle {
         // The next read of etcd has to confirm the change that this record reports.
         this.#due.add(reconciler.election);
       },
-      // P13.9: whoever asks the leader itself does not wait for the rest of a takeover.
+      // P13.9: if a client queries this leader during a takeover of many elections, publish its record right away.
       asked: (election) => this.campaigns.get(election)?.announce(),
     });
   }
@@ -153,7 +153,7 @@ export class ControlLoop implements LoopHandle {
     return this.#renewer?.inProgress;
   }
 
-  /** While the decisions of a pass are being carried out, as in a takeover of many elections. Never rejects. */
+  /** A promise that is pending while a pass carries out its decisions, such as taking over elections. Never rejects. */
   get acting(): Promise<unknown> | undefined {
     return this.#acting?.catch(() => undefined);
   }
@@ -213,11 +213,11 @@ export class ControlLoop implements LoopHandle {
   async #pass(): Promise<void> {
     if (this.#membership.refusal !== undefined) this.#keeper.lease?.end('refused');
     const ending = this.#all.filter(({ isLeaving }) => isLeaving);
-    // P5.8: a service that hangs may never answer. After other changes the record is
-    // retracted only if the release is slow, because a retraction makes the gRPC stubs of earlier
-    // versions of Herald fail their calls until the successor leads.
+    // P5.8: retract the leader record at once if the service hangs, because its callers may never get a response. In
+    // other cases, retract only if releasing the key is slow: a retraction makes the gRPC stubs of older Herald
+    // versions fail their calls until the successor leads.
     for (const campaign of ending) if (campaign.hasEndedByHang) campaign.retract();
-    // P4.3: callers must not be sent here while a slow or silent etcd is awaited.
+    // P4.3: if etcd is slow to release the keys, retract the leader records so that callers stop using this elector.
     const cancelRetraction = this.#context.clock.after(pace.retractAfterMs, () => {
       for (const campaign of ending) campaign.retract();
     });
@@ -332,8 +332,8 @@ export class ControlLoop implements LoopHandle {
   }
 
   /**
-   * Withdraws from an election that cannot be read. No renewal counts for such an election, and
-   * this elector's key would keep other electors from leading.
+   * Withdraws from an election that cannot be read. Lease renewals cannot verify the key in such an election, and this
+   * elector's key would keep other electors from leading.
    */
   #setAside(election: ElectionName): void {
     this.#reconcilers.get(election)?.suspend();
@@ -409,7 +409,7 @@ export class ControlLoop implements LoopHandle {
     }
   }
 
-  /** Some failures end the lease at once. After the others, it lasts until its deadline. */
+  /** Reports the error. A lost lease or lost etcd history ends the lease at once. Other errors leave it to expire. */
   #recordFailure(error: unknown): void {
     if (isElectorError(error, 'CLOSED')) return;
     this.#trouble.report(error);

@@ -53,7 +53,7 @@ interface Case {
   readonly revision: bigint;
   readonly line?: Line;
   readonly lineage?: number;
-  /** The tier's record before the read. It is also the current one, unless `now` is given. */
+  /** The gossiped record before the read. It is also the current record, unless `now` is given. */
   readonly before?: HeldRecord | undefined;
   readonly now?: HeldRecord | undefined;
   readonly own?: bigint;
@@ -95,7 +95,7 @@ function stepsOf(each: Case): readonly Step[] {
   });
 }
 
-/** `lead`, `vouch 5`, `publish vacancy 0.5.9.0`: what is done, in one line. */
+/** Formats the steps as one line, such as `lead`, `vouch 5` or `vacancy 0.5.9.0`. */
 function describeSteps(steps: readonly Step[]): string {
   return steps
     .map((step) => {
@@ -112,7 +112,7 @@ function describeSteps(steps: readonly Step[]): string {
 
 const does = (each: Case): string => describeSteps(stepsOf(each));
 
-/** Issued at 0, and valid for 3 s. */
+/** Builds a gossiped record that was issued at time 0. A leader record is valid for 3 s. */
 function held(
   kind: 'leader' | 'vacancy' | 'unknown',
   version: Partial<Version>,
@@ -129,7 +129,7 @@ function held(
 }
 
 describe("the elector's own candidacy", () => {
-  test('P1.4: leads when its key is the lowest, and only then', () => {
+  test('P1.4: an elector leads only if its key has the lowest create revision', () => {
     const line: Line = [
       ['me', 5n],
       ['b', 7n],
@@ -138,7 +138,7 @@ describe("the elector's own candidacy", () => {
     assert.equal(does({ revision: 9n, line: [['b', 4n], ...line], own: 5n }), 'vouch 4');
   });
 
-  test('ends when its key is deleted or replaced, or belongs to an older lineage', () => {
+  test('an elector resigns if its key was deleted or replaced, or belongs to an older lineage', () => {
     assert.equal(does({ revision: 9n, own: 5n }), 'resign key-lost');
     assert.equal(does({ revision: 9n, line: [['me', 6n]], own: 5n }), 'resign key-lost');
     assert.equal(
@@ -149,14 +149,14 @@ describe("the elector's own candidacy", () => {
     assert.equal(does({ revision: 9n, own: 0n }), '');
   });
 
-  test('P1: nobody leads past a key without a lease, and nobody is named, before it is deleted', () => {
+  test('P1: while a candidate key without a lease exists, an elector neither leads nor publishes a leader', () => {
     const line: Line = [['me', 5n]];
     assert.equal(does({ revision: 9n, line, own: 5n, strays: [3n] }), '');
     assert.equal(does({ revision: 9n, line: [['b', 4n], ...line], own: 5n, strays: [7n] }), '');
     assert.equal(does({ revision: 9n, line: [], own: 5n, strays: [3n] }), 'resign key-lost');
   });
 
-  test('P1: a later epoch, or lineage, is a successor', () => {
+  test('P1: hasSuccessor() is true for a higher lineage, or for a higher epoch in the same lineage', () => {
     const successor = (version: Partial<Version>): boolean =>
       hasSuccessor(ownKey(5n, 1), { lineage: 1, epoch: 5n, sequence: 9n, renewal: 3, ...version });
     assert.deepEqual(
@@ -168,12 +168,12 @@ describe("the elector's own candidacy", () => {
   });
 });
 
-describe('what is published to the tier', () => {
-  test('nothing, for an unknown election without candidates', () => {
+describe('the records that an elector publishes', () => {
+  test('publishes nothing for an election without candidates or an earlier record', () => {
     assert.equal(does({ revision: 9n }), '');
   });
 
-  test("the leader, if the tier's record is missing, older, or has not been renewed for a while", () => {
+  test("publishes on the leader's behalf if the gossiped record is missing, outdated or overdue for renewal", () => {
     const line: Line = [
       ['a', 5n],
       ['b', 7n],
@@ -186,7 +186,7 @@ describe('what is published to the tier', () => {
     assert.equal(does({ revision: 9n, line, before: { ...before, ageAtApplyMs: 600 } }), 'vouch 5');
   });
 
-  test('a vacancy, with the revision of the last deletion if that was seen', () => {
+  test('publishes a vacancy record whose sequence is the revision of the last key deletion, if that is known', () => {
     const before = held('leader', { epoch: 5n });
     assert.equal(does({ revision: 9n, before, deletedAt: 8n }), 'vacancy 0.5.8.0');
     assert.equal(does({ revision: 9n, before }), 'vacancy 0.5.9.0');
@@ -194,7 +194,7 @@ describe('what is published to the tier', () => {
     assert.equal(does({ revision: 9n, before: held('vacancy', { epoch: 5n, sequence: 7n }) }), '');
   });
 
-  test('nothing, while the tier is ahead of the read', () => {
+  test('publishes nothing if gossip has delivered a record that is newer than the etcd read', () => {
     const view = viewOf({ revision: 9n, line: [['a', 5n]] });
     const gossip = held('leader', { epoch: 12n });
     assert.equal(
@@ -204,7 +204,7 @@ describe('what is published to the tier', () => {
     const now = held('leader', { epoch: 12n });
     assert.equal(does({ revision: 9n, now }), '');
     assert.equal(does({ revision: 9n, line: [['a', 5n]], now }), '');
-    // Created before the read, but came to lead after it.
+    // The key of b existed at the time of the read, but b became leader only afterwards.
     const line: Line = [
       ['a', 5n],
       ['b', 7n],
@@ -212,7 +212,7 @@ describe('what is published to the tier', () => {
     assert.equal(does({ revision: 9n, line, now: held('leader', { epoch: 7n }) }), '');
   });
 
-  test('P2.4: an etcd that is behind what the tier knew before the read has lost its history', () => {
+  test('P2.4: refuses etcd if a read is older than a record that was gossiped before the read began', () => {
     const lost = (each: Case) => assert.equal(does(each), 'refuse');
     const line: Line = [['a', 5n]];
     lost({ revision: 9n, before: held('leader', { epoch: 12n }) });
@@ -223,39 +223,39 @@ describe('what is published to the tier', () => {
     lost({ revision: 9n, line, own: 5n, before: held('leader', { epoch: 12n }) });
   });
 
-  test('P2.4: a refusal names the higher lineage, which a raise has to exceed', () => {
+  test('P2.4: reports the gossiped lineage in a refusal if that is higher than the lineage in etcd', () => {
     const before = held('leader', { epoch: 1n, lineage: 4 });
     const [step] = stepsOf({ revision: 9n, lineage: 2, before });
     assert.equal(step?.do === 'refuse' && step.lineage, 4);
   });
 
-  test('P2.4: leaders are compared by epoch first, and only then by their last change', () => {
+  test('P2.4: compares leaders by create revision first, and by mod revision second', () => {
     const before = held('leader', { epoch: 7n });
     assert.equal(does({ revision: 9n, line: [['a', 5n, 8n]], before }), 'refuse');
     const changedLate = held('leader', { epoch: 3n, sequence: 8n });
     assert.equal(does({ revision: 9n, line: [['a', 5n]], before: changedLate }), 'vouch 5');
   });
 
-  test('P4.3: nothing for a leader that has retracted its record', () => {
+  test('P4.3: publishes nothing on behalf of a leader that has retracted its record', () => {
     const before = held('leader', { epoch: 5n });
     const sealed = encodeRecord({ ...before.sealed.record, validityMs: 0 } as LeaderRecord);
     assert.equal(does({ revision: 9n, line: [['a', 5n]], before: { ...before, sealed } }), '');
   });
 
-  test('the leader, if it shares only the id or only the address with this elector', () => {
+  test('treats the leader as another elector unless both its id and its address match', () => {
     const line: Line = [['me', 5n]];
     assert.equal(does({ revision: 9n, line }), '');
     for (const other of [{ id: parseNodeId('b') }, { electorAddress: parseAddress('b:7400') }])
       assert.equal(does({ revision: 9n, line, self: other }), 'vouch 5');
   });
 
-  test('a higher lineage starts anew', () => {
+  test('ignores a gossiped record from a lower lineage', () => {
     const before = held('leader', { epoch: 500n });
     assert.equal(does({ revision: 9n, lineage: 1, before }), '');
     assert.equal(does({ revision: 9n, line: [['a', 5n]], lineage: 1, before }), 'vouch 5');
   });
 
-  test('P7.7: an unknown holder, if the leader is foreign and must not be named', () => {
+  test('P7.7: publishes a foreign leader as an unknown holder if records are signed and allowForeign is off', () => {
     const line: Line = [['foreign', 5n, 6n]];
     const signing = { signingKeyId: 'k' };
     assert.equal(does({ revision: 9n, line }), 'vouch 5');
@@ -280,7 +280,7 @@ describe('what is published to the tier', () => {
     assert.equal(does({ revision: 9n, line: [['a', 5n]], self: signing }), 'vouch 5');
   });
 
-  test('P7.5: a vacancy again, by its issuer, after the signing key was rotated', () => {
+  test('P7.5: republishes its own vacancy record after the signing key is rotated', () => {
     const rotated = { signingKeyId: 'new' };
     const own = held('vacancy', { epoch: 7n, sequence: 9n }, self.id);
     assert.equal(does({ revision: 9n, before: own }), '');
@@ -290,18 +290,18 @@ describe('what is published to the tier', () => {
   });
 });
 
-describe('P4.3: vouching for a silent leader', () => {
+describe('P4.3: publishing a record on behalf of a leader', () => {
   const vouched = (id: string, termAgeMs: number, remainingMs: number): number => {
     const [leader] = viewOf({ revision: 9n, line: [[id, 5n]] }).candidates;
     assert.ok(leader !== undefined);
     return vouchedForMs(leader.proposal, { raftTerm: '1', remainingMs, ttlMs: 3_000 }, termAgeMs);
   };
 
-  test('an elector must have renewed its lease since etcd last gave all leases their full time', () => {
+  test('a Herald leader is vouched for only if its lease must have been renewed in the current Raft term', () => {
     assert.equal(vouched('a', 60_000, 2_000), 2_000);
     assert.equal(vouched('a', 60_000, 0), 0);
     assert.deepEqual([vouched('a', 3_999, 2_000), vouched('a', 4_000, 2_000)], [0, 2_000]);
-    // A lease that nobody renews: its TTL and etcd's election timeout, from the change of term on.
+    // After a Raft term change, a lease that is never renewed lasts for its TTL plus etcd's election timeout.
     const [ttlMs, electionTimeoutMs] = [3_000, 1_000];
     for (let ageMs = 0; ageMs < ttlMs + electionTimeoutMs; ageMs += 100) {
       const remainingMs = Math.floor((ttlMs + electionTimeoutMs - ageMs) / 1_000) * 1_000;
@@ -326,21 +326,21 @@ describe('how soon an elector reads the election after a change', () => {
     ['me', 3n],
   ];
 
-  test('at once when it is the first standby', () => {
+  test('reads immediately if it is the next leader', () => {
     assert.equal(ask(view(three), [1n, 2n], 3n), true);
     assert.equal(isUrgent([], view([['me', 3n]]), ownKey(3n)), true);
   });
 
-  test('at once when no known candidate is left', () => {
+  test('reads immediately if no known candidate is left', () => {
     assert.equal(ask(view([['a', 1n]]), [1n]), true);
     assert.equal(ask(view([]), []), true);
   });
 
-  test('P1: at once when another client has deleted its own key', () => {
+  test('P1: reads immediately if its own key was deleted', () => {
     assert.equal(ask(view(three), [3n], 3n), true);
   });
 
-  test('at once when the next leader is foreign, because that one publishes nothing itself', () => {
+  test('reads immediately if the next leader is not a Herald candidate', () => {
     assert.equal(
       ask(
         view([
@@ -355,7 +355,7 @@ describe('how soon an elector reads the election after a change', () => {
     );
   });
 
-  test('a moment later when another takes over, or the leader stays', () => {
+  test('delays the read if another Herald elector takes over or the leader is unchanged', () => {
     assert.equal(ask(view(three), [1n], 3n), false);
     assert.equal(ask(view(three), [2n], 3n), false);
     assert.equal(
@@ -382,7 +382,7 @@ describe('how soon an elector reads the election after a change', () => {
   });
 });
 
-/** A history of one election as etcd could have it: at each revision, its candidates. */
+/** The candidates of one election at one etcd revision. */
 interface Moment {
   readonly revision: bigint;
   readonly line: readonly (readonly [string, bigint, bigint])[];
@@ -406,7 +406,7 @@ function momentsOf(steps: readonly { kind: 'join' | 'leave' | 'change'; at: numb
   return moments;
 }
 
-test('P2: observers that read one history in any order never disagree, go back or report a false loss', () => {
+test("P2: electors whose etcd reads complete in any order publish only increasing versions, and converge on etcd's leader", () => {
   const step = fc.record({
     kind: fc.constantFrom('join' as const, 'leave' as const, 'change' as const),
     at: fc.nat(10),
@@ -416,7 +416,7 @@ test('P2: observers that read one history in any order never disagree, go back o
     fc.property(fc.array(step, { maxLength: 40 }), reads, (steps, schedule) => {
       const moments = momentsOf(steps);
       let gossip: HeldRecord | undefined;
-      /** Carries out the decision for a read that began when the tier held `before`. */
+      /** Carries out the decision for a read that began when `before` was the gossiped record. */
       const act = (moment: Moment, before: HeldRecord | undefined): void => {
         for (const each of stepsOf({ ...moment, before, now: gossip })) {
           assert.ok(each.do === 'vouch' || each.do === 'publish', `${each.do} is none of these`);
@@ -430,17 +430,19 @@ test('P2: observers that read one history in any order never disagree, go back o
         }
       };
       let begun = 0;
-      /** Reads in progress: the tier's record when they began, and what they will show. */
+      /**
+       * Reads in progress, each with the gossiped record at its start and the index of the state that it will return.
+       */
       const underWay: { before: HeldRecord | undefined; index: number; dueAt: number }[] = [];
       schedule.forEach(({ skip, delay }, time) => {
-        // A read shows a state at or after its begin; the tier only has what some read showed before.
+        // A read is at least as new as its start time, and gossip contains only the results of earlier reads.
         begun = Math.min(begun + skip, moments.length - 1);
         underWay.push({ before: gossip, index: begun, dueAt: time + delay });
         for (const read of underWay.filter(({ dueAt }) => dueAt === time)) {
           act(moments[read.index]!, read.before);
         }
       });
-      // After one last read by every observer, the tier agrees with etcd.
+      // After one last read by every observer, the gossiped record agrees with etcd.
       const last = moments.at(-1)!;
       act(last, gossip);
       assert.equal(does({ ...last, before: gossip }), '');
@@ -452,7 +454,7 @@ test('P2: observers that read one history in any order never disagree, go back o
   );
 });
 
-test('P4.3: an elector vouches for a silent leader, but lets a successor publish first', () => {
+test('P4.3: an elector publishes on behalf of a leader whose record is overdue, but gives a new leader time to publish first', () => {
   const line: Line = [
     ['a', 5n],
     ['b', 7n],
@@ -461,7 +463,7 @@ test('P4.3: an elector vouches for a silent leader, but lets a successor publish
   const [a, b, foreign] = viewOf({ revision: 9n, line }).candidates;
   const times = { atMs: 1_000, changedCount: 0 };
   const usual = { ...times, leader: b!, leaderBefore: b, isClosing: false, mayVouch: undefined };
-  // The read, the tier's epoch, until when the leader counts as heard; then the step now, and the next read.
+  // Columns: name, overrides for the read, gossiped epoch, `heardUntilMs`, expected step and time of the next read.
   for (const [name, change, epoch, heardUntilMs, expected] of [
     ['silent', {}, 5n, 0, 'vouch 7, 1500'],
     ['first read', { leaderBefore: undefined }, 5n, 0, 'vouch 7, 1500'],

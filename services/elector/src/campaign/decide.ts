@@ -1,5 +1,5 @@
 /**
- * Decides what an elector does about an election, from one read of etcd and the record that its
+ * Decides what an elector does about an election, from one read of etcd and the leader record that its local gossip
  * member holds. Pure: `reconciler.ts` calls it after each read, and carries out the result.
  *
  * | etcd shows                                   | the member holds                 | then                           |
@@ -41,7 +41,7 @@ export interface ElectionView extends ElectionKeys {
   readonly lineage: number;
   /** etcd's revision at the read. */
   readonly revision: bigint;
-  /** The record that the member held before the read began. */
+  /** The record that the local gossip member held before the read began. */
   readonly gossipBefore: HeldRecord | undefined;
 }
 
@@ -67,7 +67,7 @@ export interface Situation {
   readonly self: ThisElector;
   readonly view: ElectionView;
   readonly own: OwnKey | undefined;
-  /** The record that the member holds now. `nowMs` is on the member's clock. */
+  /** The record that the local gossip member holds now. `nowMs` is on the member's clock. */
   readonly gossip: HeldRecord | undefined;
   readonly nowMs: number;
   /**
@@ -161,10 +161,10 @@ function signAgain({ self, gossip }: Situation): Step | undefined {
 /**
  * The milliseconds until this elector has to vouch for the leader; Infinity if it must not.
  *
- * Rule P4.3: A record's validity counts from the request to etcd, and never exceeds the rest of the
- * lease. A leader publishes its own record, and retracts it when it steps down, even if etcd does
- * not answer. Others vouch for it if it falls silent, but only if it is certainly alive. They may
- * vouch for a slow successor, which refuses calls until it has read that it leads.
+ * Rule P4.3: A record's validity counts from the request to etcd, and never exceeds the rest of the lease. A leader
+ * publishes its own record, and retracts it when it steps down, even if etcd does not answer. If its records stop
+ * arriving, other electors vouch for it (publish on its behalf), but only if it is certainly alive. They may vouch for
+ * a slow successor, which refuses calls until it has read that it leads.
  */
 export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): number {
   const leader = view.candidates[0];
@@ -180,7 +180,7 @@ export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): 
   return record.validityMs * patience - ageMs(gossip, nowMs);
 }
 
-/** The last read that showed a leader. Its time is on the elector's clock, as are those of `planVouch`. */
+/** The last etcd read that showed a leader. `atMs` and all times in `planVouch` are on the elector's clock. */
 export interface LeaderRead {
   readonly leader: CandidateKey;
   readonly leaderBefore: CandidateKey | undefined;
@@ -188,7 +188,7 @@ export interface LeaderRead {
   readonly changedCount: number;
   readonly atMs: number;
   readonly isClosing: boolean;
-  /** What `planVouch` answered when the read arrived; undefined until then. */
+  /** The `mayVouch` that `planVouch` returned when the read completed; undefined before that call. */
   readonly mayVouch: boolean | undefined;
 }
 
@@ -196,11 +196,11 @@ export interface LeaderRead {
  * Whether this elector may vouch after this read, and when it has to read again in order to vouch.
  * A new leader gets time to publish its own record, unless this elector is closing and cannot wait.
  *
- * Rule P13.10: Nobody vouches for a leader whose own records keep arriving, in whichever election. Its
- * remaining records are late because it or this elector is slow, and vouching would slow down both.
+ * Rule P13.10: Nobody vouches for a leader whose own records keep arriving, in any election. Its remaining records are
+ * late because it or this elector is slow, and vouching would slow down both.
  *
  * @param silentAtMs See `silentInMs`.
- * @param heardUntilMs Each record that the leader has issued itself postpones this time.
+ * @param heardUntilMs Until when more records from the leader are expected. Each record from it extends this time.
  */
 export function planVouch(
   read: LeaderRead,
@@ -270,8 +270,8 @@ export function hasSuccessor(
 }
 
 /**
- * Returns the version with its next renewal number: 0 if the member does not hold this change yet, or
- * else the held renewal number plus one.
+ * Returns the version with its next renewal number: 0 if `gossip` has a different lineage, epoch or sequence, or else
+ * the renewal number of `gossip` plus one.
  */
 export function nextRenewal(version: Version, gossip: HeldRecord | undefined): Version {
   const known = gossip?.sealed.record.version;

@@ -61,7 +61,7 @@ const described = (lines: ElectionCache, election: typeof a): string =>
     .candidates.map(({ key, value }) => `${key} ${value}`)
     .join();
 
-/** Reads until it is proven, as the loop does. */
+/** Updates the cache as the control loop does: an incremental read, then a full read if the cache requires it. */
 function look(lines: ElectionCache, store: Store): readonly string[] {
   const { since } = lines;
   const changed = lines.applyRead(store.read(since), since) ?? lines.applyRead(store.read(0n), 0n);
@@ -70,7 +70,7 @@ function look(lines: ElectionCache, store: Store): readonly string[] {
 }
 
 describe('the cached candidates of all elections', () => {
-  test('a proven cache equals etcd, even if the watch missed events or reported them late', () => {
+  test('the cache matches etcd after each read, even if the watch missed events or delivered them late', () => {
     const name = fc.constantFrom('p/a/1', 'p/a/2', 'p/a/3', 'p/b/1', 'p/b/x/1', 'p/.paused/e');
     const step = fc.record({
       key: name,
@@ -100,7 +100,7 @@ describe('the cached candidates of all elections', () => {
     );
   });
 
-  test('a read that began before a reported deletion does not bring the key back', () => {
+  test('a read that began before a watch reported a deletion does not restore the deleted key', () => {
     const [lines, store] = [newLines(), new Store()];
     store.put('p/a/1');
     store.put('p/a/2');
@@ -126,7 +126,7 @@ describe('the cached candidates of all elections', () => {
     assert.deepEqual(look(lines, store), ['a'], 'a deletion that nobody told of');
   });
 
-  test('another cluster, mark or raft term, or an earlier revision, causes a full read', () => {
+  test('a changed cluster id, lineage key or Raft term, or a lower revision, forces a full read', () => {
     const store = new Store();
     store.put('p/a/1');
     const others: readonly Partial<KeysRead>[] = [
@@ -144,7 +144,7 @@ describe('the cached candidates of all elections', () => {
     }
   });
 
-  test('P2: a deletion in a lost history hides no key of the restored one', () => {
+  test('P2: after forgetRevisions(), a deletion seen before an etcd restore does not hide the restored key', () => {
     const [cache, lost, restored] = [newLines(), new Store(), new Store()];
     for (const store of [lost, restored]) store.put('p/a/1');
     look(cache, lost);

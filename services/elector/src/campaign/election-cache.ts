@@ -31,8 +31,8 @@ export interface ElectionKeys {
 }
 
 /**
- * Facts about the last read that proved the cache correct. A next read that contradicts them comes
- * from another history of etcd, or from an earlier revision.
+ * Identifies the last read that validated the cache. If the next read does not continue from these values, it may come
+ * from a restored or replaced etcd, or be stale.
  */
 export interface Proof extends Pick<KeysRead, 'clusterId' | 'raftTerm' | 'revision'> {
   readonly markRevision: bigint | undefined;
@@ -88,7 +88,9 @@ export class ElectionCache {
     return this.#proof !== undefined && this.#proof.revision >= this.#reportedRevision;
   }
 
-  /** Whether a later read, which found `count` keys written up to `changedAt`, shows nothing new. */
+  /**
+   * Whether the cache still matches a later read, given that read's key `count` and highest mod revision `changedAt`.
+   */
   agreesWith(read: Proof & { readonly count: number; readonly changedAt: bigint }): boolean {
     return (
       isContinued(this.#proof, read) &&

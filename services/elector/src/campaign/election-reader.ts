@@ -29,7 +29,7 @@ export interface ElectionsRead {
   readonly revision: bigint;
   /** Elections whose keys have changed since the last read. */
   readonly changed: ReadonlySet<ElectionName>;
-  /** The records that the member held before the read began. */
+  /** The records that the local gossip member held before the read began. */
   readonly gossipBefore: ReadonlyMap<ElectionName, HeldRecord | undefined>;
 }
 
@@ -68,7 +68,7 @@ export class ElectionReader {
    */
   #nextPlan: ReadPlan | undefined;
   readonly #planChanges = new Changes();
-  /** Ends the watch of the present plan. */
+  /** Aborts the etcd watch on the current plan's key ranges. */
   #watching: AbortController | undefined;
   /** After a search that found no readable election, the next search waits until this time. */
   #searchAtMs = 0;
@@ -129,8 +129,8 @@ export class ElectionReader {
   }
 
   /**
-   * The linearizable read of a renewal. It passes the check of history, and leaves the cache alone,
-   * so it can run beside `read` and beside itself.
+   * The linearizable read that accompanies a lease renewal. The lineage tracker verifies it like any other read. It
+   * does not modify the cache, so it can run concurrently with `read` and with other renewals.
    *
    * @throws ElectorError
    */
@@ -155,7 +155,7 @@ export class ElectionReader {
     for (const { createRevision, key, modRevision } of keys.heads.values()) {
       const election = this.cache.electionOf(key);
       const known = election && gossipBefore.get(election)?.sealed.record.version;
-      // P2.4: `read` finds out whether this answer is stale or etcd was restored.
+      // P2.4: gossip has a newer revision of this key. `read()` determines whether etcd lags or was restored.
       if (
         known?.lineage === read.lineage &&
         known.epoch === createRevision &&
@@ -190,8 +190,8 @@ export class ElectionReader {
   }
 
   /**
-   * As long as etcd refuses to read some elections, retries them with back-off. This runs beside
-   * the reads, so no election waits.
+   * As long as etcd refuses to read some elections, retries them with back-off. This runs concurrently with the regular
+   * reads, so it delays no other election.
    *
    * @param onFound Called when the next read will have another plan.
    */
@@ -247,9 +247,8 @@ export class ElectionReader {
   }
 
   /**
-   * A read can show a leader whose successor the member already knows, either because the read
-   * is stale or because etcd was restored. To tell these apart, the read is repeated after etcd's
-   * current revision has been confirmed.
+   * A read can show a leader that gossip reports as already replaced, either because the read is stale or because etcd
+   * was restored. To tell these apart, the read is repeated after etcd's current revision has been confirmed.
    */
   async #read(): Promise<ElectionsRead> {
     let read = await this.#readOnce();

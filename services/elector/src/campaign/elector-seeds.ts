@@ -1,6 +1,6 @@
 /**
- * Electors find each other by the addresses in their keys. An address is a seed only while a candidate of some election
- * has it, because afterwards it may be given to an elector of another etcd.
+ * Uses the elector addresses in candidate keys as gossip seeds, so that electors discover each other. An address is
+ * dropped once no candidate key contains it, because it may be reassigned to an elector that uses another etcd.
  */
 import type { Address, ElectionName } from '@herald/core';
 import type { Gossip } from '../gossip.ts';

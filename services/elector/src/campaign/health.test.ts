@@ -1,4 +1,4 @@
-/** The pace of health checks, in virtual time. */
+/** Tests the scheduling of health checks, in virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName } from '@herald/core';
@@ -7,7 +7,7 @@ import { failedCheck, healthOf, sharingExtraChecks } from './health.ts';
 
 const service = () => ({ election: parseElectionName('a'), address: 'a:1' });
 
-/** The seconds at which the first three results come, and those of all checks until then. */
+/** Runs health checks until there are three results. Returns the time, in seconds, of each check and each result. */
 async function checkUntilThreeResults(
   intervalMs: number,
   serves: number | ((atMs: number) => boolean),
@@ -40,19 +40,19 @@ async function checkUntilThreeResults(
   return { asked, results };
 }
 
-test('a service that starts is checked each second until it passes, however long the interval is', async () => {
+test('a starting service is checked every second until a check passes, even with a 30 s interval', async () => {
   assert.deepEqual(await checkUntilThreeResults(30_000, 2_500), {
     asked: [0, 1, 2, 3, 30],
     results: ['failed 0', 'passed early 3', 'passed 30'],
   });
 });
 
-test('the pass of an extra check does not move the next regular one', async () => {
+test('a passing extra check during startup does not reschedule the next regular check', async () => {
   const { results } = await checkUntilThreeResults(10_000, (atMs) => atMs === 2_000);
   assert.deepEqual(results, ['failed 0', 'passed early 2', 'failed 10']);
 });
 
-test('a slow extra check delays no regular one', async () => {
+test('a slow extra check during startup does not delay the next regular check', async () => {
   const { asked } = await checkUntilThreeResults(10_000, Infinity, {
     startMs: 10_000,
     takesMs: 3_000,
@@ -60,25 +60,25 @@ test('a slow extra check delays no regular one', async () => {
   assert.deepEqual(asked, [0, 4, 10, 20]);
 });
 
-test('the failures of extra checks count for nothing', async () => {
+test('failed extra checks during startup are ignored', async () => {
   assert.deepEqual(await checkUntilThreeResults(3_000, 5_500), {
     asked: [0, 1, 2, 3, 4, 5, 6],
     results: ['failed 0', 'failed 3', 'passed 6'],
   });
 });
 
-test('an interval of a second has no extra checks', async () => {
+test('no extra checks run if the check interval is one second', async () => {
   assert.deepEqual((await checkUntilThreeResults(1_000, 9_000)).asked, [0, 1, 2]);
 });
 
-test('the extra checks end with the time for a start', async () => {
+test('extra checks stop when the startup period ends', async () => {
   assert.deepEqual(
     (await checkUntilThreeResults(30_000, 90_000, { startMs: 2_500 })).asked,
     [0, 1, 2, 30, 60],
   );
 });
 
-/** Each letter is a check: passed, failed or late. The result has an x wherever the service is unhealthy. */
+/** Each letter is one check: p passed, f failed, l timed out. `expected` has an x where the service is unhealthy. */
 for (const [failuresMax, checks, expected] of [
   [1, 'pfppp', '.xxx.'],
   [1, 'pllplll', '......x'],
@@ -90,7 +90,7 @@ for (const [failuresMax, checks, expected] of [
   [5, 'plllll', '.....x'],
   [3, 'fp', 'x.'],
 ] as const) {
-  test(`with --check-failures ${failuresMax}, the checks ${checks} give ${expected}`, async () => {
+  test(`with --check-failures ${failuresMax}, the results ${checks} (pass, fail, late) give the health ${expected} (x: unhealthy)`, async () => {
     const clock = new JumpingClock();
     const findings = {
       p: undefined,
@@ -116,7 +116,7 @@ for (const [failuresMax, checks, expected] of [
   });
 }
 
-test('elections share the extra checks of one target, and no others', async (t) => {
+test('elections with the same service address share extra checks, but not regular checks', async (t) => {
   const ask = t.mock.fn(() => Promise.resolve(undefined));
   const checker = sharingExtraChecks({ intervalMs: 30_000, ask }, ({ address }) => address);
   const countFor = async (isExtra: boolean): Promise<number> => {

@@ -42,14 +42,14 @@ export interface CheckPace {
   readonly timeoutMs: number;
 }
 
-/** A check that keeps its own time limit. */
+/** A health check that enforces its own timeout. */
 export interface Checker {
   readonly intervalMs: number;
-  /** After how many checks in a row without a pass a service is unhealthy. Default: 1. */
+  /** The number of consecutive failed checks that make a service unhealthy. Default: 1. */
   readonly failuresMax?: number;
   /**
-   * @param signal Aborts when the checks end.
-   * @param isExtra Whether only a pass counts.
+   * @param signal Aborts when health checking stops.
+   * @param isExtra True for an extra check during startup, whose failure is ignored.
    * @returns undefined if the service has passed
    */
   ask(
@@ -67,7 +67,10 @@ export function failedCheck(
   return { kind, what, detail };
 }
 
-/** Thrown by a check that was inconclusive. Only several in a row count, but they are no hang. */
+/**
+ * Thrown by an inconclusive check. It takes several in a row to make a service unhealthy, and they never count as a
+ * hang.
+ */
 export class NoAnswer extends Error {}
 
 /** Why a service is unhealthy. */
@@ -75,7 +78,7 @@ export class CheckError extends ElectorError {
   readonly #detail: string;
   readonly #isHang: boolean;
 
-  /** @param detail Continues "failed check: " in the history. */
+  /** @param detail The text that follows "failed check: " in `herald history`. */
   constructor(message: string, detail: string, isHang: boolean) {
     super('UNHEALTHY', message);
     this.#detail = detail;
@@ -95,7 +98,7 @@ interface HealthContext {
   readonly clock: Clock;
   readonly trouble?: Trouble;
   readonly conditions?: Conditions;
-  /** While this holds, and until a regular check passes, extra checks fill a long interval. */
+  /** While this returns true and no regular check has passed, extra checks run between the regular checks. */
   readonly isStarting?: () => boolean;
 }
 
@@ -108,7 +111,7 @@ export function problemOf({ isHealthy, lastFailure }: Health): CheckError | unde
 /**
  * Runs the check repeatedly until `signal` aborts, and records failures.
  *
- * @returns the service's health after each check that counts
+ * @returns the service's health after each check, except for failed extra checks and checks that could not start
  */
 export async function* healthOf(
   check: Checker | HealthCheck | undefined,
@@ -147,7 +150,7 @@ interface PaceContext extends Required<Pick<HealthContext, 'clock' | 'isStarting
   readonly hasStarted: () => boolean;
 }
 
-/** Yields the result of each regular check, and of the first extra check that passes between two of them. */
+/** Yields the result of each regular check, and of the first extra check that passes between two regular checks. */
 async function* resultsOf(
   checker: Checker,
   service: () => CheckedService,
@@ -160,7 +163,7 @@ async function* resultsOf(
     const askedAtMs = clock.nowMs();
     const next = clock.sleep(checker.intervalMs, signal);
     const found = await checker.ask(service(), signal);
-    // An extra check that takes as long as this one must not delay the next regular one.
+    // Stop the extra checks early enough that one as slow as this check would not delay the next regular check.
     const extrasUntilMs = askedAtMs + checker.intervalMs - (clock.nowMs() - askedAtMs);
     yield found ?? { kind: 'pass' };
     if (!hasStarted() && (await passesBefore(extrasUntilMs, askExtra, context, signal)))
@@ -169,7 +172,7 @@ async function* resultsOf(
   }
 }
 
-/** Checks at the default pace, and returns whether a check that began before `untilMs` has passed. */
+/** Checks at the default interval, and returns whether a check that began before `untilMs` has passed. */
 async function passesBefore(
   untilMs: number,
   askNow: () => Promise<FailedCheck | undefined>,
@@ -194,15 +197,17 @@ export function checkerOf(
     ask: async (service, signal) => {
       const late = clock.timeout(timeoutMs, signal);
       const found = await ask(check, service, late.signal, timeoutMs);
-      // The limit runs on, so that it also aborts anything that a program's function has left open.
-      // But limits that outlast the interval would pile up.
+      // Leave the timeout running, so that its signal also aborts whatever the user's check left open. Cancel it only
+      // if it is longer than the interval, because such timers would pile up.
       if (timeoutMs > intervalMs) late[Symbol.dispose]();
       return found;
     },
   };
 }
 
-/** Elections with the same target share an extra check, or their number would multiply the load on a starting service. */
+/**
+ * Lets elections with the same target share one extra check, so that many elections do not overload a starting service.
+ */
 export function sharingExtraChecks(
   checker: Checker,
   targetOf: (service: CheckedService) => string,
@@ -221,7 +226,9 @@ export function sharingExtraChecks(
   };
 }
 
-/** Asks all at once, at the pace of the first. The strongest evidence counts. */
+/**
+ * Combines checkers. They run concurrently at the first checker's interval, and the most severe failure is returned.
+ */
 export function allOf(...checkers: readonly [Checker, ...Checker[]]): Checker {
   return {
     intervalMs: checkers[0].intervalMs,
@@ -255,7 +262,10 @@ async function ask(
   }
 }
 
-/** `fetch` throws a `TypeError` for a refused connection too, but gives it a cause. */
+/**
+ * Whether the error indicates a bug in the check. A `TypeError` with a `cause` does not: `fetch` throws those for
+ * network errors.
+ */
 function isMistake(error: unknown): boolean {
   return (
     isInstance(error, ReferenceError) ||

@@ -2,8 +2,8 @@
  * Manages an elector's lease in etcd, and its key in each election. Creates the lease and the keys.
  * Also removes ended keys and leases, because no successor can lead until they are gone.
  *
- * An expired lease is revoked as soon as etcd answers again. etcd restarts all leases when it restarts or changes its
- * Raft leader, so a dead candidate would block the standbys.
+ * An expired lease is revoked as soon as etcd answers again. etcd resets the TTL of all leases when it restarts or
+ * changes its Raft leader, so a dead candidate would block the standbys.
  */
 import { Backoff, type ElectionName } from '@herald/core';
 import { pace } from '../config.ts';

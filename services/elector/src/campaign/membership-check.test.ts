@@ -1,4 +1,4 @@
-/** An elector that lacks the keys of the cluster that it is configured to join. */
+/** Tests an elector whose credentials do not match the cluster that it is configured to join. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
@@ -8,7 +8,7 @@ import { newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { MembershipCheck } from './membership-check.ts';
 
-test('P1: a refusal counts for some seconds after the start, and no newcomer ends a leadership later', () => {
+test('P1: a refusal by another member disqualifies an elector only during the first seconds after its start', () => {
   let nowMs = 0;
   const gossip: { refusal: string | undefined } = { refusal: undefined };
   const logger = createLogger({ name: 'test', level: 'silent' });
@@ -26,7 +26,7 @@ test('P1: a refusal counts for some seconds after the start, and no newcomer end
   assert.equal(other.refusal, undefined);
 });
 
-test('P1: an elector that every member refuses is not a candidate until one admits it, and then stays one', async () => {
+test('P1: an elector that all members refuse campaigns only once it is admitted, and ignores later refusals', async () => {
   await using etcd = await startEtcd();
   const gossip = new MemoryGossip(parseNodeId('tier'));
   gossip.refusal = '10.0.0.1:7400: wrong cluster';

@@ -1,9 +1,9 @@
 /**
- * Whether this elector belongs to the cluster that it was told to join.
+ * Whether this elector belongs to the cluster that it is configured to join.
  *
- * Rule P1.13: An elector does not stand for election if all members that answered have refused it.
- * With the wrong keys or cluster name, it would lead beside that cluster's own leader. If
- * candidates in etcd refuse each other, the table in `strangers.ts` says which one yields.
+ * Rule P1.13: An elector does not campaign if all members that answered have refused it. With the wrong credentials or
+ * cluster name, it would lead beside that cluster's own leader. If candidates in etcd refuse each other, the table in
+ * `strangers.ts` says which one yields.
  */
 import type { Logger } from '@herald/program/log';
 import type { Gossip } from '../gossip.ts';

@@ -1,4 +1,4 @@
-/** More data of other users below an election than one answer of etcd may carry. */
+/** Tests elections under whose prefix other etcd users have stored more data than fits into one response. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
@@ -15,7 +15,7 @@ for (const { what, name, value, isLed } of [
   { what: 'values directly below it', name: '', value: megabyte, isLed: true },
   { what: 'names of deeper keys', name: `${megabyte}/`, value: '', isLed: false },
 ]) {
-  test(`P1.6: an election with 70 MB in ${what} does not stop another one`, async () => {
+  test(`P1.6: 70 MB under one election's prefix (${what}) does not block another election`, async () => {
     await using server = await startEtcd();
     const { endpoint } = server;
     using etcd = new Etcd({ endpoints: [endpoint], callTimeoutMs: 30_000, random: () => 0 });

@@ -1,4 +1,4 @@
-/** What other users of a real etcd leave below an election does not stop an elector. */
+/** Tests that an elector tolerates the keys that other users of a real etcd store under an election's prefix. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
@@ -27,7 +27,7 @@ const join = (prefix: string, moreElections: readonly string[] = []) =>
     prefix,
     moreElections,
     endpoint: server.endpoint,
-    // Pauses are as long as the back-off allows.
+    // Makes each retry delay as long as the back-off allows.
     random: () => 0.99,
     gossip: new MemoryGossip(parseNodeId('tier')),
   });
@@ -46,7 +46,7 @@ test('keys without a lease are deleted although their names are not UTF-8', asyn
   await eventually('only its key is left', async () => (await countUnder(path)) === 1);
 });
 
-test('a value that is not UTF-8 is neither an address nor a proposal of Herald', () => {
+test('a value that is not UTF-8 is parsed as a foreign candidate without an address', () => {
   const ours = (address: string): string =>
     `{"herald":1,"id":"a","address":"${address}","electorAddress":"h:1","metadata":{},"ttlSeconds":5}`;
   assert.equal(readProposal(ours('h'), 1n).kind, 'herald');
@@ -54,7 +54,7 @@ test('a value that is not UTF-8 is neither an address nor a proposal of Herald',
   assert.equal(readProposal(raw('h\xff:80'), 1n).leader.address, '');
 });
 
-test('a deletion whose condition fails is repeated after a pause, and not treated as done', async (t) => {
+test('a key deletion whose compare fails is retried with back-off', async (t) => {
   await using a = await join('missed');
   await eventually('a leads', () => a.candidacy.isLeader());
   const timesMs: number[] = [];

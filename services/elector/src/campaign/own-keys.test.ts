@@ -13,7 +13,7 @@ function read(revision: bigint, keys: readonly KeyHead[], count = keys.length): 
   return { clusterId: '1', raftTerm: '2', markKey: undefined, revision, keys, count };
 }
 
-test('P1.4: a key is gone if a read since its creation lacks it, or shows a new key of that name', () => {
+test('P1.4: isGone() is true if a read made after the key was created shows it missing or recreated', () => {
   for (const [what, shown, expected] of [
     ['there', read(9n, [head('p/ab', 5n, 8n)]), false],
     ['not created yet', read(4n, []), false],
@@ -24,7 +24,7 @@ test('P1.4: a key is gone if a read since its creation lacks it, or shows a new 
     assert.equal(isGone(ownKeysOf(leaseId, shown), 'p/ab', 5n), expected, what);
 });
 
-test('P1.4: a read of changes proves that no key was deleted only if the number of keys adds up', () => {
+test('P1.4: an incremental read rules out deletions only if the key count grew by the number of new keys', () => {
   const last = ownKeysOf(leaseId, read(9n, [head('p/ab', 5n), head('p/cd', 9n)]));
   for (const [what, shown, expected] of [
     ['no change', read(12n, [], 2), true],
@@ -37,7 +37,7 @@ test('P1.4: a read of changes proves that no key was deleted only if the number 
     assert.equal(keepsAll(last, shown), expected, what);
 });
 
-test('a read of changes adds to the keys of the lease, and to the last write of any key', () => {
+test('an incremental read updates the keys of the lease and the highest mod revision', () => {
   const first = ownKeysOf(leaseId, read(9n, [head('p/cab', 8n), head('p/ab', 5n)]));
   const second = ownKeysOf(leaseId, read(10n, [], 2), first);
   const third = ownKeysOf(leaseId, read(12n, [head('q/ab', 11n)], 3), second);
@@ -45,7 +45,7 @@ test('a read of changes adds to the keys of the lease, and to the last write of 
   assert.deepEqual([...third.heads.keys()], ['p/ab', 'q/ab']);
 });
 
-test('only reads of more than 64 keys are continued', () => {
+test('reads are incremental only if there are more than 64 keys', () => {
   const [few, many] = [64, 65].map((count) => ownKeysOf(leaseId, read(9n, [], count)));
   assert.deepEqual([undefined, few, many].map(isWorthContinuing), [false, false, true]);
 });

@@ -1,20 +1,20 @@
 /**
- * The keys on one lease, as the read of a renewal showed them. Pure.
+ * The keys on one lease, according to the read that accompanies a lease renewal. Pure.
  *
- * Unlike `election-cache.ts`, this needs neither values nor the watch, so a renewal waits for
- * neither. If there are many keys, a read returns only their number and the changed ones. No key
- * was deleted if that number has grown by the keys that were created.
+ * Unlike `election-cache.ts`, this needs neither values nor the watch, so a renewal waits for neither. If there are
+ * many keys, a read returns only the key count and the changed keys. If the count has grown by exactly the number of
+ * new keys, no key was deleted.
  */
 import { formatLeaseId, type KeyHead, type KeysRead } from '../etcd/etcd.ts';
 import { isContinued, proofOf, type Proof } from './election-cache.ts';
 
-/** Up to this number, each read lists all keys, so it never needs a second round trip. */
+/** With at most this many keys, every read lists them all, which never needs a second round trip. */
 const listedMax = 64;
 
 export interface OwnKeys extends Proof {
   /** The number of all keys that the read covers, whoever owns them. */
   readonly count: number;
-  /** The last revision at which one of those was written. */
+  /** The highest mod revision among all keys that the read covers. */
   readonly changedAt: bigint;
   /** The keys on the lease, by name. */
   readonly heads: ReadonlyMap<string, KeyHead>;

@@ -1,4 +1,4 @@
-/** When the control loop begins its next pass: after an event, after a failure, or when a leader has fallen silent. */
+/** Schedules the control loop's next pass: after an event, after a failure, or when a leader's record is overdue. */
 import { Backoff } from '@herald/core';
 import { pace } from '../config.ts';
 import type { Lease } from '../term/lease.ts';
@@ -16,14 +16,16 @@ export class PassTimer {
   readonly #changes = new Changes();
   #hasFailed = false;
 
-  /** @param vouchAtMs When the first leader counts as silent. Each record can move that time. */
+  /**
+   * @param vouchAtMs Returns the earliest time at which a leader's record is overdue. Each new record can change it.
+   */
   constructor(context: TimerContext, vouchAtMs: () => number) {
     this.#context = context;
     this.#vouchAtMs = vouchAtMs;
     this.#backoff = new Backoff({ ...pace.retryBackoff, random: context.random });
   }
 
-  /** Asks for a pass within this time. During a pass, it asks for another one. */
+  /** Schedules a pass within `delayMs`. If a pass is running, another pass follows it. */
   request(delayMs = 0): void {
     this.#bringForward(this.#context.clock.nowMs() + delayMs);
   }
@@ -33,12 +35,12 @@ export class PassTimer {
     this.#atMs = Infinity;
   }
 
-  /** @param workAtMs When there is work that no event will announce. */
+  /** @param workAtMs When the next scheduled work is due. No event will trigger a pass for that work. */
   afterSuccess(lease: Lease | undefined, workAtMs: number): void {
     this.#hasFailed = false;
     this.#backoff.reset();
     this.#bringForward(workAtMs);
-    // While a lease is held, its renewals read etcd.
+    // Poll etcd only if no lease is held, because each lease renewal already includes a read.
     if (lease?.isHeld() !== true)
       this.request(pace.rereadIntervalMs(this.#context.ttlSeconds * 1_000));
   }
@@ -53,12 +55,12 @@ export class PassTimer {
   async untilDue(closing: AbortSignal): Promise<void> {
     const { clock, ttlSeconds } = this.#context;
     while (!closing.aborted) {
-      // A leader counts as silent until a read succeeds. After a failure, it would trigger pass
-      // after pass and defeat the back-off.
+      // Ignore overdue leader records after a failed pass. They stay overdue until a read succeeds, so they would
+      // trigger passes continuously and defeat the back-off.
       const vouchAtMs = this.#hasFailed ? Infinity : this.#vouchAtMs();
       const waitMs = Math.min(this.#atMs, vouchAtMs) - clock.nowMs();
       if (waitMs <= 0) return;
-      // A record can bring the time forward, so no sleep outlasts the interval between records.
+      // A new record can make `vouchAtMs` earlier, so sleep for at most one publish interval.
       const stepMs = Math.min(waitMs, pace.publishIntervalMs(ttlSeconds * 1_000));
       await clock.sleep(stepMs, undefined, this.#changes);
     }

@@ -37,7 +37,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     return { candidates, join, start, gossip };
   };
 
-  test('P1: gives up the leadership at once, and is the last standby after it is resumed', async () => {
+  test('P1: hands over the leadership, and rejoins as a standby when it is resumed', async () => {
     const { candidates, join } = newLine('leader');
     await using a = await join('a');
     await using b = await join('b');
@@ -57,7 +57,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     assert.equal(watch.overlaps, 0);
   });
 
-  test('leaves the election if it is on standby, and the leader stays', async () => {
+  test('leaves the election without affecting the leader if it was a standby', async () => {
     const { candidates, join } = newLine('waiting');
     await using a = await join('a');
     await using b = await join('b');
@@ -94,7 +94,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     await eventually('a waits', () => a.candidacy.state === 'waiting');
   });
 
-  test('does not create a key that it was about to create', async () => {
+  test('leaves no candidate key if it was still joining the election', async () => {
     const { candidates, start } = newLine('joining');
     await using a = await start('a');
     await a.runtime.pause();
@@ -102,7 +102,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     await eventually('its key is gone', async () => (await candidates()) === 0);
   });
 
-  test('is not paused if etcd is not the one whose history was accepted', async () => {
+  test('pause() rejects and changes nothing if the lineage key in etcd was replaced', async () => {
     const { join } = newLine('exchanged');
     await using a = await join('a');
     await etcdctl(etcd.endpoint, 'put', `exchanged/${cluster}/.lineage`, 'another');

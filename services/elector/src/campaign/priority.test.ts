@@ -1,4 +1,4 @@
-/** Hand-overs by priority: the decision alone, and with a real etcd. */
+/** Tests priority-based hand-overs: first `prefer` in isolation, then with a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseAddress, parseNodeId } from '@herald/core';
@@ -32,7 +32,7 @@ function keyOf(id: string, priority: number, createRevision: bigint): CandidateK
   return { ...key, createRevision, modRevision: createRevision, proposal };
 }
 
-test('a leader prefers the highest priority among candidates that were on standby for the whole delay', () => {
+test('prefer() picks the highest-priority candidate that has been a standby for the whole delay', () => {
   const delayMs = 1_000;
   const ids = ['a', 'b', 'c'];
   const change = fc.constantFrom('stays', 'stays', 'stays', 'leaves', 'is started again');
@@ -84,7 +84,7 @@ test('a leader prefers the highest priority among candidates that were on standb
   );
 });
 
-test('no state is kept for candidates that are not preferred', () => {
+test("prefer() does not track candidates whose priority is at or below the leader's", () => {
   const line = [keyOf('leader', 5, 1n), keyOf('a', 5, 2n), keyOf('b', 0, 3n)];
   const look = prefer(line, { priority: 5, delayMs: 0 }, new Map(), 0);
   assert.deepEqual(look, { standing: new Map(), favourite: undefined });
@@ -115,7 +115,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     return { join, gossip };
   };
 
-  test('P1: hands over once to the preferred candidate, past all others', async () => {
+  test('P1: hands over directly to the highest-priority candidate, skipping earlier standbys', async () => {
     const { join, gossip } = newLine('home', 200);
     await using a = await join('a', 0);
     await eventually('a leads', () => a.candidacy.isLeader());
@@ -128,7 +128,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     await eventually('the others wait', () =>
       [a, b].every(({ candidacy }) => candidacy.state === 'waiting'),
     );
-    // Long enough for another change, if anybody wanted one.
+    // Wait long enough for an unwanted second hand-over to show up.
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     const leaders = gossip.published.flatMap((each) =>
       each.kind === 'leader' ? [each.leader.id] : [],
@@ -138,7 +138,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     assert.equal(watch.overlaps, 0);
   });
 
-  test('keeps leading while a foreign candidate is ahead of the preferred one, and tries again', async () => {
+  test('keeps leading and retries the hand-over while an etcdctl candidate is ahead of the preferred candidate', async () => {
     const lines: string[] = [];
     const destination = { write: (line: string) => lines.push(line) };
     const logger = createLogger({ name: 'test', level: 'debug', destination });

@@ -54,7 +54,7 @@ export function prefer(
 
 interface LeadingCandidacy {
   readonly priority: number;
-  /** Each leadership, by the signal that aborts at its end. */
+  /** Yields each leadership. Its `open.signal` aborts when the leadership stops admitting work. */
   readonly terms: AsyncIterable<{ readonly open: { readonly signal: AbortSignal } }>;
   readonly line: () => readonly CandidateKey[];
   /** Rejects with an `ElectorError` if the hand-over is not possible now. */

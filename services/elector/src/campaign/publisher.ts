@@ -62,7 +62,7 @@ export class Publisher {
     const { election, kind, version } = record;
     const known = gossip.held(election)?.sealed.record.version;
     const monotonicMs = monotonicNowMs();
-    // A member that has no room for the election drops the record, and logs that.
+    // A gossip member that is at its limit of elections drops the record, and logs that itself.
     if (!gossip.publish(record) || gossip.held(election) === undefined) return;
     const fields = {
       election,

@@ -25,9 +25,8 @@ export interface ReadPlan {
 type Span = readonly { readonly election: ElectionName; readonly prefix: string }[];
 
 /**
- * A single call, with one range per election. If there are too many elections, one range covers them
- * all. It leaves out the jobs and histories, whose names begin with a dot, because etcd loads every
- * value in a range at each renewal.
+ * A single call, with one range per election. If there are too many elections, one range covers them all. It leaves out
+ * the job and history keys, whose names begin with a dot, because etcd loads every value in a range at each renewal.
  */
 export function fullPlan(clusterPath: string, elections: readonly ElectionName[]): ReadPlan {
   const ranges = isFew(elections)

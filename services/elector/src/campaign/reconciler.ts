@@ -31,8 +31,8 @@ export class Reconciler {
   #steps: readonly Step[] = [];
   #read: LeaderRead | undefined;
   /**
-   * The time from which the leader counts as silent. It is cached until the member holds another
-   * record, because the control loop asks for it often, in all elections.
+   * The time at which the leader's record becomes overdue. It is cached until the gossiped record changes, because the
+   * control loop reads it often, for all elections.
    */
   #silence: { readonly held: HeldRecord | undefined; readonly atMs: number } | undefined;
 
@@ -50,8 +50,8 @@ export class Reconciler {
   }
 
   /**
-   * Decides what to do after a read. Refusals and resignations take effect at once. A leadership
-   * waits for `begin`, and the other steps for `act`.
+   * Decides what to do after a read. Refusals and resignations take effect at once. A `lead` step is deferred until
+   * `begin()`, and the other steps until `act()`.
    */
   decide({ changed, lineage, revision, gossipBefore }: ElectionsRead): void {
     const { clock, lineageTracker } = this.#context;
@@ -94,13 +94,13 @@ export class Reconciler {
     this.#steps = [];
   }
 
-  /** Whether the read has granted a leadership that has not begun. */
+  /** Whether the last read showed that this elector has won the election, and it has not started leading yet. */
   get isAboutToLead(): boolean {
     const isWaiting = this.#campaign.ticket?.phase === 'waiting';
     return isWaiting && this.#steps.some((step) => step.do === 'lead') && !this.#hasSuccessor();
   }
 
-  /** Begins that leadership, and leaves its record to `announce`. */
+  /** Starts leading if this elector has won the election. `announce` publishes the leader record. */
   begin(): void {
     if (this.isAboutToLead) this.#campaign.begin();
   }
@@ -136,10 +136,7 @@ export class Reconciler {
     return planVouch(read, this.#silence.atMs, heardUntilMs);
   }
 
-  /**
-   * Ends the leadership at once if the member knows a successor, because etcd has then elected
-   * another candidate.
-   */
+  /** Ends the leadership at once if gossip reports a successor, because etcd has then elected another candidate. */
   endIfSuccessorLeads(): void {
     if (this.#hasSuccessor()) this.#campaign.ticket?.end('succeeded');
   }

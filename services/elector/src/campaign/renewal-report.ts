@@ -1,8 +1,8 @@
 /**
- * Tells the operator why a lease was lost, or nearly lost, and which lease would be safe.
+ * Tells the operator why a lease was lost, or nearly lost, and which TTL would be safe.
  *
- * Rule P15.4: If a lease is lost, or renewed after more than 60 % of it has passed, a warning names
- * the cause: the process was blocked, or etcd was slow or unreachable, or both.
+ * Rule P15.4: If a lease is lost, or renewed after more than 60 % of its TTL has passed, a warning names the cause: the
+ * process was blocked, or etcd was slow or unreachable, or both.
  */
 import { LogThrottle } from '@herald/member';
 import { oneLineMessage, isElectorError } from '../errors.ts';
@@ -11,15 +11,15 @@ import type { Cause } from '../term/cause.ts';
 import type { Lease } from '../term/lease.ts';
 import type { LoopContext } from './context.ts';
 
-/** All of these are shares of the lease. */
+/** Thresholds, as fractions of the lease TTL. */
 const shares = {
-  /** A renewal is late from this age of the last one. `herald run` stops its command at 0.7. */
+  /** A renewal is late if the last successful renewal is older than this. `herald run` stops its command at 0.7. */
   late: 0.6,
-  /** A lease is safe if the age that was seen is no more than this. */
+  /** The suggested TTL is chosen so that the observed gap between renewals is at most this fraction of it. */
   safe: 0.4,
   /** A pause of this process, or a wait for etcd, that takes this long is named as a cause. */
   notable: 0.1,
-  /** Pauses are the main cause if they add up to this. Shorter ones alone lose no lease (P15). */
+  /** Process stalls are the main cause if they add up to this. Shorter stalls alone cannot expire the lease (P15). */
   blocked: 0.4,
 };
 
@@ -35,7 +35,7 @@ export class RenewalReport {
   readonly #throttle: LogThrottle;
   /** The sleeps of the renewer since the last successful renewal was sent. */
   #sleeps: Sleep[] = [];
-  /** When each renewal after that one was sent. */
+  /** The send times of all renewals since the last successful renewal. */
   #sentAtMs: number[] = [];
   #error: unknown;
 
@@ -49,7 +49,7 @@ export class RenewalReport {
     return this.#ageMs > shares.late * this.#lease.ttlMs;
   }
 
-  /** For the history. The code names the main cause, and the detail continues its text. */
+  /** The cause to record in the leadership history. `code` is the main cause, and `detail` elaborates on it. */
   get cause(): Cause {
     const { blockedMs, isBlocked, isEtcd, unansweredMs } = this.#findings();
     const stall = `for ${blockedMs} ms or more`;
@@ -72,7 +72,7 @@ export class RenewalReport {
   /**
    * For the log: all causes, with the main one first.
    *
-   * @param isAnswered Whether the oldest open renewal has just succeeded.
+   * @param isAnswered Whether the oldest pending renewal has just succeeded.
    */
   describe(isAnswered = false): string {
     const { blockedMs, isBlocked, isEtcd, unansweredMs } = this.#findings();
@@ -97,7 +97,7 @@ export class RenewalReport {
     this.#sentAtMs.push(sentAtMs);
   }
 
-  /** A timeout is only a missing answer, and a blocked process causes timeouts, too. */
+  /** Records a renewal's error. Timeouts are ignored, because a blocked event loop causes them too. */
   failed(error: unknown): void {
     if (!isElectorError(error, 'ETCD_TIMEOUT')) this.#error = error;
   }
@@ -116,8 +116,8 @@ export class RenewalReport {
   }
 
   /**
-   * A blocked process cannot read an answer. So a missing answer counts against etcd only during sleeps that ended on
-   * time.
+   * Attributes the delay to this process, to etcd, or to both. A blocked process cannot read responses, so waiting time
+   * is attributed to etcd only during sleeps that ended on time.
    */
   #findings() {
     const nowMs = this.#lease.clock.nowMs();

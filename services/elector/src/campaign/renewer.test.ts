@@ -1,4 +1,4 @@
-/** The renewer alone. The test answers each renewal when and how it likes. The lease lasts 3 s. */
+/** Unit tests of `Renewer`, with a lease TTL of 3 s. Each test decides when and how each renewal is answered. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName } from '@herald/core';
@@ -24,13 +24,13 @@ interface Answer {
 /** A renewal that has been sent. */
 interface Sent {
   readonly atMs: number;
-  /** The read that this one may continue. */
+  /** The previous read, which this renewal may use as the base of an incremental read. */
   readonly last: OwnKeys | undefined;
   readonly answer: (answer?: Answer) => Promise<void>;
   readonly fail: (error: Error) => Promise<void>;
 }
 
-/** @param phases One for each election. */
+/** @param phases The ticket's phase in each election. */
 function start(...phases: readonly ('entering' | 'waiting' | 'leading' | 'none')[]) {
   const clock = new JumpingClock();
   const lease = new Lease({ leaseId, ttlMs: 3_000 }, 0, clock);
@@ -129,7 +129,7 @@ test('P6.1: an elector renews twice as often if it leads at least half of its el
   }
 });
 
-test('P15.1: a standby renews sooner while a renewal is unanswered, and soonest after a failure', async () => {
+test('P15.1: a standby shortens its renewal interval while a renewal is pending, and further after a failure', async () => {
   const { next, sent } = start('waiting');
   await next();
   await (await next()).fail(unreachable);
@@ -140,14 +140,14 @@ test('P15.1: a standby renews sooner while a renewal is unanswered, and soonest 
   );
 });
 
-test('each deadline goes to the observer, and every second renewal is published', async () => {
+test('every renewal notifies the lease observer, and every second renewal republishes the leader record', async () => {
   const { next, seen, sent } = start('leading');
   while (sent.length < 4) await (await next()).answer();
   assert.deepEqual(seen.untilMs, [2_700, 3_200, 3_700, 4_200, 4_700]);
   assert.deepEqual(seen.publishedAtMs, [1_000, 2_000]);
 });
 
-test('P1.4: after a failure all keys are read, until a renewal succeeds', async () => {
+test('P1.4: after a failed renewal, reads are not incremental until a renewal succeeds', async () => {
   const { next, renewer, seen, sent } = start('leading');
   const isFailing = [renewer.isFailing];
   for (const error of [undefined, unreachable, undefined, undefined]) {
@@ -163,7 +163,7 @@ test('P1.4: after a failure all keys are read, until a renewal succeeds', async 
   assert.deepEqual(seen.failures, ['ETCD_UNREACHABLE']);
 });
 
-test('P2.4: the failure of an overtaken renewal counts only if it shows a lost history', async () => {
+test('P2.4: once a newer renewal has succeeded, errors of older renewals are ignored, except HISTORY_LOST', async () => {
   const { next, seen } = start('leading');
   const [first, second, third] = [await next(), await next(), await next()];
   await third.answer();
@@ -172,7 +172,7 @@ test('P2.4: the failure of an overtaken renewal counts only if it shows a lost h
   assert.deepEqual(seen.failures, ['HISTORY_LOST']);
 });
 
-test('the success of an overtaken renewal does not hide a later failure', async () => {
+test('the late success of an old renewal does not clear the failure of a newer renewal', async () => {
   const { next, renewer } = start('leading');
   const [first, second, third] = [await next(), await next(), await next()];
   await second.answer();
@@ -181,7 +181,7 @@ test('the success of an overtaken renewal does not hide a later failure', async 
   assert.ok(renewer.isFailing);
 });
 
-test('P15.4: unanswered renewals are a failure once the lease runs low, and until it ends', async () => {
+test('P15.4: unanswered renewals are reported as ETCD_TIMEOUT when the lease is close to expiring', async () => {
   const { clock, lease, renewer, running, seen, sent } = start('leading');
   await clock.advance(1_999);
   assert.deepEqual(seen.failures, []);
@@ -195,7 +195,7 @@ test('P15.4: unanswered renewals are a failure once the lease runs low, and unti
   assert.deepEqual([seen.failures.length, seen.untilMs, sent.length], [count, [2_700], 5]);
 });
 
-test('P1.4: the newest read counts, which lacks a key that was just entered, whichever answer is last', async () => {
+test('P1.4: a ticket ends if the read with the highest revision lacks its key, even if responses arrive out of order', async () => {
   const { campaigns, next, renewer } = start('entering');
   const ticket = campaigns[0]!.ticket!;
   await (await next()).answer({ revision: 5n, hasKeys: false });
@@ -208,7 +208,7 @@ test('P1.4: the newest read counts, which lacks a key that was just entered, whi
   assert.equal(ticket.ending, 'key-lost');
 });
 
-test('P1.4: a read ends no ticket of another lease', async () => {
+test('P1.4: a renewal does not end a ticket that belongs to another lease', async () => {
   const { campaigns, clock, next } = start('none');
   const ticket = new Ticket(new Lease({ leaseId: 2n, ttlMs: 3_000 }, 0, clock), ignore);
   ticket.enter(0, { createRevision: epoch, modRevision: epoch });
@@ -217,7 +217,7 @@ test('P1.4: a read ends no ticket of another lease', async () => {
   assert.equal(ticket.phase, 'waiting');
 });
 
-test('P15.2: a new Raft term brings a renewal at once, and a late answer does not bring the old term back', async () => {
+test('P15.2: a new Raft term triggers an immediate renewal, and a late response does not restore the old term', async () => {
   const { next, seen, sent } = start('leading');
   await (await next()).answer({ raftTerm: '2' });
   const [first, second] = [await next(), await next()];
@@ -231,7 +231,7 @@ test('P15.2: a new Raft term brings a renewal at once, and a late answer does no
   assert.equal(seen.raftTerm, '3');
 });
 
-test('a wait for a renewal in progress ends with its answer, the next beat, or the lease', async () => {
+test('inProgress resolves when the renewal is answered, the next renewal is sent, or the lease ends', async () => {
   for (const [end, expectedMs] of [
     [({ sent }) => sent[0]!.answer(), 1_000],
     [() => undefined, 1_500],
@@ -249,7 +249,7 @@ test('a wait for a renewal in progress ends with its answer, the next beat, or t
   }
 });
 
-test('renewals go on while many records are published, and start no second round of publishing', async () => {
+test('renewals continue while records are being published, without starting a concurrent round of publishing', async () => {
   const { clock, next } = start('leading');
   await (await next()).answer();
   let finish = ignore;

@@ -1,15 +1,14 @@
 /**
- * Renews one lease until it ends. Each renewal sends a keep-alive together with a linearizable
- * read, because a keep-alive shows neither that etcd has a quorum nor that the keys still exist.
- * The renewal counts from the moment of sending, if its read passes the check of history (P2.4).
+ * Renews one lease until it ends. Each renewal sends a keep-alive together with a linearizable read, because a
+ * keep-alive shows neither that etcd has a quorum nor that the keys still exist. The new TTL counts from the time of
+ * sending, provided that the read shows no loss of etcd's history (P2.4).
  *
- * Rule P15.1: Renewals leave on a fixed beat, and wait neither for each other nor for other work,
- * because etcd never answers a call that it has forwarded to a dead Raft leader. A slow answer
- * counts until the deadline. They run on the program's thread, so a leader that hangs loses its
- * lease.
+ * Rule P15.1: Renewals are sent at a fixed interval, and wait neither for each other nor for other work, because etcd
+ * never answers a call that it has forwarded to a dead Raft leader. A slow response is accepted until the lease's
+ * deadline. Renewals run on the program's thread, so a leader that hangs loses its lease.
  *
- * Rule P13.8: An elector that takes over many elections renews its lease meanwhile, if it has some
- * processor time to spare. Otherwise it would lose them, and pass the same work on.
+ * Rule P13.8: An elector that takes over many elections renews its lease meanwhile, if it has some processor time to
+ * spare. Otherwise it would lose those elections, and its successor would face the same load.
  */
 import { ElectorError, isElectorError } from '../errors.ts';
 import { isEarlierTerm } from '../etcd/lease-calls.ts';
@@ -27,7 +26,7 @@ import { RenewalReport } from './renewal-report.ts';
 export interface RenewerParts {
   readonly campaigns: readonly Campaign[];
   readonly reader: Pick<ElectionReader, 'readOwnKeys'>;
-  /** Called about every third of the lease, after a renewal. */
+  /** Called after a successful renewal, about three times per lease TTL. */
   readonly onRenewed: (keys: OwnKeys) => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -62,7 +61,9 @@ export class Renewer {
     return this.#isFailing && this.#lease.isHeld();
   }
 
-  /** While a renewal is under way: resolves when it has been published, or at the next beat. */
+  /**
+   * Undefined unless a renewal is in progress. Resolves when its records are published, or the next renewal is sent.
+   */
   get inProgress(): Promise<void> | undefined {
     const isBusy = this.#latest.state === 'open' || this.#isPublishing;
     return isBusy && this.#lease.isHeld() ? this.#progress.next() : undefined;
@@ -92,8 +93,8 @@ export class Renewer {
   }
 
   /**
-   * P1.4: ends the tickets whose key the newest read lacks. The control loop calls this too,
-   * because it may learn of a key from a read that is older.
+   * P1.4: ends each ticket whose key is missing from the newest renewal's read. The control loop calls this too,
+   * because its own, older read may show a key that has since been deleted.
    */
   endLostTickets(): void {
     if (this.#keys === undefined) return;
@@ -104,7 +105,10 @@ export class Renewer {
     }
   }
 
-  /** P6.1: at rest, no more than two of the electors that share their elections use the fast beat. */
+  /**
+   * The time between renewals. P6.1: in steady state, only an elector that leads at least half of its elections uses
+   * the short interval. Among electors with the same elections, that is at most two.
+   */
   get #intervalMs(): number {
     const { campaigns } = this.#parts;
     const { ttlMs } = this.#lease;
@@ -130,7 +134,7 @@ export class Renewer {
         this.#read(limits),
       ]);
       own.state = 'done';
-      // P1.4: the keep-alive may have reached a deposed Raft leader, and the read its successor.
+      // P1.4: the keep-alive may have reached a deposed Raft leader, while the read reached the new leader.
       if (!isEarlierTerm(raftTerm, keys.raftTerm)) {
         this.#measure('ok', sentAtMs);
         if (this.#apply(sentAtMs, ttlMs, keys)) await this.#publishIfDue(keys);
@@ -138,7 +142,7 @@ export class Renewer {
     } catch (error) {
       own.state = 'failed';
       this.#measure('failed', sentAtMs);
-      // A renewal that a later one has overtaken is of no interest.
+      // Ignore the failure if a later renewal has already succeeded.
       const isNews = sentAtMs > lease.renewedAtMs && lease.isHeld();
       if (isNews) this.#report.failed(error);
       if (isNews || isElectorError(error, 'HISTORY_LOST')) this.#fail(error);
@@ -152,12 +156,15 @@ export class Renewer {
     const keys = await this.#parts.reader.readOwnKeys(this.#lease.id, last, limits);
     const hasElected = isEarlierTerm(this.#raftTerm, keys.raftTerm);
     if (!isEarlierTerm(keys.raftTerm, this.#raftTerm)) this.#raftTerm = keys.raftTerm;
-    // etcd serves again, and the keep-alives that are under way belong to its former term.
+    // etcd has a new Raft term. Renew immediately, because the keep-alives in flight belong to the previous term.
     if (hasElected && this.#lease.isHeld()) void this.#renew();
     return keys;
   }
 
-  /** One synchronous step, so no caller sees the new deadline together with a lost key. */
+  /**
+   * Ends lost tickets and extends the lease in one synchronous step, so a ticket without a key never gets the new
+   * deadline.
+   */
   #apply(sentAtMs: number, ttlMs: number, keys: RenewalRead): boolean {
     const lease = this.#lease;
     if (keys.revision >= (this.#keys?.revision ?? 0n)) this.#keys = keys;
@@ -172,7 +179,7 @@ export class Renewer {
 
   async #publishIfDue(keys: OwnKeys): Promise<void> {
     const { renewedAtMs, ttlMs } = this.#lease;
-    // Half a beat of tolerance, because timers are not exact.
+    // Allow half a renewal interval of slack, because timers are not exact.
     const pauseMs = pace.publishIntervalMs(ttlMs) - pace.renewIntervalMs(ttlMs) / 2;
     if (this.#isPublishing || renewedAtMs - this.#publishedAtMs < pauseMs) return;
     this.#publishedAtMs = renewedAtMs;

@@ -33,7 +33,7 @@ const reports = parseElectionName('reports');
 const names = (count: number) =>
   Array.from({ length: count }, (_, n) => parseElectionName(`${n % 2 === 0 ? 'a' : 'z'}${n}`));
 
-/** An elector in `reports` and other elections, whose user may use all keys but those of `reports`. */
+/** Starts an elector in `reports` and other elections. Its etcd user has no permission for the keys of `reports`. */
 async function join(prefix: string, moreCount: number) {
   const path = `${prefix}/${cluster}/`;
   const grant = (from: string, to: string) =>
@@ -60,7 +60,7 @@ async function join(prefix: string, moreCount: number) {
 }
 
 for (const count of [0, 120]) {
-  test(`P1.6: of ${count + 2} elections, only the one without permission waits until it is granted`, async () => {
+  test(`P1.6: a missing etcd permission blocks only the affected election out of ${count + 2}, until it is granted`, async () => {
     await using a = await join(`denied-${count}`, count);
     await eventually('the others are led', a.areOthersLed);
     assert.match(a.refused.trouble, /permission denied/);
@@ -72,7 +72,7 @@ for (const count of [0, 120]) {
   });
 }
 
-test('P1.4: a leader ends, and deletes its key, when its election can no longer be read', async (t) => {
+test('P1.4: a leader resigns and deletes its key when its election can no longer be read', async (t) => {
   await using a = await join('later', 0);
   await a.allow();
   await eventually('all are led', () => a.areOthersLed() && a.refused.isLeader());
@@ -99,7 +99,7 @@ test('P1.4: a leader ends, and deletes its key, when its election can no longer 
   assert.equal(a.candidacy.epoch, epoch);
 });
 
-test('a key that etcd refuses to create keeps no other key from being created', async (t) => {
+test('if etcd refuses to create the key of one election, the keys of the other elections are still created', async (t) => {
   // eslint-disable-next-line @typescript-eslint/unbound-method -- called with its `this`
   const original = Etcd.prototype.edit;
   t.mock.method(Etcd.prototype, 'edit', function (this: Etcd, ...words: Parameters<Etcd['edit']>) {
@@ -111,10 +111,10 @@ test('a key that etcd refuses to create keeps no other key from being created', 
   assert.equal(a.runtime.candidacies.get(parseElectionName('z1'))?.trouble, 'permission denied');
 });
 
-describe('the search for a plan', () => {
+describe('findPlan()', () => {
   const denied = new ElectorError('ETCD_REFUSED', 'permission denied');
 
-  test('a timeout sets no election aside', async () => {
+  test('rejects on a timeout instead of excluding an election', async () => {
     const late = new ElectorError('ETCD_TIMEOUT', 'no answer');
     const plan = findPlan('p', names(4), (ranges) =>
       ranges.length === 0 ? Promise.resolve() : Promise.reject(ranges.length > 1 ? denied : late),
@@ -122,7 +122,7 @@ describe('the search for a plan', () => {
     await assert.rejects(plan, late);
   });
 
-  test('the elections that remain are read in one call', async () => {
+  test('excludes a denied election, and reads all other elections in one call', async () => {
     const { calls, setAside } = await findPlan('p', names(100), (ranges) =>
       ranges.includes('p/z7/') ? Promise.reject(denied) : Promise.resolve(),
     );

@@ -1,7 +1,7 @@
 /**
- * Decides whether an elector yields to a *stranger*, which is a candidate in etcd with another CA
- * or cluster name (P1.13). If a stranger leads, no member learns of it. The two refuse each other,
- * so the refusal does not show which of them has the wrong keys.
+ * Decides whether an elector yields to a *stranger*, which is a candidate in etcd with another CA or cluster name
+ * (P1.13). If a stranger leads, no member learns of it. The elector and the stranger refuse each other's connections,
+ * so the refusal does not show which of them has the wrong credentials.
  *
  * | this elector           | the stranger                         | then                                      |
  * | ---------------------- | ------------------------------------ | ----------------------------------------- |

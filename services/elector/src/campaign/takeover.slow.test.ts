@@ -1,4 +1,6 @@
-/** A takeover on a real etcd, by a program that works when a leadership begins. */
+/**
+ * Tests a takeover against a real etcd, with an application that blocks the event loop at the start of each leadership.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -9,7 +11,7 @@ for (const [count, workMs] of [
   [500, 10],
   [101, 100],
 ] as const) {
-  test(`P15: a successor that works for ${workMs} ms in each of ${count} elections loses none`, async () => {
+  test(`P15: a successor keeps all ${count} leaderships although each blocks the event loop for ${workMs} ms at its start`, async () => {
     await using etcd = await startEtcd();
     const options = {
       elections: Array.from({ length: count }, (_, index) => `shard-${index}`),

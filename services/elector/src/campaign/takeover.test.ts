@@ -14,13 +14,13 @@ for (const [workMs, count] of [
   [10, 5],
   [100, 1],
 ] as const) {
-  test(`P15: a program that works for ${workMs} ms at each new leadership gets ${count} of them in a turn`, async (t) => {
+  test(`P15: if each new leadership blocks for ${workMs} ms, takeOver() starts at most ${count} per event loop iteration`, async (t) => {
     const clock = Object.create(processClock) as typeof processClock;
     let nowMs = 0;
     t.mock.method(clock, 'nowMs', () => nowMs);
     const workOfTurns = [0];
     const program = async (): Promise<void> => {
-      // As many steps as lie between a campaign and the body of a `for await` loop, and more.
+      // Wait for more microtasks than it takes a new leadership to reach the body of a `for await` loop.
       for (let step = 0; step < 50; step++) await Promise.resolve();
       nowMs += workMs;
       workOfTurns.push(workOfTurns.pop()! + workMs);
@@ -46,7 +46,7 @@ for (const [party, ownMs, programMs, isHeldToTheEnd] of [
   ['a throttled machine', 1, 4, true],
   ['a program that works at each leadership', 0.05, 4.95, false],
 ] as const) {
-  test(`P13.9: with ${party}, records ${isHeldToTheEnd ? 'wait' : 'do not wait'} for the last beginning`, async (t) => {
+  test(`P13.9: with ${party}, records ${isHeldToTheEnd ? 'wait' : 'do not wait'} until all leaderships have started`, async (t) => {
     const clock = Object.create(processClock) as typeof processClock;
     let [nowMs, announced, announcedAtLast] = [0, 0, 0];
     t.mock.method(clock, 'nowMs', () => nowMs);
@@ -61,8 +61,8 @@ for (const [party, ownMs, programMs, isHeldToTheEnd] of [
   });
 }
 
-test('P15: work that a program puts off with a timer does not pile up over turns', async () => {
-  // As after an answer of etcd: an immediate that is set now comes before any timer.
+test('P15: work that the application defers with setTimeout does not pile up during a takeover', async () => {
+  // Continue from an I/O callback, as after an etcd response, so that `setImmediate` fires before any timer.
   await stat('.');
   let [open, openMax] = [0, 0];
   const begin = (): void => {
@@ -73,11 +73,11 @@ test('P15: work that a program puts off with a timer does not pile up over turns
   };
   const each = { isAboutToLead: true, begin, announce: () => undefined };
   await takeOver(Array<typeof each>(200).fill(each), processClock);
-  // Those of one turn, and those of the last 2 ms before it, whose timers may not have been due.
+  // 16 leaderships from one event loop iteration, plus 8 from the 2 ms before, whose timers may not have been due.
   assert.ok(openMax <= 16 + 8, `${openMax} at once`);
 });
 
-test("P13.9: a takeover goes on although the program's test has faked the timers", async (t) => {
+test('P13.9: a takeover completes while setTimeout is mocked', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   let announced = 0;
   const each = { isAboutToLead: true, begin: () => undefined, announce: () => (announced += 1) };
@@ -95,7 +95,7 @@ const electorIn = (count: number, etcd: string) =>
     ttlSeconds: 60,
   });
 
-test("P13.9: in a large takeover, the elector's member names it as soon as it leads", async () => {
+test("P13.9: in a takeover of many elections, the new leader's gossip member reports each leadership as soon as it starts", async () => {
   await using etcd = await startEtcd();
   await using former = await electorIn(110, etcd.endpoint);
   await eventually('all leaderships', () => former.elections.every((each) => each.isLeader()));
@@ -112,7 +112,7 @@ test("P13.9: in a large takeover, the elector's member names it as soon as it le
   assert.deepEqual(new Set(await Promise.all(namesItself)), new Set([true]));
 });
 
-test('P13.9: the records of a hundred leaderships share their batches', async (t) => {
+test('P13.9: the leader records of 100 elections are published in batches', async (t) => {
   await using etcd = await startEtcd();
   const close = t.mock.method(Batches.prototype, 'close');
   await using elector = await electorIn(100, etcd.endpoint);

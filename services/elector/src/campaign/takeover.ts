@@ -1,31 +1,35 @@
 /**
- * Begins the leaderships that one read has granted, at a pace that leaves time to renew the lease.
+ * Starts leading the elections that this elector has just won, slowly enough to leave time to renew the lease.
  *
- * Rule P13.9: An elector that takes over many elections begins their leaderships first, and publishes
- * their records afterwards. A record costs several times as much as a beginning, and keeps all other
- * members busy, which may share the successor's cores. A record that somebody asks the successor for
- * is published at once, so that its member agrees with `isLeader()`.
+ * Rule P13.9: An elector that takes over many elections begins their leaderships first, and publishes their records
+ * afterwards. Publishing a record costs several times as much as starting a leadership, and keeps all other members
+ * busy, which may share the successor's cores. If the new leader is queried for a record, it publishes that record at
+ * once, so that its gossip member agrees with `isLeader()`.
  */
 import type { Gossip } from '../gossip.ts';
 import type { Clock } from '../time/clock.ts';
 import type { Reconciler } from './reconciler.ts';
 
 /**
- * Up to this many leaderships have their record before the program sees them. Holding it back would
- * gain only milliseconds.
+ * With at most this many new leaderships, each record is published before the application sees the leadership.
+ * Deferring the records would save only milliseconds.
  */
 const fewElections = 100;
 /**
- * If the program's work makes the beginnings slow, the order gains little, so records are held back for a
- * limited time. A slow or throttled machine looks the same, but there Herald's own part is slow too,
- * and records that left early would starve the beginnings. So the limit grows with that part.
+ * Limits how long records are deferred: `msEach` per election, plus `timesOwnWork` times the time spent in `begin`. If
+ * application code makes the leaderships start slowly, deferring gains little, hence the limit. On a slow or throttled
+ * machine `begin` is slow too, which raises the limit, because publishing early would take CPU time from the remaining
+ * starts.
  */
 const leadAhead = { msEach: 1, timesOwnWork: 20 } as const;
-/** Meanwhile one record leaves this often, so that no other elector vouches (`recordPauseMs`). */
+/**
+ * While records are deferred, one is still published at this interval, so that no other elector publishes on this
+ * elector's behalf (`recordPauseMs`).
+ */
 const progressMs = 150;
 /**
- * P15: how much may begin in one turn of the event loop. The time includes the program's work for these
- * leaderships, and the count bounds the work that it puts off to the next turn.
+ * P15: limits on starting leaderships in one event loop iteration. `msMax` includes the time spent in application code,
+ * and `leadershipsMax` bounds the work that the application defers to the next iteration.
  */
 const turn = { msMax: 50, leadershipsMax: 16 } as const;
 
@@ -60,15 +64,15 @@ export async function takeOver(
       holdUntilMs += clock.nowMs() - nowMs;
     }
     if (won.length + unpublished.length === 0) return;
-    // Twice, so that work which the program has put off with a timer runs before more begins. A timer
-    // of our own would never fire in a test that fakes them.
+    // Yield twice, so that the application's timers run before more leaderships start. `setTimeout` cannot be used
+    // here, because it would never fire in an application test that mocks timers.
     await clock.sleep(0);
     await clock.sleep(0);
   }
   await publish(Infinity);
 }
 
-/** Begins the leaderships of one turn, and removes them from `waiting`. */
+/** Starts as many leaderships as fit into one event loop iteration, and removes them from `waiting`. */
 async function fillTurn(waiting: Due[], begin: (each: Due) => void, clock: Clock): Promise<void> {
   const untilMs = clock.nowMs() + turn.msMax;
   for (const each of waiting.slice(0, turn.leadershipsMax)) {

@@ -1,8 +1,8 @@
 /**
  * Detects a twin: a second elector with the same id or address. It is only reported to operators.
  *
- * A key that this elector left behind when it was killed looks the same, but expires with its lease. So a key counts only if
- * reads have shown it for longer than that, while etcd worked: an etcd that is down expires no lease.
+ * A key that this elector left behind when it was killed looks the same, but expires with its lease. So a key counts as
+ * a twin only if it outlives its TTL while etcd is available, because leases do not expire while etcd is down.
  */
 import type { Leader } from '@herald/core';
 import { pace } from '../config.ts';
@@ -12,7 +12,7 @@ import type { CandidateKey } from './election-cache.ts';
 export class TwinDetector {
   /** Another candidate's key that has this elector's id or address. */
   #suspect: CandidateKey | undefined;
-  /** The first read that showed the suspect since etcd last failed. */
+  /** The send time of the first read that showed `#suspect`. It is reset when a read or renewal fails. */
   #sinceMs: number | undefined;
   #isProven = false;
 
@@ -34,7 +34,7 @@ export class TwinDetector {
   }
 
   /**
-   * A read that was sent at this time has shown the candidates of the last `update`.
+   * Records that a read sent at `sentAtMs` still showed the candidates that were last passed to `update`.
    *
    * @param grantedTtlMs etcd may have granted both electors a longer TTL than they asked for.
    */
@@ -45,7 +45,10 @@ export class TwinDetector {
     this.#isProven ||= sentAtMs - this.#sinceMs > pace.formerLifeMs(ttlMs);
   }
 
-  /** A read or a renewal has failed. A broken watch does not count, because a proxy may cut it while etcd works. */
+  /**
+   * Restarts the observation after a failed read or renewal. Not called for a broken watch, because a proxy may close
+   * the stream while etcd is healthy.
+   */
   interrupt(): void {
     this.#sinceMs = undefined;
   }

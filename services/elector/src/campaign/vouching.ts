@@ -1,7 +1,7 @@
 /**
- * If a leader's own record does not arrive in time, another elector vouches for it: it asks etcd
- * about the leader's lease, and publishes the record itself. This is the part that all elections
- * share. `reconciler.ts` has the part of each election.
+ * If a leader's own record does not arrive in time, another elector vouches for it: it asks etcd about the leader's
+ * lease, and publishes the record itself. This file has the state that all elections share, and `reconciler.ts` has the
+ * per-election logic.
  */
 import type { HeldRecord, NodeId } from '@herald/core';
 import { pace } from '../config.ts';
@@ -32,7 +32,10 @@ export class Vouching {
     this.#recordPauseMs = pace.recordPauseMs(electionCount);
   }
 
-  /** A leader's own record in one election suggests that those of its other elections will follow. */
+  /**
+   * Postpones vouching for a leader that has published this record itself, because its records for other elections
+   * probably follow.
+   */
   hear({ sealed: { record } }: HeldRecord): void {
     if (record.kind === 'leader' && record.leader.id === record.issuer)
       this.#heardUntilMs.set(record.issuer, this.#clock.nowMs() + this.#recordPauseMs);
@@ -48,7 +51,10 @@ export class Vouching {
       if (untilMs < nowMs) this.#heardUntilMs.delete(id);
   }
 
-  /** Asks etcd once for each lease. Each has its own promise, so that one failure hides no other. */
+  /**
+   * Fetches the remaining TTL once per lease, and vouches for its leaders. Returns one promise per lease, so that every
+   * failure is reported.
+   */
   vouchFor(silent: readonly SilentLeader[]): readonly Promise<void>[] {
     const byLease = new Map<bigint, SilentLeader[]>();
     for (const each of silent) {
@@ -58,7 +64,7 @@ export class Vouching {
     }
     return Array.from(byLease, async ([leaseId, ofLease]) => {
       const timeToLive = await this.#reader.timeToLiveOf(leaseId);
-      // P15: signing a thousand records in one turn can cost a slow standby its own lease.
+      // P15: signing a thousand records without yielding to the event loop could let a slow standby's own lease expire.
       await this.#clock.inSlices(ofLease, ({ leader, reconciler }) => {
         reconciler.vouch(leader, timeToLive);
       });

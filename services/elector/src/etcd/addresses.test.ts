@@ -1,4 +1,4 @@
-/** Which IP addresses a session dials for etcd's host names. The name server and the members are stand-ins. */
+/** Tests which IP addresses a session dials for etcd's host names. DNS and the etcd members are mocked. */
 import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -13,7 +13,10 @@ import { EtcdSession } from './session.ts';
 const [a, b, c] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const refused = new Error('14 UNAVAILABLE: connect ECONNREFUSED 10.0.0.0:1');
 
-/** An address reaches cluster 1, unless `members` has another cluster id or a fault for it. */
+/**
+ * Creates a session with mocked DNS. Each address answers with cluster id 1, unless `members` sets another id or a
+ * fault.
+ */
 function start(t: TestContext, given: Record<string, readonly string[]>, isAccepted = true) {
   const names = new Map<string, readonly string[] | 'ENOTFOUND' | 'EAI_AGAIN'>(
     Object.entries(given),
@@ -57,7 +60,7 @@ function start(t: TestContext, given: Record<string, readonly string[]>, isAccep
   });
   t.after(async () => {
     session[Symbol.dispose]();
-    // The next test would share a look-up that is still in progress.
+    // Let pending DNS lookups finish, or the next test would reuse them.
     await nextTurn();
     for (const host of names.keys()) forgetAddresses(host);
   });
@@ -73,7 +76,7 @@ function start(t: TestContext, given: Record<string, readonly string[]>, isAccep
   return { session, names, members, dials, lookUps: lookUps.mock, read, reconnect };
 }
 
-test('P15.7: if the member behind a name is cut off, the same call reaches the two others', async (t) => {
+test("P15.7: if the connected etcd member has no leader, the call is retried at the host name's two other addresses", async (t) => {
   const f = start(t, { 'all.test': [a, b, c] });
   assert.equal(await f.read(), a);
   assert.deepEqual(f.dials, [[a, b, c]]);
@@ -85,7 +88,7 @@ test('P15.7: if the member behind a name is cut off, the same call reaches the t
   ]);
 });
 
-test('P15.7: the spares avoid the member that was reached, which need not be the first that was dialled', async (t) => {
+test('P15.7: spare connections avoid the address that actually answered, even if another address was dialled first', async (t) => {
   const f = start(t, { 'all.test': [a, b, c] });
   f.members.set(a, 'refuses');
   assert.equal(await f.read(), b);
@@ -99,7 +102,7 @@ for (const [kind, addresses] of [
   ['a balancer', [a]],
   ['a dual-stack member', ['fd00::1', a]],
 ] as const) {
-  test(`P15.7: ${kind} gets two connections, both with the system's order`, async (t) => {
+  test(`P15.7: ${kind} gets two connections, which both try the addresses in the resolver's order`, async (t) => {
     const f = start(t, { 'one.test': addresses });
     await f.read();
     f.members.set(addresses[0], 'cut off');
@@ -108,7 +111,7 @@ for (const [kind, addresses] of [
   });
 }
 
-test('P15.7: dual-stack members take turns in each family, and the preferred family stays first', async (t) => {
+test('P15.7: a reconnect rotates the addresses within each IP family, and keeps the preferred family first', async (t) => {
   const f = start(t, { 'all.test': ['fd00::1', 'fd00::2', a, b] });
   await f.read();
   f.reconnect();
@@ -116,7 +119,7 @@ test('P15.7: dual-stack members take turns in each family, and the preferred fam
   assert.deepEqual(f.dials[1], ['fd00::2', 'fd00::1', b, a]);
 });
 
-test('P15.8: an accepted etcd keeps its address after "no such name", and a failure names the look-up', async (t) => {
+test('P15.8: once the cluster id is known, a session dials the cached address after ENOTFOUND, and errors mention the failed lookup', async (t) => {
   const f = start(t, { 'one.test': [a] });
   await f.read();
   f.names.set('one.test', 'ENOTFOUND');
@@ -136,7 +139,7 @@ test('P15.8: an accepted etcd keeps its address after "no such name", and a fail
   );
 });
 
-test('P15.8: an etcd that was not accepted loses its address with its name', async (t) => {
+test('P15.8: before the cluster id is known, a session does not dial the cached address after ENOTFOUND', async (t) => {
   const f = start(t, { 'one.test': [a] }, false);
   await f.read();
   f.names.set('one.test', 'ENOTFOUND');
@@ -144,7 +147,7 @@ test('P15.8: an etcd that was not accepted loses its address with its name', asy
   await assert.rejects(f.read(), /host one.test is unknown/);
 });
 
-test("P15.8: another etcd at a spare's last address is not taken for a replaced etcd", async (t) => {
+test("P15.8: a spare endpoint's cached address is dropped if a different etcd cluster answers there", async (t) => {
   const f = start(t, { 'a.test': [a], 'b.test': [b], 'c.test': [c] });
   await f.read();
   await f.session.addresses.lookUpSpares();
@@ -158,7 +161,7 @@ test("P15.8: another etcd at a spare's last address is not taken for a replaced 
   });
 });
 
-test('P15.8: another etcd at an address that the name server confirms is shown to the reader', async (t) => {
+test('P15.8: a response from a different etcd cluster is returned to the caller if DNS confirms the address', async (t) => {
   const f = start(t, { 'a.test': [a], 'b.test': [b], 'c.test': [c] });
   await f.read();
   await f.session.addresses.lookUpSpares();
@@ -171,7 +174,7 @@ for (const [failure, isShown] of [
   ['EAI_AGAIN', true],
   ['ENOTFOUND', false],
 ] as const) {
-  test(`P15.8: after ${failure}, another etcd at the address in use is ${isShown ? 'shown' : 'passed over'}`, async (t) => {
+  test(`P15.8: after DNS fails with ${failure}, a different etcd cluster's response from the current address is ${isShown ? 'returned' : 'rejected'}`, async (t) => {
     const f = start(t, { 'one.test': [a] });
     await f.read();
     f.names.set('one.test', failure);
@@ -182,7 +185,7 @@ for (const [failure, isShown] of [
   });
 }
 
-test("P15.8: another etcd at a name's further address is passed over, and a restored one is still found", async (t) => {
+test("P15.8: while DNS fails, a different etcd cluster's response is returned only from the host name's first address", async (t) => {
   const f = start(t, { 'all.test': [a, b, c] });
   await f.read();
   f.names.set('all.test', 'EAI_AGAIN');
@@ -199,7 +202,7 @@ test("P15.8: another etcd at a name's further address is passed over, and a rest
   assert.equal(answers.at(-1), a);
 });
 
-test('the spares are looked up one at a time, past an unknown name, until the session ends', async (t) => {
+test('lookUpSpares() resolves host names one at a time, continues after ENOTFOUND, and stops when the session closes', async (t) => {
   const f = start(t, { 'a.test': [a], 'dead.test': [], 'b.test': [b], 'c.test': [c] });
   f.names.set('dead.test', 'ENOTFOUND');
   await f.read();

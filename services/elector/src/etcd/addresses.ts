@@ -1,13 +1,14 @@
 /**
  * The IP addresses behind etcd's host names, for one session.
  *
- * Rule P15.7: A name with several addresses in one IP family counts as several members, as a headless Service does.
- * The system sorts them alike at each look-up, so each new connection begins with the one that was used least recently.
- * It falls back on the others, because they may also be further addresses of one machine.
+ * Rule P15.7: A name with several addresses in one IP family counts as several members, as a headless Service does. The
+ * resolver sorts the addresses the same way in every lookup, so each new connection starts with the least recently used
+ * address. It falls back on the other addresses, because they may all belong to one machine.
  *
- * Rule P15.8: Once an etcd is accepted, its last addresses are dialled if the name server is late or fails in any way.
+ * Rule P15.8: Once an etcd is accepted, its cached addresses are dialled if the DNS lookup is slow or fails in any way.
  * If a source follows `dns` in nsswitch.conf, as RHEL's `myhostname` does, glibc reports a failed server as "no such
- * name". Such an address may have passed to another etcd, so its answers count only if they name the accepted cluster.
+ * name". A cached address may have been reassigned to another etcd, so its responses count only if they carry the
+ * accepted cluster id.
  */
 import { isIP } from 'node:net';
 import { assert, bareHost, hostOf, messageOf } from '@herald/core';
@@ -26,12 +27,12 @@ import type { Dialling } from './channel.ts';
 /** etcd recommends at most seven members, and one more exists while one of them is replaced. */
 const membersPerNameMax = 8;
 
-/** What a session knows of one host name. */
+/** A session's DNS state for one host name. */
 interface Name {
   readonly host: string;
-  /** The last answer of the name server; empty before the first. */
+  /** The addresses from the last successful DNS lookup; empty before the first. */
   kept: Addresses;
-  /** Whether `kept` was found for a dial, and the name has not been reported missing since. */
+  /** Whether a lookup made for a connection attempt has succeeded, and no lookup has failed with ENOTFOUND since. */
   isDialled: boolean;
   /** The addresses that connections have used, the most recent last. */
   used: Addresses;
@@ -40,7 +41,7 @@ interface Name {
 }
 
 export class EtcdAddresses {
-  /** By endpoint. */
+  /** The DNS state of each endpoint's host name, keyed by endpoint URL. */
   readonly #names = new Map<string, Name>();
   readonly #isAccepted: () => boolean;
   #isClosed = false;
@@ -60,19 +61,19 @@ export class EtcdAddresses {
     }
   }
 
-  /** How many members of etcd the endpoint stands for, as far as is known. */
+  /** The number of etcd members behind the endpoint, estimated from its cached addresses. */
   countMembers(endpoint: string): number {
     return Math.min(countMachines(this.#names.get(endpoint)?.kept ?? []), membersPerNameMax) || 1;
   }
 
-  /** The choice of addresses for a new connection. */
+  /** Creates the object that chooses the IP addresses for a new connection. */
   dial(endpoint: string): Dial {
     const name = this.#names.get(endpoint);
     assert(name !== undefined, 'a session dials only its own endpoints');
     return new Dial(name, this.#isAccepted);
   }
 
-  /** The last addresses of each endpoint that has a host name, with `first` in front. */
+  /** The cached IP addresses of each endpoint that has a host name, with `first` in front. */
   byEndpoint(first: string | undefined): Readonly<Record<string, Addresses>> {
     const known = [...this.#names].filter(([, { kept }]) => kept.length > 0);
     const order = first === undefined ? [] : [first];
@@ -96,13 +97,13 @@ export class EtcdAddresses {
   }
 }
 
-/** The addresses of one connection. Each of its gRPC channels asks for them, and all get the same order. */
+/** Chooses the IP addresses of one connection. All gRPC channels of the connection get them in the same order. */
 export class Dial implements Dialling {
   readonly #name: Name;
   readonly #isAccepted: () => boolean;
   #order: Addresses | undefined;
   #peer: string | undefined;
-  /** Whether the name server has answered since this connection was opened. */
+  /** Whether a DNS lookup has succeeded since this connection was opened. */
   #isFresh = false;
 
   constructor(name: Name, isAccepted: () => boolean) {
@@ -127,16 +128,17 @@ export class Dial implements Dialling {
     this.#use([address]);
   }
 
-  /** The address at which the last call ended. */
+  /** The remote IP address of the last completed call. */
   get peer(): string | undefined {
     return this.#peer;
   }
 
   /**
-   * Forgets the address in use, unless the name server has confirmed it. Call this if another etcd has answered.
-   * A name's first address is not doubted, or a restored etcd would never be found behind a slow name server.
+   * Removes the connected address from the cache, unless a fresh DNS lookup has confirmed it. Call this if a different
+   * etcd cluster has answered. A host name's first address is kept, because otherwise a restored etcd would never be
+   * reached while DNS is slow.
    *
-   * @returns the address that was forgotten
+   * @returns the address that was removed
    */
   forgetIfUnconfirmed(): string | undefined {
     const [name, peer = ''] = [this.#name, this.#peer];
@@ -148,12 +150,12 @@ export class Dial implements Dialling {
     return peer;
   }
 
-  /** Why nothing can be dialled yet, if the name server is the cause. */
+  /** Describes the DNS problem, if that is why this connection has no address yet. */
   whyNoAddress(): string | undefined {
     return this.#order === undefined ? whyNoAddress(this.#name.host) : undefined;
   }
 
-  /** Describes the failed look-up, if the last addresses were dialled instead. */
+  /** Describes the failed DNS lookup, if cached addresses were dialled instead. */
   failedLookUp(): string | undefined {
     const { failure, host } = this.#name;
     if (failure === undefined || this.#order === undefined) return undefined;
@@ -163,7 +165,7 @@ export class Dial implements Dialling {
   #arrange(addresses: Addresses): Addresses {
     if (this.#order === undefined) {
       const { used } = this.#name;
-      // The system's preference among the IP families stays.
+      // Sort only within each IP family, to keep the resolver's preference for IPv4 or IPv6.
       const families = [...new Set(addresses.map((address) => isIP(address)))].map((family) =>
         addresses
           .filter((address) => isIP(address) === family)
@@ -182,7 +184,7 @@ export class Dial implements Dialling {
   }
 }
 
-/** Asks the name server, and records its answer or its failure. */
+/** Resolves the host name, and stores the addresses or the error code in `name`. */
 async function refresh(name: Name, isForDial: boolean): Promise<void> {
   try {
     name.kept = await lookUpAfresh(name.host);

@@ -70,10 +70,10 @@ export interface EtcdChannel {
   close(): void;
 }
 
-/** Chooses the IP addresses of an endpoint that has a host name, and learns which one was taken. */
+/** Chooses the IP addresses to dial for an endpoint's host name, and is notified of the address that was used. */
 export interface Dialling {
   readonly find: FindAddresses;
-  /** Called when a call has ended at this address. */
+  /** Called with the remote IP address of each completed call. */
   reached(address: string): void;
 }
 

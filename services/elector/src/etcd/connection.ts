@@ -1,6 +1,6 @@
 /**
- * One connection to etcd, and what it caches about the other end: the token that it has
- * refused, whether it is a proxy, and its raft log.
+ * One connection to etcd. It caches which auth token the server has rejected, whether the server is a proxy, and the
+ * state of the server's Raft log.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { IStatusResponse, IWatchCreateRequest, IWatchResponse } from 'etcd3';
@@ -53,8 +53,8 @@ export interface ConnectionOptions {
 }
 
 /**
- * How long a new connection may take for its first answer. Otherwise calls whose timeout is shorter
- * than a dial would abort every dial. A higher limit would delay the recovery from a black hole.
+ * The grace period for a new connection's first response. Without it, calls with a timeout shorter than the connect
+ * time would abort every connection attempt. A longer period would delay recovery from an endpoint that drops packets.
  */
 const openingMsMax = 4_000;
 
@@ -83,7 +83,7 @@ export class EtcdConnection {
     this.#channel = openChannel(endpoint, tls, signIn && (() => this.token), dial);
   }
 
-  /** @param untilMs The call's deadline, on the clock. */
+  /** @param untilMs The call's deadline, as a value of `clock.nowMs()`. */
   call<Of extends Method>(
     method: Of,
     request: RequestOf<Of>,
@@ -100,7 +100,7 @@ export class EtcdConnection {
     return this.#answeredAtMs > sinceMs;
   }
 
-  /** Whether no call was answered since then, although the connection has had the time to open. */
+  /** Whether no call has been answered since `sinceMs`. False during a new connection's grace period. */
   isSilentSince(sinceMs: number): boolean {
     const isOpening =
       this.#answeredAtMs === -Infinity && this.#clock.nowMs() - this.#openedAtMs < openingMsMax;
@@ -142,9 +142,9 @@ export class EtcdConnection {
   }
 
   /**
-   * Stops using `token` on this connection if the error of a call shows that it is of no use here.
+   * Stops using `token` on this connection if the error of a call shows that it is invalid at this etcd member.
    *
-   * @returns whether etcd did nothing, so the call may be repeated with a new token
+   * @returns whether etcd did not execute the call, so the call may be repeated with a new token
    */
   dropIfInvalid(token: Token | undefined, error: unknown): boolean {
     if (token === undefined || this.#signIn?.isSpent(token, error) !== true) return false;

@@ -1,11 +1,11 @@
 /**
- * The connections of one session. At rest there is one, the *present* connection. *Spares* to the
+ * The connections of one session. In steady state there is only the *current* connection. *Spare* connections to the
  * next endpoints exist only while calls are late, or the token is kept alive (`sign-in.ts`).
  *
- * Rule P15.3: In trouble, an elector sends each call up to three times, over up to three connections
- * to an etcd of three members, and a standby renews twice as often. A call is late only if it takes
- * longer than the last one, and pauses of the process hardly count. So if etcd stays slow, the
- * elector returns to one connection, and sends at most twice as much as at rest.
+ * Rule P15.3: While etcd is slow or failing, an elector sends each call up to three times, over up to three connections
+ * to an etcd of three members, and a standby renews twice as often. A call is late only if it takes longer than the
+ * previous call, and pauses of the process hardly count. So if etcd stays slow, the elector returns to one connection,
+ * and sends at most twice as much as in steady state.
  */
 import { assert } from '@herald/core';
 import { ElectorError } from '../errors.ts';
@@ -13,9 +13,12 @@ import type { Clock } from '../time/clock.ts';
 import type { EtcdAddresses } from './addresses.ts';
 import type { EtcdConnection } from './connection.ts';
 
-/** An etcd of five members works with two of them down, so one of three endpoints answers. */
+/** A five-member etcd cluster tolerates two failed members, so any three endpoints include a working one. */
 const endpointsPerCallMax = 3;
-/** Spares outlast an election in etcd, so that it costs one handshake for each of them. */
+/**
+ * How long an idle spare connection stays open. This outlasts a Raft election, so each spare connects only once during
+ * it.
+ */
 const spareMs = 3_000;
 
 export class Connections implements Disposable {
@@ -23,7 +26,9 @@ export class Connections implements Disposable {
   readonly #addresses: Pick<EtcdAddresses, 'countMembers'>;
   readonly #clock: Clock;
   readonly #dial: (endpoint: string) => EtcdConnection;
-  /** Indexed like the endpoints, repeated as often as one of them has members. */
+  /**
+   * Slot `i` connects to `endpoints[i % endpoints.length]`. An endpoint with several etcd members has several slots.
+   */
   readonly #open: (EtcdConnection | undefined)[] = [];
   #index: number;
   #isClosed = false;
@@ -49,18 +54,18 @@ export class Connections implements Disposable {
     return this.#at(this.#index);
   }
 
-  /** The present connection and its spares. Each is opened when its function is called. */
+  /** One getter for the current connection, then one for each spare. A getter opens its connection on demand. */
   inTurn(): readonly (() => EtcdConnection)[] {
     const indexes = this.#indexes().slice(0, endpointsPerCallMax);
     return indexes.map((index) => () => this.#at(index));
   }
 
-  /** A connection to each member. All but the present one are spares. */
+  /** A connection to each etcd member. All except the current connection are spares. */
   all(): readonly EtcdConnection[] {
     return this.#indexes().map((index) => this.#at(index));
   }
 
-  /** False if all connections go to one address, and so cannot choose their member. */
+  /** False if there is only one address, so that a connection cannot target a particular etcd member. */
   get hasSeveralMembers(): boolean {
     return this.#members().length > 1;
   }
@@ -73,7 +78,7 @@ export class Connections implements Disposable {
     return this.#open[this.#index] === connection;
   }
 
-  /** Moves to `winner`, unless the present connection has answered since `sinceMs`. */
+  /** Makes `winner` the current connection, unless the current connection has had a response since `sinceMs`. */
   prefer(winner: EtcdConnection, sinceMs: number): void {
     const present = this.#open[this.#index];
     if (!this.isOpen(winner) || present === winner || present?.hasAnsweredSince(sinceMs)) return;
@@ -81,7 +86,7 @@ export class Connections implements Disposable {
     this.#index = this.#open.indexOf(winner);
   }
 
-  /** Closes a connection. If it is the present one, the next endpoint takes its place. */
+  /** Closes a connection. If it is the current connection, the next endpoint takes its place. */
   drop(connection = this.#open[this.#index]): void {
     if (connection === undefined || !this.isOpen(connection)) return;
     const index = this.#open.indexOf(connection);
@@ -97,7 +102,7 @@ export class Connections implements Disposable {
     for (const index of this.#open.keys()) this.#close(index);
   }
 
-  /** The index of each member that the endpoints stand for. */
+  /** The slot in `#open` of each etcd member behind the endpoints. */
   #members(): readonly number[] {
     const { length } = this.#endpoints;
     const indexesOf = (endpoint: string, first: number): number[] =>
@@ -105,10 +110,10 @@ export class Connections implements Disposable {
     return this.#endpoints.flatMap(indexesOf).sort((one, other) => one - other);
   }
 
-  /** The index of the present connection, and then those of the spares in their turn. */
+  /** The slot of the current connection, followed by the slots of the spares in round-robin order. */
   #indexes(): readonly number[] {
     const [members, present] = [this.#members(), this.#index];
-    // A single address may be a balancer, where a second connection reaches another member.
+    // A single address may be a load balancer, where a second connection reaches another member.
     const all = members.length > 1 ? members : [0, 1];
     return [present, ...all.filter((n) => n > present), ...all.filter((n) => n < present)];
   }
@@ -119,7 +124,8 @@ export class Connections implements Disposable {
     assert(endpoint !== undefined, 'the endpoint index is within the list');
     const connection = (this.#open[index] ??= this.#dial(endpoint));
     if (index === this.#index) return connection;
-    // P2.4: gRPC redials an idle connection unnoticed, so a restored etcd may be behind it by now.
+    // P2.4: discard the cached Raft log, because gRPC silently reconnects an idle connection, possibly to a restored
+    // etcd.
     connection.askRaftLogAgain();
     this.#cancelTrim();
     this.#cancelTrim = this.#clock.after(spareMs, () => {

@@ -9,7 +9,9 @@ const ended = '14 UNAVAILABLE: No connection established. Last error: Failed to 
 const header = { cluster_id: '1', member_id: '1', revision: '1', raft_term: '1' };
 const read = { header, succeeded: true, responses: [{ response_range: { header, kvs: [] } }] };
 
-/** @param failure The error with which an endpoint answers a certificate, if any. */
+/**
+ * @param failure Returns the error text with which an endpoint rejects a client certificate; undefined to accept it.
+ */
 function trialWith(failure: (cert: string, endpoint: string) => string | undefined) {
   const state = { cert: 'old', aheadMs: 0, dialled: [] as string[], failure };
   const clock = Object.create(processClock) as Clock;
@@ -38,7 +40,7 @@ function trialWith(failure: (cert: string, endpoint: string) => string | undefin
   return { isRefusedAfter, state };
 }
 
-test('P10.10: accepted credentials cost one connection, and unchanged ones none', async () => {
+test('P10.10: valid new credentials are tested with one connection, and unchanged credentials are not tested', async () => {
   const { isRefusedAfter, state } = trialWith(() => undefined);
   assert.equal(await isRefusedAfter(60_000), false);
   state.cert = 'new';
@@ -47,7 +49,7 @@ test('P10.10: accepted credentials cost one connection, and unchanged ones none'
 });
 
 for (const refusal of ['7 PERMISSION_DENIED: etcdserver: permission denied', ended]) {
-  test(`P10.10: "${refusal}" for only the new credentials is reported until etcd accepts them`, async () => {
+  test(`P10.10: new credentials that fail with "${refusal}" are reported as refused until etcd accepts them`, async () => {
     const { isRefusedAfter, state } = trialWith((cert, endpoint) =>
       endpoint.endsWith(':1') ? ended : cert === 'new' ? refusal : undefined,
     );
@@ -60,7 +62,7 @@ for (const refusal of ['7 PERMISSION_DENIED: etcdserver: permission denied', end
   });
 }
 
-test("P10.10: a member's wrong certificate is not blamed on the new credentials", async () => {
+test('P10.10: an untrusted server certificate on one etcd member is not reported as refused credentials', async () => {
   const untrusted = `${ended}: unable to verify the first certificate`;
   const { isRefusedAfter, state } = trialWith((_, endpoint) =>
     endpoint.endsWith(':1') ? untrusted : undefined,
@@ -69,7 +71,7 @@ test("P10.10: a member's wrong certificate is not blamed on the new credentials"
   assert.equal(await isRefusedAfter(0), false);
 });
 
-test('P10.10: an outage is no refusal, and the trial is repeated after it', async () => {
+test('P10.10: an etcd outage is not reported as refused credentials, and they are tested again afterwards', async () => {
   const { isRefusedAfter, state } = trialWith(() => ended);
   state.cert = 'new';
   assert.equal(await isRefusedAfter(0), false);

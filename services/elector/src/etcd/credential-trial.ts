@@ -1,9 +1,9 @@
 /**
- * Tries replaced credentials for etcd. The open connection and its token outlive the old ones, so a refusal would
- * otherwise show only when that connection ends, which an outage does to all electors at once.
+ * Tests rotated etcd credentials early. The open connection and its auth token keep working after a rotation, so bad
+ * credentials would otherwise be noticed only on reconnecting. An etcd outage makes all electors reconnect at once.
  *
- * Rule P10.10: Replaced certificates or passwords are tried on a connection of their own, with one read, until etcd accepts
- * them. A refusal is a condition, and an outage is none.
+ * Rule P10.10: Replaced certificates or passwords are tested with one read on a separate connection, until etcd accepts
+ * them. A refusal is reported as a condition, but an outage is not.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
@@ -15,7 +15,9 @@ import type { EtcdSessionOptions } from './session.ts';
 import type { EtcdUser } from './sign-in.ts';
 import type { Clock } from '../time/clock.ts';
 
-/** A sign-in costs etcd up to 100 ms of CPU, and an operator waits for the verdict. */
+/**
+ * The back-off is a compromise: each sign-in costs etcd up to 100 ms of CPU, but an operator is waiting for the result.
+ */
 const retry = { baseMs: 2_000, capMs: 15_000 };
 
 export interface EtcdCredentials {
@@ -24,7 +26,7 @@ export interface EtcdCredentials {
 }
 
 interface TrialOptions extends Pick<EtcdSessionOptions, 'endpoints' | 'openChannel'> {
-  /** The newest that are known. It must not call a program's function. */
+  /** Returns the newest known credentials. It must not invoke an application's callback. */
   readonly latest: () => EtcdCredentials;
   /** A key that every elector may read. */
   readonly markKey: string;
@@ -41,7 +43,7 @@ export class CredentialTrial {
   #tried: { readonly credentials: EtcdCredentials; againAtMs: number } | undefined;
   #isTrying = false;
 
-  /** The latest credentials are those with which the elector has started. */
+  /** Treats the current result of `options.latest()` as accepted, because the elector has started with it. */
   constructor(options: TrialOptions) {
     this.#options = options;
     this.#backoff = new Backoff({ ...retry, random: options.random });
@@ -64,7 +66,10 @@ export class CredentialTrial {
     this.#tried = isAccepted ? undefined : { credentials, againAtMs };
   }
 
-  /** The first endpoint that gives a verdict decides. Without one, the last verdict stands. */
+  /**
+   * Tries the endpoints in order until one accepts or refuses the credentials. If none does, the condition is
+   * unchanged.
+   */
   async #try(credentials: EtcdCredentials): Promise<boolean> {
     const { conditions, endpoints } = this.#options;
     for (const endpoint of endpoints) {
@@ -82,8 +87,9 @@ export class CredentialTrial {
   }
 
   /**
-   * A server that refuses a certificate may just end the connection, as a balancer without a member does, and a new CA fails
-   * like a member with a wrong certificate. The former credentials tell them apart, if the new ones fail both before and after them.
+   * Whether the new credentials caused the error. TLS errors are ambiguous: a server that rejects a certificate may
+   * just close the connection, like a load balancer without a backend, and a wrong CA fails like a wrong server
+   * certificate. Such an error counts only if the old certificates then succeed and the new ones fail again.
    */
   async #isRefusal(error: Error, endpoint: string, tried: EtcdCredentials): Promise<boolean> {
     if (
@@ -97,7 +103,7 @@ export class CredentialTrial {
     return control === undefined && (await this.#read(endpoint, tried)) !== undefined;
   }
 
-  /** @returns why the read has failed */
+  /** @returns the read's error; undefined if the read succeeded */
   async #read(endpoint: string, { tls, user }: EtcdCredentials): Promise<Error | undefined> {
     const { clock, closing, markKey, openChannel, random } = this.#options;
     const access = { ...(tls && { tls: () => tls }), ...(user && { user: () => user }) };

@@ -8,7 +8,7 @@ import { isElectorError } from '../errors.ts';
 import { isUnreachable } from './etcd-errors.ts';
 import { EtcdSession } from './session.ts';
 
-test('a token that edits have voided twice keeps its connection, and the error names the edits', async () => {
+test('if role edits invalidate the auth token twice, the call fails with an error that explains this, and the connection stays open', async () => {
   await using folder = await temporaryFolder('herald-jwt');
   const key = `${folder.path}/key.pem`;
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });

@@ -9,11 +9,11 @@ function creations(count: number, valueBytes = 200): readonly KeyEdit[] {
   }));
 }
 
-test('a new lease gets the keys of 1,000 elections in one transaction', () => {
+test('1,000 keys on a new lease are created in one transaction', () => {
   assert.equal(splitEdits(creations(1_000), 0).length, 1);
 });
 
-test('P6.1: no transaction is too large, or makes etcd check more than 10,000 keys of its lease', () => {
+test('P6.1: splitEdits() keeps each transaction within the size limit and at most 10,000 lease permission checks', () => {
   for (const [edits, keysOnLease] of [
     [creations(500), 500],
     [creations(1_000, 3_000), 0],

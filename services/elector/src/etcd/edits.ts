@@ -43,7 +43,7 @@ const leaseChecksMax = 10_000;
  * Splits edits into transactions, which are to be sent one after the other.
  *
  * @param keysOnLease How many keys the lease of the created keys has before the first edit.
- * @param mayBeUser Whether etcd may know the caller as a user. It checks no keys for any other caller.
+ * @param mayBeUser Whether the client may be authenticated. etcd skips the permission checks otherwise.
  */
 export function splitEdits(
   edits: readonly KeyEdit[],
@@ -71,7 +71,7 @@ export function splitEdits(
   return parts;
 }
 
-/** The operations of one part's transaction. */
+/** Converts one batch from `splitEdits` to the operations of its transaction. */
 export function toOperations(part: readonly KeyEdit[]): IRequestOp[] {
   const operations = part.map(toOperation);
   if (operations.length <= listedMax) return operations;
@@ -87,7 +87,7 @@ export function whichSucceeded(part: readonly KeyEdit[], responses: IResponseOp[
   return each.map((response) => response.response_txn.succeeded);
 }
 
-/** A transaction inside of another one has conditions of its own, and fails alone. */
+/** Builds a nested transaction. If its compare fails, the rest of the outer transaction is still applied. */
 function when(compare: ICompare[], ...success: IRequestOp[]): IRequestOp {
   return { request_txn: { compare, success, failure: [] } };
 }

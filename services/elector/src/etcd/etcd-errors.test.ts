@@ -1,9 +1,9 @@
-/** What refusals of etcd mean, in the words of its releases and of `etcd grpc-proxy`. */
+/** Tests the classification of error messages from several etcd releases and from `etcd grpc-proxy`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromEtcd, isConnectionTrouble, isUnsent } from './etcd-errors.ts';
 
-/** As etcd3 passes them on. */
+/** Error messages as the etcd3 library reports them, grouped by the expected error code. */
 const texts = {
   ETCD_UNREACHABLE: [
     '14 UNAVAILABLE: etcdserver: rpc not supported for learner', // 3.4, 3.5
@@ -31,7 +31,7 @@ const texts = {
   ],
 } as const;
 
-test('a refusal by one member moves an elector to the next, but a refusal that all would give does not', () => {
+test('an error specific to one etcd member causes a switch of endpoint, but a cluster-wide error does not', () => {
   for (const [code, messages] of Object.entries(texts)) {
     for (const message of messages) {
       const error = fromEtcd(new Error(message), 'reading', 'http://etcd:2379');
@@ -42,7 +42,7 @@ test('a refusal by one member moves an elector to the next, but a refusal that a
   }
 });
 
-test('a call that waited in vain for its connection says so, and is known to be unsent', () => {
+test('a call whose channel closed before connecting is reported as a failed connection attempt, and counts as unsent', () => {
   const closed = new Error('14 UNAVAILABLE: Channel closed before call started');
   const error = fromEtcd(closed, 'reading', 'http://etcd:2379');
   assert.equal(
@@ -56,7 +56,7 @@ test('a call that waited in vain for its connection says so, and is known to be 
 const tlsAlert = (alert: string): string =>
   `14 UNAVAILABLE: No connection established. Last error: 809CA5C8F27F0000:error:0A00045C:SSL routines:ssl3_read_bytes:${alert}:rec_layer_s3.c:1601:SSL alert number 116`;
 
-test('a refused certificate points to the peer port only if the port has its number', () => {
+test("a certificate error mentions etcd's peer port only if the endpoint uses port 2380", () => {
   const at = (port: number, text: string): string =>
     fromEtcd(new Error(text), 'reading', `https://etcd:${port}`).message;
   for (const alert of ['certificate required', 'bad certificate', 'unknown ca']) {
@@ -68,12 +68,12 @@ test('a refused certificate points to the peer port only if the port has its num
   assert.doesNotMatch(at(2380, '14 UNAVAILABLE: etcdserver: no leader'), /peers/);
 });
 
-test("an unknown CA points to an elector's keys, because other folders lack etcd's CA", () => {
+test("the error for an untrusted etcd certificate suggests using an elector's keys", () => {
   const error = new Error('unable to verify the first certificate');
   assert.match(fromEtcd(error, 'reading', 'https://etcd:2379').message, /keys of an elector/);
 });
 
-test('kine is named as the cause of its refusals', () => {
+test('errors from kine explain that the server is not a real etcd', () => {
   for (const [text, expected] of [
     ['3 INVALID_ARGUMENT: etcdserver: unsupported operations in txn request', 'ETCD_REFUSED'],
     ['12 UNIMPLEMENTED: sortTarget is not implemented by kine', 'ETCD_UNREACHABLE'],
@@ -84,7 +84,7 @@ test('kine is named as the cause of its refusals', () => {
   }
 });
 
-test('a port of another server is named as the cause', () => {
+test('errors from a server that is not etcd explain that the port is wrong', () => {
   for (const text of [
     '14 UNAVAILABLE: No connection established. Last error: Protocol error (2026-01-02T03:04:05.678Z)',
     tlsAlert('tlsv1 alert no application protocol'),

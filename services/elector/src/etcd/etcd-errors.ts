@@ -12,12 +12,12 @@ import { connectionFailureOf, readableReason } from '@herald/wire';
 import { ElectorError, isElectorError, type ElectorErrorCode } from '../errors.ts';
 
 /**
- * The refusals that can reach an elector, in the words of etcd 3.4 to 3.7: `api/v3rpc/rpctypes/error.go`, and for those
- * that `server/etcdserver/api/v3rpc/util.go` does not translate, `etcdserver/errors/errors.go`, `auth/store.go` and
- * `lease/lessor.go` below `server/`.
+ * The error messages that an elector can get from etcd 3.4 to 3.7. They come from `api/v3rpc/rpctypes/error.go`, and
+ * for those that `server/etcdserver/api/v3rpc/util.go` does not translate, `etcdserver/errors/errors.go`,
+ * `auth/store.go` and `lease/lessor.go` below `server/`.
  */
 const refusals = {
-  /** This member cannot serve, at least for now. The next one may. */
+  /** This etcd member cannot serve requests, at least for now. Another member may be able to. */
   member: [
     'rpc not supported for learner',
     'not capable', // it has not learned the cluster's version yet
@@ -34,11 +34,14 @@ const refusals = {
     'corrupt cluster',
     'Received HTTP status code', // grpc-js: the server is not etcd, or is a proxy without an etcd
   ],
-  /** The token is no longer valid. Nothing was done. */
+  /** The auth token is no longer valid. The request was not executed. */
   token: ['invalid auth token'],
-  /** Users or roles were edited after the token was issued. Nothing was done, and every member refuses it. */
+  /**
+   * Users or roles were edited after the token was issued. The request was not executed, and every member rejects the
+   * token.
+   */
   edited: ['revision of auth store is old', 'revision in header is old'],
-  /** This user may not do this. Nothing was done. */
+  /** The user is not authenticated, or lacks permission. The request was not executed. */
   user: [
     'user name is empty',
     'authentication failed', // a wrong name or password
@@ -61,7 +64,7 @@ type RefusalKind = keyof typeof refusals;
 const codeByRefusal: Readonly<Record<RefusalKind, ElectorErrorCode>> = {
   member: 'ETCD_UNREACHABLE',
   token: 'ETCD_UNREACHABLE',
-  // It passes by itself, and callers give up at `ETCD_REFUSED`.
+  // This error is transient, and callers would not retry after `ETCD_REFUSED`.
   edited: 'ETCD_UNREACHABLE',
   user: 'ETCD_REFUSED',
   open: 'ETCD_REFUSED',
@@ -70,8 +73,8 @@ const codeByRefusal: Readonly<Record<RefusalKind, ElectorErrorCode>> = {
 };
 
 /**
- * For all other texts, only these codes mean a bad request. With any other code, another endpoint
- * may succeed.
+ * The gRPC codes that mean a bad request if the message is not in `refusals`. With any other code, another endpoint may
+ * succeed.
  */
 const requestIsToBlame = /\b\d{1,2} (?:INVALID_ARGUMENT|NOT_FOUND|ALREADY_EXISTS|OUT_OF_RANGE): /;
 
@@ -82,11 +85,11 @@ export function refusalKindOf(error: unknown): RefusalKind | undefined {
   return kinds.find((kind) => refusals[kind].some((text) => message.includes(text)));
 }
 
-/** It keeps etcd's words, by which `refusalKindOf` knows the error. */
+/** Includes etcd's original message, so that `refusalKindOf` still recognizes the error. */
 export const editedReason =
   'an edit of its users or roles has voided the token (revision of auth store is old)';
 
-/** Whether no member could serve. A token that an edit has voided has the same code. */
+/** Whether the error is `ETCD_UNREACHABLE`, other than for an auth token that a user or role edit has invalidated. */
 export function isUnreachable(error: unknown): boolean {
   return isElectorError(error, 'ETCD_UNREACHABLE') && refusalKindOf(error) !== 'edited';
 }
@@ -99,7 +102,7 @@ export function isPermissionDenied(error: unknown): boolean {
   return messageOf(error).includes('permission denied');
 }
 
-/** What an operator does about a refusal of this elector's user; undefined for other errors. */
+/** Advice for the operator if etcd rejects this elector's user; undefined for other errors. */
 export function remedyOfRefusal(error: unknown): string | undefined {
   if (isPermissionDenied(error)) {
     return (
@@ -127,7 +130,7 @@ export function isRefusedForKeys(error: unknown): boolean {
   return isPermissionDenied(error) || isTooLarge(error);
 }
 
-/** An election in etcd has interrupted the call. */
+/** Whether a Raft leader change in etcd has interrupted the call. */
 export function isLeaderChanged(error: unknown): boolean {
   return messageOf(error).includes('leader changed');
 }
@@ -143,7 +146,7 @@ export function isCompacted(error: unknown): boolean {
   return messageOf(error).includes('required revision has been compacted');
 }
 
-/** `what` completes "etcd at E: …", e.g. `reading the election`. */
+/** Wraps an error in an `ElectorError`. `what` names the operation in the message, such as `reading the election`. */
 export function fromEtcd(thrown: unknown, what: string, endpoint: string): ElectorError {
   if (thrown instanceof ElectorError) return thrown;
   const message = `etcd at ${endpoint}: ${what}: ${reasonOf(thrown, endpoint)}`;
@@ -169,8 +172,8 @@ function codeOf(thrown: unknown): ElectorErrorCode {
 }
 
 /**
- * kine serves only the calls that Kubernetes makes. These are the words of `pkg/server/types.go` in
- * its version 0.17, and no etcd has them.
+ * kine serves only the calls that Kubernetes makes. These error messages are from `pkg/server/types.go` in kine 0.17,
+ * and etcd never sends them.
  */
 export const kine = {
   refusal: /unsupported operations in txn request|is not implemented by kine/,
@@ -180,9 +183,9 @@ export const kine = {
 } as const;
 
 /**
- * A peer port often has a CA of its own, or admits only its peers. TLS then fails just as it does
- * at a client port with the wrong certificates, and etcd 3.4 may just end the connection. So the
- * port's number is the only sign.
+ * Returns a hint if the endpoint seems to be etcd's peer port. That port often has a CA of its own, or admits only its
+ * peers. TLS then fails just as it does at a client port with the wrong certificates, and etcd 3.4 may just end the
+ * connection. So the port's number is the only sign.
  */
 export function peerPortHint(endpoint: string, error: unknown): string {
   const isLikely =

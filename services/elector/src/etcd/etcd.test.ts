@@ -1,4 +1,4 @@
-/** The thin layer over etcd3, against a real etcd: what it guarantees to the campaign. */
+/** Tests the `Etcd` class, a thin wrapper around etcd3, against a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { seededRandom } from '@herald/core';
@@ -25,7 +25,7 @@ function optionsOf(endpoints: readonly string[] = [etcd.endpoint], callTimeoutMs
 
 const open = (...of: Parameters<typeof optionsOf>): Etcd => new Etcd(optionsOf(...of));
 
-/** A mark that does not exist, so its condition always holds. */
+/** A lineage key that does not exist, so the compare with mod revision 0 always succeeds. */
 const noMark = { key: 'no-mark', modRevision: 0n };
 
 async function keysUnder(client: Etcd, prefix: string): Promise<readonly EtcdKey[]> {
@@ -35,7 +35,7 @@ async function keysUnder(client: Etcd, prefix: string): Promise<readonly EtcdKey
 }
 
 describe('keys', () => {
-  test('creating a key again returns the existing one, so a lost answer does no harm', async () => {
+  test('create() is idempotent: a second call returns the existing key', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     const request = { key: 'k1/a', value: 'one', leaseId };
@@ -48,7 +48,7 @@ describe('keys', () => {
     assert.equal(await client.revoke(leaseId), undefined);
   });
 
-  test('new keys beside many others are paced only for a caller that may be a user of etcd', async () => {
+  test('puts on a lease with many keys are split into several transactions only if the client has credentials', async () => {
     const transactionsOf = async (prefix: string, client: Etcd): Promise<number> => {
       const { leaseId } = await client.grant(60);
       const edits = Array.from({ length: 100 }, (_, index) => ({
@@ -64,7 +64,7 @@ describe('keys', () => {
     assert.equal(await transactionsOf('paced/', named), 10);
   });
 
-  test('a key is not created if the mark has changed', async () => {
+  test('create() fails with FENCED if the lineage key has changed', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     assert.ok(await client.putMark('k4-mark', 0n, 'one'));
@@ -109,7 +109,7 @@ describe('keys', () => {
     assert.deepEqual([later.values, later.count], [['changed'], 3]);
   });
 
-  test('each of many edits succeeds or fails on its own, and all depend on the mark', async () => {
+  test('edits in a batch succeed or fail independently, but a changed lineage key fails the whole batch', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     const create = (name: string, value = name) => ({
@@ -147,7 +147,7 @@ describe('keys', () => {
     );
   });
 
-  test('the keys of the most elections are created at one revision, and each edit has its own outcome', async () => {
+  test('a batch of 1,024 creations is applied at one revision, with a separate result for each key', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     const keys = Array.from({ length: 1_024 }, (_, n) => ({ key: `k8/${n}`, value: '', leaseId }));
@@ -160,7 +160,7 @@ describe('keys', () => {
     await client.revoke(leaseId);
   });
 
-  test('proposals of more than 4 MB together can be read', async () => {
+  test('candidate values that total more than 4 MB can be read', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     const value = 'x'.repeat(1_400_000);
@@ -195,7 +195,7 @@ describe('leases', () => {
     await assert.rejects(client.create({ key: 'l1/a', value: '', leaseId }, noMark), isLost);
   });
 
-  test('an id is written as etcd writes it', () => {
+  test('formatLeaseId() prints hexadecimal without leading zeros, as etcd does', () => {
     assert.equal(formatLeaseId(0x0694_7c2b_0000_0001n), '6947c2b00000001');
   });
 });
@@ -215,7 +215,7 @@ describe('watch', () => {
     assert.deepEqual(told.toSorted(), ['del w1/a', 'put w1/a', 'put w4/b']);
   });
 
-  test('it ends with an error when its start was compacted away, or etcd goes away', async () => {
+  test('a watch throws if its start revision was compacted or etcd is killed', async () => {
     await using server = await startEtcd();
     using client = open([server.endpoint]);
     const watch = async (fromRevision: bigint): Promise<void> => {
@@ -237,7 +237,7 @@ describe('watch', () => {
     );
   });
 
-  test('it ends without an error when its signal aborts', async () => {
+  test('a watch ends without an error when its signal aborts', async () => {
     using client = open();
     const stop = new AbortController();
     const next = client
@@ -271,7 +271,7 @@ describe('connections', () => {
     await count(0);
   });
 
-  test('a write that is not answered ends at its deadline, and the next endpoint is used', async () => {
+  test('an unanswered write times out, and the next call uses the next endpoint', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint);
     using session = new EtcdSession(optionsOf([proxy.endpoint, etcd.endpoint]));
     const grant = (limits = {}) =>
@@ -282,7 +282,7 @@ describe('connections', () => {
     await grant();
   });
 
-  test('P15.2: a read that is late is answered by the next endpoint, which is used from then on', async () => {
+  test('P15.2: a slow read is hedged to the next endpoint, which the client then keeps using', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint);
     using client = open([proxy.endpoint, etcd.endpoint]);
     await client.readRaftLog();
@@ -291,7 +291,7 @@ describe('connections', () => {
     assert.equal(client.leaseRoute.endpoint, etcd.endpoint);
   });
 
-  test('a renewal that is never answered does not outlive its client for a whole lease', async () => {
+  test('disposing the client cancels an unanswered lease renewal', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint);
     using client = open([proxy.endpoint]);
     const { leaseId } = await client.grant(60);
@@ -302,7 +302,7 @@ describe('connections', () => {
     await assert.rejects(renewing, /connection dropped/);
   });
 
-  test('a write that waits for a connection which is dropped goes out on the next one', async () => {
+  test('a write that is queued on a dropped connection is sent on the next connection', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint);
     proxy.set({ kind: 'hold' });
     using client = open([proxy.endpoint, etcd.endpoint]);
@@ -312,7 +312,7 @@ describe('connections', () => {
     assert.equal(await writing, true);
   });
 
-  test('calls whose timeout is shorter than a dial do not abort every dial', async () => {
+  test('a connection is established even if connecting takes longer than the call timeout', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint, { openingMs: 600 });
     using client = open([proxy.endpoint], 200);
     let timeouts = 0;
@@ -329,7 +329,7 @@ describe('connections', () => {
     assert.ok(timeouts > 1, 'the first dial is given up with the call that waits for it');
   });
 
-  test('a refused connection is reported at once, with the endpoint', async () => {
+  test('the error for a refused connection names the endpoint', async () => {
     using client = open(['http://127.0.0.1:1']);
     await assert.rejects(client.readLineage('s3/a'), (error) => {
       assert.ok(isElectorError(error, 'ETCD_UNREACHABLE'));
@@ -349,7 +349,7 @@ describe('connections', () => {
     assert.equal(used.size, 3);
   });
 
-  test('answers of another cluster are refused', async () => {
+  test('a response with a different cluster id is rejected with HISTORY_LOST', async () => {
     await using other = await startEtcd();
     using client = open();
     const { clusterId } = await client.readLineage(noMark.key);

@@ -2,9 +2,9 @@
  * The elector's etcd client: atomic reads, conditional writes, and leases. Revisions are bigints,
  * bytes are strings (`bytes.ts`), and no type of etcd3 is exposed.
  *
- * Rule P1.5: Each write of a leader requires that its key still has the same create revision. The
- * one exception is the history of leaderships (P16), which decides nothing. A former leader writes
- * to it too, so it requires only an unchanged mark (`lineage/judge.ts`).
+ * Rule P1.5: Each write of a leader requires that its key still has the same create revision. The one exception is the
+ * history of leaderships (P16), which is only informational. A former leader writes to it too, so it requires only an
+ * unchanged `.lineage` key (`lineage/judge.ts`).
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
 import { electorLimits } from '../config.ts';
@@ -29,7 +29,7 @@ export type { EtcdKey, KeyEdit };
 /** A key without its value and lease. */
 export type KeyHead = Pick<EtcdKey, 'key' | 'createRevision' | 'modRevision'>;
 
-/** What one read shows of etcd itself. */
+/** The data in a read that identifies the etcd cluster and its history. */
 export interface LineageRead {
   readonly clusterId: string;
   readonly revision: bigint;
@@ -43,7 +43,7 @@ export interface LineageRead {
 
 /** The keys under some prefixes and the state of etcd, all at one revision. */
 export interface KeysRead<Key extends KeyHead = KeyHead> extends LineageRead {
-  /** Grows when etcd's own leader changes, which resets all leases to their full time. */
+  /** Grows when etcd's own leader changes, which resets all leases to their full TTL. */
   readonly raftTerm: string;
   /** The requested keys, in no particular order. */
   readonly keys: readonly Key[];
@@ -61,7 +61,7 @@ export type Compare =
 const repeatable = { isRepeatable: true } as const;
 const ofLease = { subject: 'lease' } as const;
 
-/** The header of an answer that names no cluster. */
+/** A placeholder response header. The session skips its cluster check for cluster id 0. */
 const noHeader = { cluster_id: '0', revision: '0', raft_term: '0' };
 
 export interface GrantedLease {
@@ -70,10 +70,10 @@ export interface GrantedLease {
   readonly ttlMs: number;
 }
 
-/** What is left of a lease, by etcd's clock. */
+/** A lease's remaining and granted TTL, as reported by etcd. */
 export interface LeaseTimeToLive {
   readonly raftTerm: string;
-  /** At least this much is left. etcd answers in whole seconds, rounded down; 0 when the lease ends, or is gone. */
+  /** A lower bound, because etcd rounds down to whole seconds. 0 if the lease is about to expire, or is gone. */
   readonly remainingMs: number;
   readonly ttlMs: number;
 }
@@ -82,19 +82,19 @@ export interface LeaseTimeToLive {
 export interface LeaseRoute {
   readonly endpoint: string;
   readonly token: string;
-  /** The id of the accepted etcd. */
+  /** The id of the etcd cluster that this elector has accepted. */
   readonly clusterId?: string | undefined;
-  /** The last IP addresses of each endpoint that has a host name. The one in use is first. */
+  /** The cached IP addresses of each endpoint that has a host name. The one in use is first. */
   readonly addresses?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 export class Etcd implements Disposable {
   /**
-   * Leases have no connection of their own. A renewal includes a read, so it would need two
-   * connections at the same moment, and each would look for a working member by itself.
+   * Lease calls and KV calls share this session. A renewal includes a read, so with separate sessions it would depend
+   * on two connections, each of which would have to find a working etcd member.
    */
   readonly #session: EtcdSession;
-  /** etcd takes the user from a sign-in, or else from the name in a client certificate. */
+  /** Whether etcd may authenticate this client, by password or by the name in its client certificate. */
   readonly #mayBeUser: () => boolean;
 
   constructor(options: EtcdSessionOptions) {
@@ -254,7 +254,7 @@ export class Etcd implements Disposable {
         [isAt(mark.key, 'Mod', mark.modRevision)],
         toOperations(part),
         [],
-        // A successor waits for a deletion, whose condition makes a second one harmless.
+        // Hedge deletions, because a successor is waiting for them. Their compare makes a duplicate harmless.
         { isRepeatable: part.every((edit) => edit.do === 'delete') },
       );
       if (!succeeded) {
@@ -342,7 +342,9 @@ export class Etcd implements Disposable {
     return (await this.#transact(what, conditions, [{ request_put: put }], [], limits)).succeeded;
   }
 
-  /** Asks whether the endpoint is a proxy, so that this takes nothing from the time of a grant. */
+  /**
+   * Detects in advance whether the endpoint is a proxy, so that this round trip does not use up the new lease's TTL.
+   */
   async prepareGrant(): Promise<void> {
     await this.#session.call(
       'granting a lease',
@@ -366,7 +368,7 @@ export class Etcd implements Disposable {
   /**
    * Renews a lease once.
    *
-   * @param knownTerm A raft term that etcd has reached. A member that is behind it is passed over.
+   * @param knownTerm A raft term that etcd has reached. Responses with an earlier term are rejected.
    * @returns the TTL that the lease now has, in milliseconds, and the raft term of that answer
    * @throws ElectorError `LEASE_LOST` when etcd does not know it any more
    */
@@ -385,14 +387,14 @@ export class Etcd implements Disposable {
     throw new ElectorError('LEASE_LOST', `etcd no longer knows lease ${formatLeaseId(leaseId)}`);
   }
 
-  /** The endpoint and token with which a last will reaches etcd. */
+  /** The endpoint and auth token that `LastWill` needs to revoke the lease if this process dies. */
   get leaseRoute(): LeaseRoute {
     const { addresses, clusterId } = this.#session;
     const { dial, endpoint, token } = this.#session.connect();
     return { addresses: addresses.byEndpoint(dial.peer), clusterId, endpoint, token };
   }
 
-  /** Looks up the endpoints that are not in use, so that they have addresses if the name server fails. */
+  /** Resolves the host names of unused endpoints, so that their addresses are cached if DNS fails later. */
   lookUpSpares(): Promise<void> {
     return this.#session.addresses.lookUpSpares();
   }

@@ -7,7 +7,7 @@ import { eventually, listenOnLoopback, startEtcd } from '@herald/testbed';
 import { openGrpcChannel } from './grpc-channel.ts';
 
 for (const scheme of ['http', 'https']) {
-  test(`closing a channel to a member that never answers ends its socket and its calls (${scheme})`, async (t) => {
+  test(`closing a channel to an unresponsive server closes its socket and fails its calls (${scheme})`, async (t) => {
     const server = createServer();
     t.after(() => server.close());
     const port = await listenOnLoopback(server);
@@ -18,12 +18,12 @@ for (const scheme of ['http', 'https']) {
     socket.on('error', () => undefined).resume();
     channel.close();
     await failed;
-    // Less than the limit of a dial, which would end the socket as well.
+    // Shorter than the connect timeout, which would also close the socket.
     await eventually('the end of the socket', () => socket.closed, { timeoutMs: 15_000 });
   });
 }
 
-test('a call that times out does not close the channel under another call', async (t) => {
+test('a call that times out does not close the channel while another call is using it', async (t) => {
   const server = createServer((socket) => {
     t.after(() => socket.destroy());
   });
@@ -41,9 +41,10 @@ test('a call that times out does not close the channel under another call', asyn
   await Promise.all(calls.map((call) => assert.rejects(call, /DEADLINE_EXCEEDED/)));
 });
 
-// The hang that this prevents would take all memory, so the test looks only at the moment of the cancellation.
+// Cancelling too early can hang the process and exhaust its memory, so these tests check only when the stream is
+// cancelled.
 for (const how of ['closes its channel', 'aborts it']) {
-  test(`a watch is not cancelled in the turn in which its owner ${how}`, async (t) => {
+  test(`a watch stream is cancelled only in a later event loop iteration when the caller ${how}`, async (t) => {
     await using etcd = await startEtcd();
     const channel = openGrpcChannel(etcd.endpoint, undefined, undefined);
     t.after(() => channel.close());
@@ -61,10 +62,10 @@ for (const how of ['closes its channel', 'aborts it']) {
   });
 }
 
-test('a closed channel yields no further answer of a watch', async () => {
+test('a watch yields no more responses after its channel is closed', async () => {
   await using etcd = await startEtcd();
   const channel = openGrpcChannel(etcd.endpoint, undefined, undefined);
-  // etcd confirms each of these, so many answers are on their way when the first arrives.
+  // etcd confirms each watch request, so many responses are in flight when the first arrives.
   const requests = Array.from({ length: 100 }, () => ({ key: Buffer.from('a') }));
   let count = 0;
   await assert.rejects(async () => {

@@ -5,7 +5,7 @@
  */
 import { on, type EventEmitter } from 'node:events';
 import { isIP } from 'node:net';
-// Not the global one, which a program's test may have faked while it closes an elector.
+// Imported because an application's test may have mocked the global timer functions while it closes an elector.
 import { setImmediate } from 'node:timers';
 import {
   ChannelCredentials,
@@ -144,8 +144,8 @@ const performers: Performers = {
 };
 
 /**
- * etcd3's own `Lease` renews by itself from the grant on, and notices a loss only after twice the TTL, on the wall clock. So
- * each renewal is a stream of its own, with one request, one answer and a deadline.
+ * etcd3's own `Lease` renews automatically, and notices a loss only after twice the TTL, on the wall clock. So each
+ * renewal is a stream of its own, with one request, one answer and a deadline.
  */
 async function renewOnce(
   { leaseClient }: Etcd3,
@@ -173,7 +173,7 @@ function showing(token: () => string): Interceptor {
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
       start: (metadata, _, next) => {
-        // Some releases refuse a sign-in that sends a token which they have forgotten.
+        // Some etcd releases reject an `Authenticate` call that carries a token which they no longer know.
         const isSignIn = options.method_definition.path.endsWith('/Authenticate');
         if (!isSignIn && token() !== '') metadata.set('token', token());
         next(metadata, {
@@ -280,10 +280,11 @@ class GrpcChannel implements EtcdChannel {
     this.#isClosed = true;
     for (const stream of this.#streams) cancelInNextTurn(stream);
     this.#streams.clear();
-    // A stream releases its connection one turn after it was cancelled. Only then can the connection
-    // be closed without delay.
+    // A stream releases its connection one event loop iteration after it was cancelled. Only then can the connection be
+    // closed without delay.
     setImmediate(() => setImmediate(() => this.#etcd.close()));
-    // A renewal may wait for a whole lease, and would keep the socket and the process alive.
+    // Cancel the remaining calls. A renewal may wait for a whole lease TTL, and would keep the socket and the process
+    // alive.
     setTimeout(() => {
       for (const call of this.#calls) call.cancelWithStatus(status.CANCELLED, 'connection dropped');
     }, defaults.etcdCallTimeoutMs).unref();

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { processClock } from '../time/clock.ts';
 import { hedge } from './hedge.ts';
 
-test('P15.2: after a failure, the third attempt does not wait for the second', async () => {
+test('P15.2: when an attempt fails, hedge() starts all remaining attempts at once', async () => {
   const attempts = [
     () => Promise.reject(new Error('connection refused')),
     () => nextTurn('second'),

@@ -1,7 +1,10 @@
-/** Hedging: a call that is late is sent again beside the first attempt, and the first answer counts. */
+/** Request hedging: a slow call is sent again while the first attempt is still pending, and the first response wins. */
 import type { Clock } from '../time/clock.ts';
 
-/** An answer needs up to three turns of a busy event loop to leave, arrive and be read. */
+/**
+ * The hedging delay spans at least this many event loop iterations, because a round trip can take three in a busy
+ * process.
+ */
 const turnsMin = 4;
 
 interface Hedging {
@@ -13,10 +16,10 @@ interface Hedging {
 }
 
 /**
- * Starts each attempt when the one before it is late, and all of them when one has failed. A busy
- * process that dialled them in turn could follow a rolling restart from one member to the next.
+ * Starts the attempts `delayMs` apart. If one fails, all remaining attempts start at once. Otherwise, during a rolling
+ * restart of etcd, a busy process could reach each member just as it goes down.
  *
- * @throws a final error, or else that of the first attempt once all have failed
+ * @throws an error for which `isFinal` is true, or the first attempt's error once all attempts have failed
  */
 export function hedge<Answer>(
   attempts: readonly (() => Promise<Answer>)[],

@@ -56,8 +56,8 @@ export async function renewLease(
 }
 
 /**
- * A Raft leader renews leases without asking the others, even if they have replaced it. Its answers
- * then still name its own term. The term 0 means that the answer names none.
+ * Detects a response from a deposed Raft leader. Such a leader still renews leases, because that needs no quorum, but
+ * its responses carry its old term. Term 0 means that the response has no term.
  */
 export function isEarlierTerm(answered: string, known: string): boolean {
   return answered !== '0' && BigInt(answered) < BigInt(known);

@@ -6,7 +6,7 @@ import { createLogger } from '@herald/program/log';
 import { lookUpHost, rememberAddresses, slowLookUpMs } from '@herald/wire/look-up-host';
 import { waitForEtcd } from './wait-for-etcd.ts';
 
-test("a new elector waits for the name server, because etcd's last address may be another etcd's", async (t) => {
+test('a starting elector waits for a slow DNS lookup instead of dialling a cached etcd address', async (t) => {
   t.mock.method(dns, 'lookup', () => delay(slowLookUpMs, [{ address: '::1', family: 6 }]));
   rememberAddresses('etcd.test', ['127.0.0.1']);
   const dialled: string[] = [];

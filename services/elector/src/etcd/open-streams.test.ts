@@ -20,7 +20,7 @@ after(async () => {
   await etcd[Symbol.asyncDispose]();
 });
 
-/** Its calls outlive the test, so that no deadline ends what was left open. */
+/** Opens a client whose call timeout is longer than the test, so that no deadline closes a leaked stream. */
 function open(): Etcd {
   return new Etcd({ endpoints: [etcd.endpoint], random: () => 0, callTimeoutMs: 120_000 });
 }
@@ -38,8 +38,8 @@ async function streamsOf(method: 'Watch' | 'LeaseKeepAlive') {
   return { started, open: started - count('handled') };
 }
 
-describe('P6.1: streams at etcd', () => {
-  test('a watch ends in etcd when its loop is left or its signal aborts, and its connection stays', async (t) => {
+describe('P6.1: gRPC streams on the etcd server', () => {
+  test('leaving or aborting a watch closes its stream on the server, but keeps the connection open', async (t) => {
     using client = open();
     const { leaseId } = await client.grant(600);
     const noMark = { key: 'no-mark', modRevision: 0n };
@@ -59,7 +59,7 @@ describe('P6.1: streams at etcd', () => {
     assert.equal(closed.mock.callCount(), 0);
   });
 
-  test("a renewal's stream ends in etcd after its answer", async () => {
+  test('a lease renewal closes its keep-alive stream on the server after the response', async () => {
     using client = open();
     const { leaseId } = await client.grant(600);
     for (let count = 0; count < repeats; count++) await client.renew(leaseId);
@@ -70,7 +70,7 @@ describe('P6.1: streams at etcd', () => {
   });
 });
 
-test('P15.3: a call that times out or is refused closes no channel of its connection', async (t) => {
+test('P15.3: a call that times out or is rejected does not close any gRPC channel', async (t) => {
   const channel = openGrpcChannel(etcd.endpoint, undefined, undefined);
   t.after(() => {
     channel.close();

@@ -1,4 +1,4 @@
-/** A member of etcd that cannot serve, among endpoints that can. */
+/** Tests an endpoint list in which one etcd member rejects all calls. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
@@ -9,7 +9,7 @@ import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { startRefusingMember } from '../test-support/refusing-member.ts';
 import { Etcd } from './etcd.ts';
 
-/** As etcd 3.6 sends it. Up to 3.5 the code is 14. */
+/** A learner's gRPC code and message in etcd 3.6. Up to 3.5 the code is 14. */
 const learner = [9, 'etcdserver: rpc not supported for learner'] as const;
 
 let etcd: EtcdServer;
@@ -22,7 +22,7 @@ after(async () => {
 });
 
 describe('a learner among the endpoints', () => {
-  test('each kind of call goes to the next endpoint after its refusal', async () => {
+  test('each kind of call moves to the next endpoint after the learner rejects it', async () => {
     await using member = await startRefusingMember(...learner);
     using direct = new Etcd({ endpoints: [etcd.endpoint], callTimeoutMs: 10_000, random: () => 0 });
     const { leaseId } = await direct.grant(60);
@@ -50,7 +50,7 @@ describe('a learner among the endpoints', () => {
     }
   });
 
-  test('an elector that dials it first still leads', async () => {
+  test('an elector that connects to the learner first still becomes leader', async () => {
     await using member = await startRefusingMember(...learner);
     await using elector = await newContestant({
       name: 'a',

@@ -22,7 +22,7 @@ function start() {
     }),
     openChannel: () => ({ close: () => undefined }) as EtcdChannel,
   });
-  /** The endpoints that a repeatable call goes to. */
+  /** Makes a hedged call, and returns the endpoints that it was sent to. */
   const ask = async (error?: Error): Promise<string[]> => {
     const asked: string[] = [];
     const perform = ({ endpoint }: { endpoint: string }) => {
@@ -36,7 +36,7 @@ function start() {
   return { session, time, ask, breakWatch, [Symbol.dispose]: () => session[Symbol.dispose]() };
 }
 
-test('P15.2: after a watch has broken, one call goes to all endpoints at once', async () => {
+test('P15.2: after a watch breaks, only the next call is sent to all endpoints at once', async () => {
   using f = start();
   assert.equal((await f.ask()).length, 1);
   f.breakWatch();
@@ -44,14 +44,14 @@ test('P15.2: after a watch has broken, one call goes to all endpoints at once', 
   assert.equal((await f.ask()).length, 1);
 });
 
-test('P15.3: while no endpoint can be reached, a broken watch adds no dials', async () => {
+test('P15.3: while all endpoints are unreachable, a broken watch causes no extra connection attempts', async () => {
   using f = start();
   assert.deepEqual(await f.ask(refused), endpoints);
   f.breakWatch();
   assert.equal((await f.ask(refused)).length, 1);
 });
 
-test('P15.2: a quick renewal does not shorten the time that slow reads have shown to be needed', async () => {
+test('P15.2: a fast lease renewal does not lower the adaptive timeout of reads', async () => {
   using f = start();
   const call = (subject: Subject, tookMs: number) =>
     f.session.call(
@@ -67,7 +67,7 @@ test('P15.2: a quick renewal does not shorten the time that slow reads have show
   assert.equal(f.session.callTimeoutMs, 9_000);
 });
 
-test('P15.2: a quick read does not shorten the time that a revocation gets after a time-out', async () => {
+test('P15.2: a fast read does not reset the longer timeout that lease calls get after timing out', async () => {
   using f = start();
   const limitsMs: number[] = [];
   const revoke = (_: unknown, untilMs: number) => {
@@ -81,7 +81,7 @@ test('P15.2: a quick read does not shorten the time that a revocation gets after
   assert.deepEqual(limitsMs, [2_000, 4_000]);
 });
 
-test('P15.2: a spare that is the first to renew a lease does not replace the connection', async () => {
+test('P15.2: the session keeps its current connection if a spare connection answers a lease renewal first', async () => {
   using f = start();
   f.breakWatch();
   const present = f.session.connect();

@@ -1,11 +1,11 @@
 /**
- * Decides which etcd endpoint is used, and how long a call may take. A connection is dropped if it
- * fails, falls silent or reaches another cluster, but not because one call on it was slow.
+ * Decides which etcd endpoint is used, and how long a call may take. A connection is dropped if it fails, stops
+ * responding or reaches another cluster, but not because one call on it was slow.
  *
- * Rule P15.2: A call that is safe to repeat also goes to the next two endpoints: in turn if it is
- * late, and at once if it fails or the connection has just broken. The first answer counts, and the
- * session stays with that endpoint. A single address gets a second connection instead. Any other
- * call is sent once. A `callTimeoutMs` that the program sets limits every call.
+ * Rule P15.2: A call that is safe to repeat also goes to the next two endpoints: one after the other if it is slow, and
+ * at once if it fails or the connection has just broken. The first response wins, and the session stays with that
+ * endpoint. A single address gets a second connection instead. Any other call is sent once. A `callTimeoutMs` that the
+ * program sets limits every call.
  */
 import { assert, type Random } from '@herald/core';
 import { processClock, type Clock } from '../time/clock.ts';
@@ -29,15 +29,15 @@ import { SignIn, type Token } from './sign-in.ts';
 
 /** The part of etcd's response header that matters here. */
 export interface RawHeader {
-  /** `0` if the answer does not name it: see `#checkCluster`. */
+  /** `0` if the response has no cluster id: see `#checkCluster`. */
   readonly cluster_id: string;
   readonly revision: string;
   readonly raft_term: string;
 }
 
 /**
- * What a call is about. A member whose disk stalls still renews leases at once. So each subject has
- * its own time limits, and only answers about data show which member is worth staying with.
+ * The category of a call. An etcd member with a stalled disk still renews leases quickly. So each category has its own
+ * timeouts, and only `data` responses decide which member the session prefers.
  */
 export type Subject = 'data' | 'lease';
 
@@ -52,9 +52,11 @@ export interface EtcdSessionOptions {
    * same id, and is detected by its mark and revision (`lineage/`).
    */
   readonly clusterId?: () => string | undefined;
-  /** The longest that any call may take, in milliseconds. Default: it adapts to etcd's answers. */
+  /** The longest that any call may take, in milliseconds. Default: adapts to etcd's latency. */
   readonly callTimeoutMs?: number | undefined;
-  /** The lease that the calls serve, in milliseconds. Default: the default lease. */
+  /**
+   * The elector's lease TTL in milliseconds, which scales timeouts and hedging delays. Default: `defaults.ttlSeconds`.
+   */
   readonly ttlMs?: number;
   readonly random: Random;
   /** Default: the clock of this process. */
@@ -68,7 +70,7 @@ export interface EtcdSessionOptions {
 }
 
 export interface CallLimits {
-  /** The call's timeout in milliseconds. It is capped at a `callTimeoutMs` that is set. */
+  /** The call's timeout in milliseconds. If the session has a `callTimeoutMs`, that is the maximum. */
   readonly timeoutMs?: number;
   /**
    * Accepts an answer from any etcd cluster. Used for reads of etcd's history, where the caller
@@ -87,7 +89,7 @@ interface Answer {
 
 type Perform<Response> = (connection: EtcdConnection, untilMs: number) => Promise<Response>;
 
-/** What the first answer is expected to take, with a handshake and the check of a password. */
+/** The latency assumed for the first call, which includes a handshake and a password check. */
 const firstAnswerMs = 500;
 
 /** Undefined if no user is configured. */
@@ -97,7 +99,7 @@ function signInOf(options: EtcdSessionOptions): SignIn | undefined {
   return user && new SignIn({ user, refresh, clock, random, onSignIn });
 }
 
-/** Adds the name server to an error that it may have caused. */
+/** Adds the pending or failed DNS lookup to the error's message, if DNS may have caused the error. */
 function namingLookUp(
   error: ElectorError,
   what: string,
@@ -126,9 +128,12 @@ export class EtcdSession implements Disposable {
     data: { latencyMs: firstAnswerMs, hasTimedOut: false },
     lease: { latencyMs: firstAnswerMs, hasTimedOut: false },
   };
-  /** No endpoint could be reached. Until one answers, a call ends with its first failure, to spare them the dials. */
+  /**
+   * No endpoint was reachable. Until a call succeeds, a failed first attempt ends the call, to avoid a flood of
+   * connections.
+   */
   #isFailing = false;
-  /** The present connection has failed, and no call was answered since. Often its watch notices first. */
+  /** The current connection has failed, and no call has succeeded since. A broken watch is often the first sign. */
   #hasBroken = false;
 
   constructor(options: EtcdSessionOptions) {
@@ -180,7 +185,7 @@ export class EtcdSession implements Disposable {
       try {
         return await this.#hedge(what, perform, untilMs, limits);
       } catch (error) {
-        // A call does not fail only because another one has made the session change its connection.
+        // Retry a request that was never sent because a concurrent call made the session switch connections.
         if (!isUnsent(error) || this.clock.nowMs() >= untilMs) throw error;
       }
     }
@@ -201,7 +206,7 @@ export class EtcdSession implements Disposable {
       if (index > 0 && timeoutMs <= 0)
         throw new ElectorError('ETCD_TIMEOUT', `${what}: no time left`);
       const connection = connect();
-      // A wrong entry among the spare endpoints must not look like a replaced etcd.
+      // Spares always check the cluster id, so that a misconfigured endpoint is not mistaken for a replaced etcd.
       const limits = { timeoutMs, anyCluster: anyCluster && index === 0, isRepeatable, subject };
       return {
         connection,
@@ -246,12 +251,12 @@ export class EtcdSession implements Disposable {
         token = await connection.signIn(leftMs);
         return await perform(connection, this.clock.nowMs() + leftMs);
       } catch (error) {
-        // This member has just learnt of etcd's new leader, so it is the best one to ask again.
+        // Retry on the same connection, because this etcd member already knows the new Raft leader.
         if (may.askAgain && isLeaderChanged(error) && this.isOpen(connection)) {
           may.askAgain = false;
           return attempt(sentAtMs + timeoutMs - this.clock.nowMs());
         }
-        // etcd did nothing, so the call is safe to repeat with a new token.
+        // If etcd rejected the auth token, it did not execute the call, so the call is safe to repeat with a new token.
         if (!connection.dropIfInvalid(token, error) || !may.replaceToken) throw error;
         may.replaceToken = false;
         return attempt(timeoutMs);
@@ -271,7 +276,7 @@ export class EtcdSession implements Disposable {
     }
   }
 
-  /** The present connection, or a new one; it dials when it is first used. */
+  /** Returns the current connection, and creates it if needed. It connects on first use. */
   connect(): EtcdConnection {
     return this.#connections.present();
   }
@@ -333,7 +338,7 @@ export class EtcdSession implements Disposable {
   ): void {
     const known = this.clusterId ?? id;
     if (id === known || id === '0') return;
-    // P15.8: this says nothing about the etcd that the name stands for.
+    // P15.8: a different cluster at a stale cached address does not mean that the configured etcd was replaced.
     const former = dial.forgetIfUnconfirmed();
     if (former !== undefined) {
       const message = `etcd at ${endpoint}: another cluster answers at its last address, ${former}`;

@@ -1,4 +1,4 @@
-/** The order of sign-ins, with answers that the test gives by hand. */
+/** Tests the ordering of sign-ins, with a mocked `Authenticate` call. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { processClock } from '../time/clock.ts';
@@ -18,7 +18,7 @@ test('P15.5: a late sign-in does not replace a newer token', async () => {
   assert.equal(signIn.token, newer);
 });
 
-test('a sign-in uses the password that is read just before it, and a token in use needs no read', async () => {
+test('the password is reloaded before each sign-in, but not while the auth token is valid', async () => {
   let reads = 0;
   const signIn = new SignIn({
     ...options,

@@ -1,4 +1,7 @@
-/** Tokens on a real etcd of three members, which forget a token that they have not seen for some seconds. */
+/**
+ * Tests auth tokens against a real three-member etcd, in which each member expires a token after a few seconds without
+ * use.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -27,8 +30,8 @@ class SkippingClock extends Clock {
 
 for (const isKeptAlive of [true, false]) {
   const title = isKeptAlive
-    ? 'P15.6: a token that is kept alive works on a member that has served no call'
-    : 'P15.5: a token that a member has forgotten is replaced, and no call fails';
+    ? 'P15.6: keep-alives keep the auth token valid on an etcd member that gets no other calls'
+    : 'P15.5: an auth token that has expired on an etcd member is replaced without failing a call';
   test(title, async () => {
     const flags = [`--auth-token-ttl=${tokenTtlSeconds}`];
     await using etcd = await startEtcd({ members: 3, flags });
@@ -55,12 +58,13 @@ for (const isKeptAlive of [true, false]) {
   });
 }
 
-test('P15.6: an endpoint of another etcd does not replace the token that works', async () => {
+test('P15.6: refreshing the auth token does not fetch it from an endpoint of a different etcd cluster', async () => {
   await using right = await startEtcd();
   await using wrong = await startEtcd();
   const options = { access: { user: () => user }, callTimeoutMs: 30_000, random: () => 0 };
   for (const etcd of [right, wrong]) await etcd.admitOnly(user, 'herald/');
-  // A token names an index of the Raft log, and a member refuses it only once it has reached that.
+  // Advance the other cluster's Raft log. A token contains a Raft index, and etcd rejects it only after reaching that
+  // index.
   using other = new Etcd({ ...options, endpoints: wrong.endpoints });
   for (let count = 0; count < 10; count++) await other.grant(60);
   const clock = new SkippingClock();

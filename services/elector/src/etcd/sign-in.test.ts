@@ -1,4 +1,4 @@
-/** Users of etcd that change while an elector runs, against a real etcd. */
+/** Tests changes to etcd's users and passwords while a client is running, against a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { etcdctl, startEtcd, type EtcdServer } from '@herald/testbed';
@@ -29,7 +29,7 @@ async function addUser(user: EtcdUser): Promise<EtcdUser> {
 
 const newUser = () => addUser({ username: `user-${++userCount}`, password: 'first' });
 
-/** How often etcd was asked for a token. */
+/** The number of `Authenticate` calls that etcd has received. */
 async function countSignIns(): Promise<number> {
   const metrics = await (await fetch(`${etcd.endpoint}/metrics`)).text();
   return Number(/^grpc_server_started_total\{.*"Authenticate".*\} (\d+)/m.exec(metrics)?.[1] ?? 0);
@@ -61,7 +61,7 @@ function open(user?: () => EtcdUser, onUserUnneeded = (): void => undefined): Et
 
 const read = (client: Etcd) => client.readLineage('herald/mark');
 
-describe('a user of etcd', () => {
+describe('etcd authentication', () => {
   test('no call fails if the password is changed in both etcd and the elector', async () => {
     let user = await newUser();
     using client = open(() => user);
@@ -75,7 +75,7 @@ describe('a user of etcd', () => {
     await read(client);
   });
 
-  test('a new user is signed in when the first one has lost its permissions', async () => {
+  test('the client signs in as the newly configured user when the previous user loses its permissions', async () => {
     const former = await newUser();
     let user = former;
     using client = open(() => user);
@@ -116,7 +116,7 @@ describe('a user of etcd', () => {
     assert.equal((await countSignIns()) - signInsBefore, 1);
   });
 
-  test('authentication can be switched off and on, and an unneeded user is reported', async () => {
+  test('calls keep working while authentication is switched off and on, and unneeded credentials are reported', async () => {
     const user = await newUser();
     using client = open(() => user);
     await read(client);
@@ -139,7 +139,7 @@ describe('a user of etcd', () => {
     assert.equal(warnings, 1);
   });
 
-  test('without a user, calls fail with a clear error while etcd requires one, and succeed when it does not', async () => {
+  test('without credentials, calls fail with a helpful error until authentication is switched off', async () => {
     using client = open();
     await assert.rejects(read(client), (error) => {
       assert.ok(isElectorError(error, 'ETCD_REFUSED'));

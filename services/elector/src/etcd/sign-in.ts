@@ -3,8 +3,8 @@
  * a Raft leader. So all connections of an elector share one token, and a refused sign-in is retried
  * with back-off, unless the name or the password has changed.
  *
- * Rule P15.5: A member that refuses the token holds up only the calls to that member. The others
- * get the token until a sign-in has replaced it. A second sign-in starts only if the first is late.
+ * Rule P15.5: A member that refuses the token delays only the calls to that member. Calls to other members keep using
+ * the token until a sign-in has replaced it. A second sign-in starts only if the first is slow.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff, type Random } from '@herald/core';
@@ -24,8 +24,8 @@ export interface SignInOptions {
   /** Called before each attempt, so that rotated credentials are used. */
   readonly user: () => EtcdUser;
   /**
-   * Brings `user` up to date, and must end soon. It is awaited before a sign-in, because after a
-   * password change in etcd the elector has to sign in again before its lease ends.
+   * Reloads the credentials that `user` returns, and must finish quickly. It is awaited before a sign-in, because after
+   * a password change in etcd the elector has to sign in again before its lease ends.
    */
   readonly refresh?: (() => Promise<void>) | undefined;
   readonly clock: Clock;
@@ -42,27 +42,29 @@ export interface Token {
    */
   readonly text: string;
   readonly user: EtcdUser;
-  /** Whether a call has succeeded with it. */
+  /** Whether a call has succeeded with this token. */
   isProven: boolean;
 }
 
 type Authenticate = (user: EtcdUser) => Promise<string>;
 
 /**
- * After this time a sign-in no longer holds up others, because its member may have fallen silent. It
- * outlasts an election in etcd, because the passwords of many electors are checked just after one.
+ * How long other connections wait for a pending sign-in, whose etcd member may be unresponsive. This is longer than a
+ * Raft election, because etcd has to check many electors' passwords right after an election.
  */
 const lateMs = 2_000;
 /**
- * Rule P15.6: This often, an elector sends its token to each endpoint, so that a hedged call needs
- * no sign-in. A member forgets a token when it restarts, or has not seen it for `--auth-token-ttl`
- * (`server/auth/simple_token.go` in etcd). The default of 5 minutes outlasts one lost call.
+ * Rule P15.6: At this interval, an elector sends its token to each endpoint, so that a hedged call needs no sign-in. A
+ * member forgets a token when it restarts, or has not seen it for `--auth-token-ttl` (`server/auth/simple_token.go` in
+ * etcd). The default of 5 minutes tolerates one lost keep-alive.
  */
 const keepAliveMs = 120_000;
-/** Bounds the sign-ins at an etcd that forgets tokens sooner than they are kept alive. */
+/**
+ * The minimum time between sign-ins that `keepAlive` triggers, in case etcd's token TTL is shorter than `keepAliveMs`.
+ */
 const repairMs = 900_000;
 
-/** The part of a connection that keeping a token alive needs. */
+/** The methods of `EtcdConnection` that `keepAlive` uses. */
 interface Member {
   call(method: 'txn', request: object, untilMs: number): Promise<unknown>;
   authenticate(user: EtcdUser, timeoutMs: number): Promise<string>;
@@ -90,7 +92,8 @@ export class SignIn {
   }
 
   /**
-   * Resolves with the newest token, as soon as that is not `spent`. Signs in if no other connection does.
+   * Resolves with the newest token, once that differs from `spent`. Signs in unless another connection is already doing
+   * so.
    *
    * @throws the error of `authenticate`. If etcd refused the user, the same error is thrown again
    *   during the back-off, without a call.
@@ -110,8 +113,8 @@ export class SignIn {
   /**
    * P15.6: sends the token to all members, if that is due.
    *
-   * @param inUse Where a forgotten token is replaced. The endpoint that refused it may belong to
-   *   another etcd, whose token would work nowhere else.
+   * @param inUse The connection on which to sign in again. The endpoint that rejected the token may belong to another
+   *   etcd, whose token would work nowhere else.
    */
   keepAlive(inUse: Member, members: () => readonly Member[]): void {
     const [token, nowMs] = [this.#token, this.#options.clock.nowMs()];
@@ -127,7 +130,7 @@ export class SignIn {
           this.#repairedAtMs = nowMs;
           await this.fetch(token, (user) => inUse.authenticate(user, timeoutMs));
         })
-        // No call depends on this. If a member is needed later, that call reports its trouble.
+        // The keep-alive is best effort. If this etcd member is needed later, that call reports the error.
         .catch(() => undefined);
     }
   }
@@ -139,7 +142,7 @@ export class SignIn {
     this.#backoff.reset();
   }
 
-  /** Whether the error of a call shows that etcd did nothing, and that a new token may help. */
+  /** Whether the error of a call shows that etcd did not execute it, and that a new token may help. */
   isSpent({ text, user }: Token, error: unknown): boolean {
     const refusal = refusalKindOf(error);
     const isOther = () => text === '' || !isDeepStrictEqual(this.#options.user(), user);
@@ -157,7 +160,8 @@ export class SignIn {
     if (!isDeepStrictEqual(user, this.#lastAttempt?.user)) this.#backoff.reset();
     else if (this.#refused && nowMs < this.#refused.untilMs) throw this.#refused.error;
     const former = this.#token;
-    // A member that has refused a token is alive, but the one of the first sign-in may be silent.
+    // Other connections do not wait for the very first sign-in, because its etcd member may be unresponsive. Later
+    // sign-ins follow a rejected token, which shows that the member is up.
     const attempt = { user, awaitedUntilMs: former === undefined ? nowMs : nowMs + lateMs };
     this.#lastAttempt = attempt;
     this.#refused = undefined;

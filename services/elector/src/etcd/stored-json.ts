@@ -1,7 +1,7 @@
 /**
- * Reads the small JSON values that electors keep in etcd and on disk. Others may have written them,
- * so each field is checked. A schema library could do this too, but every program that embeds an
- * elector would have to load it just for these values.
+ * Reads the small JSON values that electors keep in etcd and on disk. Other programs may have written them, so each
+ * field is checked. A schema library could do this too, but every program that embeds an elector would have to load it
+ * just for these values.
  */
 import { isText } from './bytes.ts';
 
@@ -16,13 +16,13 @@ export function readFields(text: string): Readonly<Record<string, unknown>> {
   throw new Error('must be a JSON object');
 }
 
-/** @throws Error unless `value` is text that matches */
+/** @throws Error unless `value` is a string that matches `pattern` */
 export function textIn(value: unknown, pattern?: RegExp): string {
   if (typeof value === 'string' && pattern?.test(value) !== false) return value;
   throw new Error(`must be text${pattern ? ` that matches ${String(pattern)}` : ''}`);
 }
 
-/** @throws Error unless `value` is a whole number in that range */
+/** @throws Error unless `value` is an integer from `min` to `max` */
 export function wholeNumberIn(value: unknown, min: number, max = Infinity): number {
   if (Number.isSafeInteger(value) && Number(value) >= min && Number(value) <= max) {
     return Number(value);
@@ -30,7 +30,7 @@ export function wholeNumberIn(value: unknown, min: number, max = Infinity): numb
   throw new Error(`must be a whole number from ${min} to ${max}`);
 }
 
-/** @throws Error unless all fields of `value` are texts */
+/** @throws Error unless all fields of `value` are strings */
 export function textsIn(value: unknown): Readonly<Record<string, string>> {
   if (!isPlainObject(value)) throw new Error('must be a JSON object');
   for (const text of Object.values(value)) textIn(text);

@@ -12,7 +12,7 @@ import { untilAborted } from '../time/wait.ts';
 /** Warn this early, so that a user learns within a second why the program seems to hang. */
 const warnAfterMs = 500;
 
-/** That command serves only the default address. */
+/** Shown only for the default etcd address, because `herald dev --etcd-only` listens there. */
 const trialHint = 'for a trial, run "herald dev --etcd-only"';
 
 interface WaitForEtcdOptions {

@@ -1,7 +1,7 @@
 /**
- * A watch of etcd that does not reconnect. etcd3's watcher reconnects on its own, drops an update
- * that arrives with `canceled`, and hides how long it was away. This one throws at the first error,
- * cancellation or compaction, and its caller reads again and watches from there.
+ * A watch of etcd that does not reconnect. etcd3's watcher reconnects on its own, drops an update that arrives with
+ * `canceled`, and hides how long it was disconnected. This one throws at the first error, cancellation or compaction,
+ * and its caller reads again and watches from there.
  */
 import type { IWatchResponse } from 'etcd3';
 import { ElectorError } from '../errors.ts';
@@ -14,7 +14,7 @@ import type { Token } from './sign-in.ts';
 /** All keys that start with a prefix; or those with the prefix `first`, those with `last`, and all in between. */
 export type KeyRange = string | { readonly first: string; readonly last: string };
 
-/** A key was put or deleted. Its value has to be read. */
+/** A watch event: a key was put or deleted. The value is not included, and needs a separate read. */
 export interface KeyChange {
   readonly key: string;
   readonly revision: bigint;

@@ -1,4 +1,4 @@
-/** The verdict on one read of etcd, given what was known before it. */
+/** Tests how `judgeLineage` classifies one etcd read, given what was known before the read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Version } from '@herald/core';
@@ -47,25 +47,25 @@ function assertLost(verdict: LineageVerdict, says: RegExp, lineage: number): voi
   assert.equal(verdict.lineage, lineage, 'only a higher lineage leads out');
 }
 
-test('an etcd without a mark is new if no earlier history is known', () => {
+test('an etcd without a lineage key counts as new if no earlier history is known', () => {
   assert.equal(judgeLineage(read(1n), starting).kind, 'unmarked');
 });
 
-test('P2: an etcd without a mark was wiped if the tier holds any record', () => {
+test('P2: an etcd without a lineage key counts as wiped if gossip has any record', () => {
   const verdict = judgeLineage(read(9_000n), { accepted: undefined, gossip: tierAt(3, 2n) });
   assertLost(verdict, /has no marker key, but the members know version 3\.2\.2\.0/, 3);
 });
 
-test('P2: a mark that has disappeared means that the history was lost', () => {
+test('P2: the history counts as lost if the lineage key disappears', () => {
   const verdict = judgeLineage(read(9_000n), { accepted: accepted(2, 8n), gossip: undefined });
   assertLost(verdict, /its marker key is gone/, 2);
 });
 
-test('P2: a mark of another cluster came with a backup', () => {
+test('P2: the history counts as lost if the lineage key contains a different cluster id', () => {
   assertLost(judgeLineage(read(9n, marked(1), '8'), starting), /marked by cluster 7, and is/, 1);
 });
 
-test("P2: a mark that is older than etcd's log came with a backup, whatever the cluster's id", () => {
+test('P2: a restore is detected from a restarted Raft log, even if the cluster id is unchanged', () => {
   // Written at revision 20, when the log had 23 entries.
   const mark = formatMark({ lineage: 1, clusterId: '7', surplus: 3n });
   const revisions = { createRevision: 20n, modRevision: 20n, leaseId: 0n };
@@ -76,7 +76,7 @@ test("P2: a mark that is older than etcd's log came with a backup, whatever the 
     raftLog: index === undefined ? undefined : { index, revision },
   });
   assertLost(judgeLineage(at(90n, 4n), starting), /restored from a backup/, 1);
-  // Running electors notice it, too, also when the revision was raised past all that they know.
+  // A running elector detects the restore too, even if the revision was bumped beyond the highest that it has seen.
   const running = { accepted: accepted(1, 99n), gossip: undefined };
   assertLost(judgeLineage(at(1_000_090n, 4n), running), /restored from a backup/, 1);
 
@@ -89,7 +89,7 @@ test("P2: a mark that is older than etcd's log came with a backup, whatever the 
   assert.ok(isAccepted({ ...at(90n), raftLog: { index: 0n, revision: 1n } }));
 });
 
-test('P2: the mark of a lost history gives the reason, and earlier builds refuse it too', () => {
+test('P2: the lineage key of a lost history stores the reason, in a format that older versions also refuse', () => {
   const value = formatLostMark(2, 'its revision went back');
   assertLost(judgeLineage(read(9n, value), starting), /^its revision went back$/, 2);
   assertLost(judgeLineage(read(9n, value, '0'), starting), /^its revision went back$/, 2);
@@ -99,7 +99,7 @@ test('P2: the mark of a lost history gives the reason, and earlier builds refuse
   assert.ok(Buffer.byteLength(formatLostMark(lineageMax, 'x'.repeat(5_000))) < 1_024);
 });
 
-test('the marks of earlier builds are accepted, and earlier builds can read the new marks', () => {
+test('the format of the lineage key is backward and forward compatible', () => {
   const earlier = '{"herald":1,"lineage":4,"clusterId":"7"}';
   assert.equal(judgeLineage(read(9n, earlier), starting).kind, 'accepted');
   const mark = { lineage: 4, clusterId: '7' };
@@ -111,14 +111,14 @@ test('the marks of earlier builds are accepted, and earlier builds can read the 
   assert.equal(readMark(formatMark({ ...mark, surplus: -5n }))?.surplus, -5n);
 });
 
-test('P2: lineage and revision do not go back', () => {
+test('P2: the history counts as lost if the lineage or the revision decreases', () => {
   const before = { accepted: accepted(2, 8n), gossip: undefined };
   assertLost(judgeLineage(read(9n, marked(1)), before), /lineage went back from 2 to 1/, 2);
   assertLost(judgeLineage(read(7n, marked(2)), before), /revision went back from 8 to 7/, 2);
   assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
 });
 
-test('P2.4: an etcd that is behind the records of the members has lost its history', () => {
+test('P2.4: the history counts as lost if gossip has a higher revision or lineage than etcd', () => {
   // A standby that was cut off from etcd has accepted a history, but has not read its last revisions.
   for (const known of [undefined, accepted(2, 6n)]) {
     const before = { accepted: known, gossip: tierAt(2, 5n), gossipRevision: 8n };
@@ -130,7 +130,7 @@ test('P2.4: an etcd that is behind the records of the members has lost its histo
   }
 });
 
-test('another cluster is refused until its mark has a higher lineage', () => {
+test('a different etcd cluster is refused until its lineage key has a higher lineage', () => {
   const before = { accepted: accepted(2, 8n), gossip: undefined };
   const verdict = judgeLineage(read(3n, marked(2, '8'), '8'), before);
   assertLost(verdict, /belongs to cluster 8, and was cluster 7 before/, 2);
@@ -140,7 +140,7 @@ test('another cluster is refused until its mark has a higher lineage', () => {
   assert.deepEqual(raised.accepted, { clusterId: '8', lineage: 3, markRevision: 1n, revision: 3n });
 });
 
-test('a value that is not a mark is never accepted', () => {
+test('a malformed value in the lineage key is never accepted', () => {
   for (const value of ['', '{}', 'null', '{"herald":2,"lineage":9,"clusterId":"7"}', '[1]']) {
     assertLost(
       judgeLineage(read(9n, value), starting),
@@ -152,7 +152,7 @@ test('a value that is not a mark is never accepted', () => {
   assert.equal(readMark(`{"herald":1,"lineage":${lineageMax + 1},"clusterId":"7"}`), undefined);
 });
 
-test('P2: whatever etcd shows, the accepted (lineage, revision) never goes back', () => {
+test('P2: the accepted (lineage, revision) never decreases, for any sequence of reads', () => {
   const value = fc.oneof(
     fc.constant(undefined),
     fc.constant('garbage'),

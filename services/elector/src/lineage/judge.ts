@@ -21,15 +21,14 @@ interface Mark {
   /** Counter of etcd's histories; 0 is the first. */
   readonly lineage: number;
   /**
-   * The cluster that the mark was written in. etcd makes this id from the peers' addresses and the
-   * token (`RaftCluster.genID`), so it reveals no restore under the same flags.
+   * The cluster that the mark was written in. etcd makes this id from the peers' addresses and the token
+   * (`RaftCluster.genID`), so a restore with the same flags keeps the same id.
    */
   readonly clusterId: string;
   /**
-   * A lower bound of the raft log's index minus the revision. It never shrinks while an etcd lives,
-   * but `snapshot restore` begins a new log. It is only a hint, because that log can regain it
-   * within a few dozen requests, such as grants. Absent if etcd did not report its log, and in
-   * marks of earlier builds.
+   * A lower bound of the raft log's index minus the revision. It never shrinks in normal operation, but
+   * `snapshot restore` begins a new log. It is only a hint, because the new log can reach the same difference within a
+   * few dozen requests, such as lease grants. Absent if etcd did not report its log, and in marks of earlier builds.
    */
   readonly surplus?: bigint | undefined;
   /** Why this history was lost; absent while it is intact. */
@@ -38,7 +37,7 @@ interface Mark {
 
 /** Incremented when a field changes its meaning, but not when a field is added. */
 const valueFormat = 1;
-/** A mark takes some eighty bytes. */
+/** A generous limit: a normal value has about 80 bytes. */
 const valueBytesMax = 1_024;
 const lostLengthMax = 200;
 /**
@@ -95,9 +94,9 @@ export interface AcceptedLineage extends KnownLineage {
 export interface KnownBefore {
   /** The accepted history; undefined if the elector has just started and has no saved state. */
   readonly accepted: KnownLineage | undefined;
-  /** The newest version that the member holds of any of this elector's elections. */
+  /** The newest gossiped record version across this elector's elections. */
   readonly gossip: Version | undefined;
-  /** The highest revision in the cluster's records of that lineage. */
+  /** The highest revision in the gossiped records that have the same lineage as `gossip`. */
   readonly gossipRevision?: bigint;
 }
 
@@ -142,7 +141,7 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
   };
 
   const objection = mark && objectionTo(mark, read);
-  // An elector that knows no history accepts any.
+  // If no history is known yet, lineage -1 makes any valid mark count as newer.
   const last = accepted ?? { clusterId, lineage: -1, revision: 0n };
   if (mark !== undefined && objection === undefined && mark.lineage > last.lineage) {
     return acceptUnlessBehindTier(mark.lineage, 0n);

@@ -24,7 +24,7 @@ export interface RaiseContext {
   readonly logger: Logger;
 }
 
-/** An elector's answer to a raise, without its own name. */
+/** The response to `herald lineage raise`, without the elector's id. */
 export type RaiseAnswer = Omit<RaiseLineageResponse, 'electorId'>;
 
 /**
@@ -38,15 +38,15 @@ export async function raiseLineage(
 ): Promise<RaiseAnswer> {
   const { etcd, lineageTracker } = context;
   const isRefusing = (): boolean => lineageTracker.refusal !== undefined;
-  // While the elector accepts its etcd, a wrong entry among the endpoints must not be asked.
+  // While the elector accepts its etcd, use its own client, because another endpoint might belong to the wrong cluster.
   if (!isRefusing()) {
     const read = await lineageTracker.look(etcd).catch((error: unknown) => {
       if (!isRefusing()) throw error;
     });
     if (read !== undefined && !isRefusing()) return raiseAt(etcd, read, context, request, by);
   }
-  // An elector that refuses etcd keeps moving between its endpoints, also to dead ones. A client
-  // with one endpoint cannot move, so the mark is written to the etcd from which it was read.
+  // An elector that refuses etcd keeps rotating through its endpoints, including unreachable ones. A single-endpoint
+  // client cannot switch, so the mark is written to the etcd from which it was read.
   const clients = context.openEach();
   try {
     const living = await firstToAnswer(clients, lineageTracker.markKey);
@@ -61,7 +61,7 @@ async function firstToAnswer(clients: readonly Etcd[], markKey: string): Promise
     return await Promise.any(clients.map((each) => each.readLineage(markKey).then(() => each)));
   } catch (failed) {
     const errors: readonly unknown[] = (failed as AggregateError).errors;
-    // A refusal tells more than a dead entry.
+    // Prefer `ETCD_REFUSED`, which is more informative than the error of an unreachable endpoint.
     throw errors.find((error) => isElectorError(error, 'ETCD_REFUSED')) ?? errors[0];
   }
 }

@@ -1,4 +1,4 @@
-/** The state folder and the leadership: what has to be written first, and what a bad disk costs. */
+/** Tests what an elector saves in its state folder before it leads, and how it handles a failing disk. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { constants, readdirSync, readFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { eventually, temporaryFolder } from '@herald/testbed';
 import { Scene } from '../test-support/lineage-scene.ts';
 
 describe('P2: the state folder', { concurrency: 3 }, () => {
-  test('holds an epoch before an elector leads with it, and is not written for renewals', async () => {
+  test('stores each epoch before the elector leads with it, and is not rewritten on lease renewals', async () => {
     // The folder is removed last, because electors write to it until they end.
     await using folder = await temporaryFolder('herald-state');
     await using scene = await Scene.start();
@@ -31,7 +31,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     });
     const { candidacy } = await scene.join('a', { state, logger });
     await scene.leader();
-    // Its next ticket has a later epoch, which a crash could lose as well.
+    // The next leadership has a higher epoch, which must also be saved first.
     await candidacy.stepDown('test');
     await eventually('it leads again', () => epochs.length === 2 && candidacy.isLeader());
     for (const [index, epoch] of epochs.entries()) {
@@ -47,7 +47,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     assert.equal(revisionIn(state), held);
   });
 
-  test('is named as the only evidence of a loss, in the wording that released commands match', async () => {
+  test('is named in the error if it is the only evidence of lost history, in the wording that released CLIs parse', async () => {
     await using folder = await temporaryFolder('herald-state');
     const state = join(folder.path, 'state');
     {
@@ -73,8 +73,8 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
       await scene.join('a', { state, stateWaitMs: undefined });
       await scene.leader();
     } finally {
-      // Unblocks all threads that wait on the pipe, or this process would not exit. Later ones do
-      // not block.
+      // Unblocks all threads that wait on the pipe, or this process would not exit. Later attempts to open it do not
+      // block.
       const bothEnds = await open(pipe, constants.O_RDWR | constants.O_NONBLOCK);
       await scene.endAll();
       await rm(state, { recursive: true });

@@ -1,6 +1,6 @@
 /**
- * A real etcd loses its history while all electors are down. The evidence is in etcd itself, in the
- * tier or in a state folder. The fence outlives them all, and never sees a token twice.
+ * Tests a real etcd that loses its history while all electors are down. The loss is detected from etcd itself, from
+ * gossip or from a state folder. Fencing tokens must never repeat, because the fenced resource remembers them.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ function tokenOf({ candidacy }: Contestant): FencingToken {
   return token;
 }
 
-/** Ends all electors, and sets etcd's disks back to before the last leadership. Returns that leadership's token. */
+/** Stops all electors, and rolls etcd's disks back to before the last leadership. Returns that leadership's token. */
 async function rollBack(scene: Scene, ending?: Parameters<Scene['endAll']>[0]) {
   await scene.leader();
   const disk = await scene.etcd.copyDisks();
@@ -33,17 +33,14 @@ async function rollBack(scene: Scene, ending?: Parameters<Scene['endAll']>[0]) {
   return last;
 }
 
-/**
- * Raises the lineage, and checks that the next leader passes the fence that the last leader has
- * passed.
- */
+/** Raises the lineage, and checks that the next leader's fencing token is higher than `last`. */
 async function goOn(scene: Scene, by: Contestant, last: FencingToken): Promise<void> {
   assert.equal((await scene.raise(by)).raisedTo, 1);
   assert.ok(compareTokens(tokenOf(await scene.leader()), last) > 0);
 }
 
 describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, () => {
-  test('a restore under the same flags is refused by electors that remember nothing', async () => {
+  test('an elector without saved state refuses an etcd that was restored with the same flags', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.leader();
@@ -57,13 +54,13 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     const b = await scene.join('b');
     await scene.untilAllRefuse(/it was restored from a backup/);
     await goOn(scene, b, last);
-    // A restart accepts the new lineage like any other.
+    // An elector that starts later accepts the raised lineage.
     await scene.endAll();
     await scene.join('c');
     assert.equal(tokenOf(await scene.leader()).lineage, 1);
   });
 
-  test('a disk that was rolled back is refused by an elector with a state folder, and then by all', async () => {
+  test('an elector with a state folder detects a rolled-back etcd disk, and makes the other electors refuse etcd too', async () => {
     await using scene = await Scene.start();
     const state = join(folder, 'set-back');
     await scene.join('a', { state });
@@ -77,7 +74,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await goOn(scene, c, last);
   });
 
-  test('a disk that was rolled back is refused when only the tier remembers', async () => {
+  test('an elector detects a rolled-back etcd disk from gossiped records alone', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     const last = await rollBack(scene, { keepTier: true });
@@ -86,7 +83,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await goOn(scene, b, last);
   });
 
-  test('if nothing remembers the history, the lineage that an operator names is above the last token', async () => {
+  test('after an undetectable rollback, raising the lineage with atLeast makes fencing tokens increase again', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     const last = await rollBack(scene);
@@ -100,7 +97,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     assert.ok(compareTokens(tokenOf(b), last) > 0);
   });
 
-  test('a refusal survives a restart of all electors that refused', async () => {
+  test('a wiped etcd is still refused after all electors restart', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.etcd.advance(20);

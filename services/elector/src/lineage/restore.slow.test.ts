@@ -1,4 +1,7 @@
-/** Restores of a real etcd whose evidence fades: the revision catches up, or the new log makes up its surplus. */
+/**
+ * Tests restores of a real etcd that become harder to detect over time, because the revision or the Raft index catches
+ * up.
+ */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { createLogger } from '@herald/program/log';
@@ -17,12 +20,15 @@ async function leadingToken(scene: Scene): Promise<FencingToken> {
   return token;
 }
 
-/** Each call is an entry in raft's log without a revision. */
+/** Advances the Raft index but not the revision: each `alarm list` adds one Raft log entry. */
 async function makeUpSurplus(scene: Scene): Promise<void> {
   for (let count = 0; count < 40; count++) await scene.etcd.ctl('alarm', 'list');
 }
 
-/** The next attempt to settle a doubt fails after `happen` is done, and so do those that overlap with it. */
+/**
+ * Makes the next read that would confirm a suspected history loss run `happen` and then time out. Concurrent confirming
+ * reads time out too.
+ */
 function betweenReads(t: TestContext, happen: () => Promise<void>): void {
   let happening: Promise<void> | undefined;
   const fail = async (): Promise<never> => {
@@ -33,7 +39,7 @@ function betweenReads(t: TestContext, happen: () => Promise<void>): void {
   const { mock } = t.mock.method(Etcd.prototype, 'readLineageThroughLog', fail);
 }
 
-test('P2.4: a disk that was rolled back is refused although its revision catches up between the two reads', async (t) => {
+test('P2.4: a rolled-back etcd is refused even if its revision catches up before the confirming read', async (t) => {
   await using scene = await Scene.start();
   await scene.join('a');
   await scene.leader();
@@ -47,7 +53,7 @@ test('P2.4: a disk that was rolled back is refused although its revision catches
   assert.ok(scene.version.epoch < epoch + 50n, 'nobody has led on the etcd that caught up');
 });
 
-test('P2.4: a restore is refused although its log makes up the surplus between the two reads', async (t) => {
+test('P2.4: a restored etcd is refused even if its Raft index catches up before the confirming read', async (t) => {
   await using scene = await Scene.start();
   await scene.join('a');
   await scene.leader();
@@ -61,7 +67,7 @@ test('P2.4: a restore is refused although its log makes up the surplus between t
 });
 
 for (const way of ['a new token', 'the same flags'] as const) {
-  test(`P2.4: the documented restore under ${way} repeats no token, without hint, member or state folder`, async () => {
+  test(`P2.4: the documented restore procedure with ${way} never repeats a fencing token, even if no elector has saved state`, async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.leader();
@@ -70,7 +76,7 @@ for (const way of ['a new token', 'the same flags'] as const) {
     await scene.join('a');
     await scene.stepDownPast((await leadingToken(scene)).epoch);
     let last = await leadingToken(scene);
-    // The second time, the backup does not know the lineage of the first.
+    // The second restore uses the same snapshot, which lacks the lineage that was set after the first restore.
     for (const minute of [29_000_000, 29_000_001]) {
       await scene.endAll();
       await scene.etcd.restore(snapshot, way === 'a new token' ? `restored-${minute}` : 'first');
@@ -88,7 +94,7 @@ for (const way of ['a new token', 'the same flags'] as const) {
   });
 }
 
-test('P2.4: an elector warns once if etcd refuses Status, and not otherwise', async () => {
+test('P2.4: an elector warns once if etcd denies the Status RPC, and otherwise does not warn', async () => {
   await using scene = await Scene.start();
   const user = { username: 'herald', password: 'secret' };
   await scene.etcd.admitOnly(user, 'herald/');
@@ -103,20 +109,20 @@ test('P2.4: an elector warns once if etcd refuses Status, and not otherwise', as
   });
   await scene.join('a', { conditions, logger, access: { user: () => user } });
   await scene.stepDownPast((await leadingToken(scene)).epoch);
-  // The mark has a surplus exactly if this release answers Status.
+  // The lineage key has a `surplus` field if and only if this etcd release allows the Status RPC.
   const mark = await scene.etcd.ctl('get', markKey);
   const warnings = lines.filter((line) => line.includes('etcd refuses Status'));
   assert.equal(warnings.length, mark.includes('surplus') ? 0 : 1);
   assert.equal(lapsed.length, warnings.length);
 });
 
-test('P2: after the lineage was raised, no revision of the lost history counts for an elector that ran through it', async () => {
+test('P2: after the lineage is raised, a running elector discards the revisions that it saw before the restore', async () => {
   await using scene = await Scene.start();
   const a = await scene.join('a');
   await scene.leader();
   const snapshot = await scene.etcd.snapshot();
   await scene.etcd.advance(100);
-  // Its last epoch, and the last deletion that it has seen, are far ahead of the snapshot.
+  // Move the elector's epoch, and the last deletion that it has seen, far beyond the snapshot's revision.
   await scene.stepDownPast(100n);
   await scene.etcd.restore(snapshot);
   await scene.untilAllRefuse(/it belongs to cluster|marked by/);
@@ -131,14 +137,14 @@ test('P2: after the lineage was raised, no revision of the lost history counts f
   assert.ok(raised.every(({ version }) => version.sequence < 100n));
 });
 
-test('a raise succeeds at an elector that has dead endpoints, wherever it is in its list', async () => {
+test("raising the lineage succeeds even if most of the elector's etcd endpoints are down", async () => {
   await using scene = await Scene.start();
   const moreEndpoints = (await takeFreePorts(6)).map((port) => `http://127.0.0.1:${port}`);
   const a = await scene.join('a', { moreEndpoints, random: () => 0 });
   await scene.leader();
   await scene.etcd.restore(await scene.etcd.snapshot());
   await scene.untilAllRefuse(/it belongs to cluster|marked by/);
-  // Each of its own reads at the living endpoint sends it on to the dead ones.
+  // The elector refuses each read from the working endpoint, and so keeps switching to the unreachable endpoints.
   assert.equal((await scene.raise(a)).raisedTo, 1);
   await scene.leader();
 });

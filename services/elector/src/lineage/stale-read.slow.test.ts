@@ -1,4 +1,4 @@
-/** A real, healthy etcd, some of whose reads are replaced by answers that it gave earlier. */
+/** Tests stale reads by replaying earlier responses of a real, healthy etcd. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { eventually } from '@herald/testbed';
@@ -8,7 +8,7 @@ import { readMark } from './judge.ts';
 
 const markKey = 'herald/test/.lineage';
 
-/** Records the reads of all electors, and answers the next read of a kind with one of them. */
+/** Records the reads of all electors, and lets a test replay one as the next result of `readKeys` or `readLineage`. */
 function interceptReads(t: TestContext) {
   const readKeys = t.mock.method(Etcd.prototype, 'readKeys');
   const readLineage = t.mock.method(Etcd.prototype, 'readLineage');
@@ -34,39 +34,48 @@ async function assertHealthy(scene: Scene, lineage: number): Promise<void> {
   assert.deepEqual([mark?.lineage, mark?.lost], [lineage, undefined]);
 }
 
-test('P2.4: a stale read neither stops an elector nor marks etcd', async (t) => {
+test("P2.4: a stale read neither stops an elector nor marks etcd's history as lost", async (t) => {
   await using scene = await Scene.start();
   const reads = interceptReads(t);
   const a = await scene.join('a');
   await scene.leader();
   const stale = await reads.first();
 
-  await t.test('if its revision went back, also after a compaction', async () => {
-    reads.nextOfKeys(stale);
-    await assertHealthy(scene, 0);
-    await scene.etcd.advance(1);
-    const { revision } = await a.runtime.raiseLineage({ ...order, dryRun: true });
-    await scene.etcd.ctl('compact', revision.toString());
-    reads.nextOfKeys(stale);
-    await assertHealthy(scene, 0);
-  });
+  await t.test(
+    'a stale read with a lower revision is tolerated, even after a compaction',
+    async () => {
+      reads.nextOfKeys(stale);
+      await assertHealthy(scene, 0);
+      await scene.etcd.advance(1);
+      const { revision } = await a.runtime.raiseLineage({ ...order, dryRun: true });
+      await scene.etcd.ctl('compact', revision.toString());
+      reads.nextOfKeys(stale);
+      await assertHealthy(scene, 0);
+    },
+  );
 
-  await t.test("if an operator's command gets it, or if it is from before the mark", async () => {
-    for (const read of [stale, { ...stale, revision: 1n, markKey: undefined }]) {
-      reads.nextOfMark(read);
-      assert.equal((await a.runtime.raiseLineage(order)).outcome, 'not-needed');
-    }
-  });
+  await t.test(
+    'a stale read does not make raiseLineage() raise the lineage, even if it predates the lineage key',
+    async () => {
+      for (const read of [stale, { ...stale, revision: 1n, markKey: undefined }]) {
+        reads.nextOfMark(read);
+        assert.equal((await a.runtime.raiseLineage(order)).outcome, 'not-needed');
+      }
+    },
+  );
 
-  await t.test('if only the tier knows more', async () => {
-    await scene.endAll({ keepTier: true });
-    reads.nextOfMark(stale);
-    reads.nextOfKeys(stale);
-    await scene.join('b');
-    await assertHealthy(scene, 0);
-  });
+  await t.test(
+    'a starting elector tolerates a stale read that is older than the gossiped records',
+    async () => {
+      await scene.endAll({ keepTier: true });
+      reads.nextOfMark(stale);
+      reads.nextOfKeys(stale);
+      await scene.join('b');
+      await assertHealthy(scene, 0);
+    },
+  );
 
-  await t.test('if it is from before the lineage was raised', async () => {
+  await t.test('a stale read from before the lineage was raised is tolerated', async () => {
     await (await scene.leader()).runtime.raiseLineage({ ...order, atLeast: 1 });
     await eventually('the tier is at the new lineage', () => scene.version.lineage === 1);
     reads.nextOfKeys(stale);
@@ -74,7 +83,7 @@ test('P2.4: a stale read neither stops an elector nor marks etcd', async (t) => 
   });
 });
 
-test('a read through the log adds an entry to the log, and no revision', async (t) => {
+test('readLineageThroughLog() adds one Raft log entry, and leaves the revision unchanged', async (t) => {
   await using scene = await Scene.start();
   const reading = t.mock.method(Etcd.prototype, 'readLineage');
   const { candidacy } = await scene.join('a', { ttlSeconds: 60 });

@@ -7,7 +7,9 @@ export interface StateDisk {
   /** @throws Error with the code `ENOENT` if the folder is not there */
   list(folder: string): Promise<readonly string[]>;
   read(path: string): Promise<string>;
-  /** Makes the folder if it is not there. A crash leaves the previous file or the new one. */
+  /**
+   * Replaces the file atomically, so a crash leaves either the old or the new content. Creates the folder if needed.
+   */
   replace(folder: string, name: string, text: string): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** What an elector remembers across restarts, on a real disk. */
+/** Tests the state that an elector persists across restarts, on a real disk. */
 import assert from 'node:assert/strict';
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -45,7 +45,7 @@ function stateOf(
   });
 }
 
-test('the folder is created, and the next process reads what was written', async () => {
+test('write() creates the folder, and a new StateFile reads the saved revision', async () => {
   const file = stateOf('a');
   assert.equal(await file.read(), undefined);
   assert.equal(file.has(0, 5n), false);
@@ -57,7 +57,7 @@ test('the folder is created, and the next process reads what was written', async
   assert.equal(log, '');
 });
 
-test('each of many concurrent writes is on the disk when it resolves', async () => {
+test('each concurrent write() resolves only after its revision is on disk', async () => {
   const file = stateOf('a');
   await Promise.all(
     Array.from({ length: 100 }, async (_, index) => {
@@ -107,7 +107,7 @@ test(
   },
 );
 
-test('a slow disk is read to the end, however many files it has', async () => {
+test('the read timeout applies per file, so all files on a slow disk are read', async () => {
   await Promise.all([1n, 2n, 3n, 4n].map((each) => stateOf(`e${each}`).write(known(each))));
   const clock = new JumpingClock();
   const read = async (path: string): Promise<string> => {

@@ -39,10 +39,10 @@ export interface StateFileOptions {
 
 /** Incremented when a field changes its meaning, but not when a field is added. */
 const format = 1;
-/** A read may take this many times as long as a write, because it delays only the start. */
+/** The read timeout is this multiple of the write timeout, because a slow read delays only startup. */
 const readPatience = 10;
 
-/** The disk has not answered in time, but it may only be slow. */
+/** A disk operation has timed out. The disk may be slow rather than broken. */
 class SlowDisk extends Error {}
 
 export class StateFile {
@@ -120,7 +120,10 @@ export class StateFile {
     return true;
   }
 
-  /** The limit is for each read, because a shared folder can hold many files, and a disk that answers does not hang. */
+  /**
+   * Applies the timeout to a single read. A shared folder can hold many files, so a total limit would mistake a slow
+   * disk for a hung one.
+   */
   async #inTime<T>(reading: Promise<T>): Promise<T> {
     const { clock, waitMs = pace.stateWaitMs } = this.#options;
     const limitMs = readPatience * waitMs;

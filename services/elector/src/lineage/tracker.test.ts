@@ -1,7 +1,6 @@
 /**
- * Electors around a real etcd that is wiped, replaced, or restored from a real snapshot. They
- * refuse it, name the command that recovers, and continue by themselves after that command. The
- * tier never goes back.
+ * Tests electors against a real etcd that is wiped, replaced, or restored from a snapshot. They must refuse that etcd,
+ * suggest the recovery command, and resume once it has run. Gossiped versions must never decrease.
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
@@ -37,7 +36,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
       const before = scene.version;
       await scene.etcd.restore(snapshot, token);
       await scene.untilAllRefuse(
-        // An elector that ran before may see the revision first.
+        // An elector that was already running may notice the lower revision before the restarted Raft log.
         token === 'first'
           ? /restored from a backup|revision went back/
           : /it belongs to cluster|marked by/,
@@ -67,7 +66,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await scene.leader();
     await eventually('the tier knows', () => scene.gossip.held(election) !== undefined);
     await scene.etcd.wipe();
-    // Its revision has passed the tier's by the time the next elector reads it.
+    // Advance etcd's revision beyond the gossiped revision before the next elector starts.
     await scene.etcd.advance(40);
     await scene.untilAllRefuse(/its marker key is gone|revision went back|no mark/);
     const late = await scene.join('late');
@@ -77,7 +76,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     scene.assertForwardOnly();
   });
 
-  test('an elector that started alone on an empty etcd stops when it meets the tier', async () => {
+  test('an elector that started on an empty etcd stops leading when gossip delivers a higher revision', async () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();
@@ -90,7 +89,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     scene.assertForwardOnly();
   });
 
-  test('a tier with a higher lineage does not go back, and the new lineage is above all known ones', async () => {
+  test('raising the lineage picks a value above every lineage known from gossip or from the request', async () => {
     await using scene = await Scene.start();
     scene.gossip.publish(claimOf(4, 9n));
     const a = await scene.join('a');
@@ -102,7 +101,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     assert.equal(a.candidacy.version?.lineage, 5);
   });
 
-  test('the refusal stays after etcd has caught up, until the lineage is raised', async () => {
+  test("an elector keeps refusing etcd after etcd's revision has caught up", async () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();
@@ -118,7 +117,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
 });
 
 describe('raising the lineage', { concurrency: 3 }, () => {
-  test('waits for the last leader, and names it', async () => {
+  test("is refused while the last leader's record is valid, and the response names that leader", async () => {
     await using scene = await Scene.start();
     const { leader, ...claim } = claimOf(1, 9n) as Extract<LeaderRecord, { kind: 'leader' }>;
     scene.gossip.publish({ ...claim, leader, validityMs: 86_400_000 });
@@ -137,7 +136,7 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     assert.equal((await scene.raise(a)).outcome, 'raised');
   });
 
-  test('does nothing if nothing is wrong, or in a dry run', async () => {
+  test('changes nothing if no history was lost, or in a dry run', async () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();
@@ -149,7 +148,7 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     assert.equal(a.candidacy.version?.lineage, 0);
   });
 
-  test('makes the leader hand over to its successor in the new lineage, if it is requested without a loss', async () => {
+  test('on a healthy etcd moves the leadership to the new lineage without overlapping leaders', async () => {
     await using scene = await Scene.start();
     const [a] = [await scene.join('a'), await scene.join('b')];
     await using watch = checkOneLeader(scene.all);
@@ -163,7 +162,7 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     scene.assertForwardOnly();
   });
 
-  test('leaves a leader alone that has another etcd among its endpoints', async () => {
+  test('does not disturb a healthy leader whose endpoint list includes a different etcd cluster', async () => {
     await using scene = await Scene.start();
     await using other = await startEtcd();
     await using slow = await TcpProxy.start(scene.etcd.endpoint);

@@ -35,7 +35,7 @@ import { StateFile } from './state-file.ts';
 export interface LineageTrackerOptions {
   /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
-  /** The flags of the `herald lineage raise` that the refusal suggests. */
+  /** Returns the flags for the `herald lineage raise` command that the `refusal` message suggests. */
   readonly raiseFlags: () => string;
   readonly elections: readonly ElectionName[];
   readonly etcd: Etcd;
@@ -73,7 +73,7 @@ export class LineageTracker {
   /** The history that the state folder held at the start. */
   #remembered: KnownLineage | undefined;
   #refusal: LineageLoss | undefined;
-  /** The read that showed a loss, until that is confirmed or refuted. */
+  /** The read that suggested a loss of history. Set until a second read confirms or refutes the loss. */
   #doubt: { readonly read: LineageRead } | undefined;
   /**
    * The witness: the latest write seen in the accepted history. An etcd that was rolled back to an
@@ -115,7 +115,7 @@ export class LineageTracker {
     return this.#refusal === undefined ? this.#accepted : undefined;
   }
 
-  /** The cluster of the history that was accepted last; undefined before the first. */
+  /** The etcd cluster id of the last accepted history; undefined until one is accepted. */
   get clusterId(): string | undefined {
     return this.#accepted?.clusterId;
   }
@@ -159,7 +159,7 @@ export class LineageTracker {
     this.#listeners.add(listener);
   }
 
-  /** The newest version that the member holds of this elector's elections. */
+  /** The newest gossiped record version across this elector's elections. */
   newestInGossip(): Version | undefined {
     let newest: Version | undefined;
     for (const election of this.elections) {
@@ -174,8 +174,7 @@ export class LineageTracker {
    * Performs a read of etcd, and judges the history that it shows.
    *
    * @param limits Limits for the extra calls that confirm or refute a suspected loss.
-   * @returns the read with its lineage; undefined when a later read has shown a higher one
-   *   meanwhile
+   * @returns the read with its lineage; undefined when a later read has shown a higher lineage meanwhile
    * @throws ElectorError `HISTORY_LOST`; `ETCD_UNREACHABLE` if the read was stale
    */
   async verify<Read extends LineageRead & { readonly keys?: readonly KeyHead[] }>(
@@ -275,8 +274,8 @@ export class LineageTracker {
       return this.open();
     }
     const read = await this.#judge(first, before, etcd);
-    // The start succeeds despite a refusal, so that an operator can send this elector the raise
-    // command. `herald once` exits instead, and must first have told those that start later.
+    // The start succeeds despite a refusal, so that an operator can send this elector the raise command. `herald once`
+    // exits instead, so wait until the loss is recorded in etcd for electors that start later.
     if (this.#refusal !== undefined) return this.#marking;
     // Write once at the start, to find out early whether the folder is usable.
     await this.remember(read.revision);
@@ -343,7 +342,7 @@ export class LineageTracker {
   ): Promise<LineageRead> {
     // Switch to another etcd member, because one that lags would give the same stale answer again.
     if (this.#doubt === undefined) etcd.distrust();
-    // Only another sign of a loss renews the doubt. Otherwise overlapping reads would never end it.
+    // Replace `#doubt` only if this read also suggests a loss. Otherwise overlapping reads would never clear it.
     const open = this.#doubt;
     const doubt = open && kind === 'accepted' ? open : { read: open?.read ?? discarded };
     this.#doubt = doubt;
@@ -369,7 +368,8 @@ export class LineageTracker {
   }
 
   /**
-   * Looks up the witness, because the revision of a restored etcd can catch up between two reads.
+   * Checks that etcd still has the last write seen (`#witness`), because a restored etcd's revision can catch up
+   * between two reads.
    */
   async #missingWrite(etcd: Etcd, limits?: CallLimits): Promise<LineageVerdict | undefined> {
     const { lineage } = this;
@@ -401,8 +401,8 @@ export class LineageTracker {
   }
 
   /**
-   * Names the state folder if nothing else contradicts this etcd, because the folder may stem from
-   * another one. `herald status` and `herald lineage raise` look for these words.
+   * Mentions the state folder in the message if it is the only evidence of the loss, because the folder may have been
+   * written for a different etcd. `herald status` and `herald lineage raise` look for these words.
    */
   #withSource(loss: LineageLoss, read: LineageRead, before: KnownBefore): LineageLoss {
     if (this.#remembered === undefined || before.accepted !== this.#remembered) return loss;
@@ -413,8 +413,8 @@ export class LineageTracker {
   }
 
   /**
-   * With authentication on, etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31 and 3.6.0 to
-   * 3.6.11 show their log only to root.
+   * With authentication on, etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31 and 3.6.0 to 3.6.11 allow the Status
+   * RPC only for root.
    */
   #noteStatus({ isStatusRefused, raftLog }: LineageRead): void {
     const { conditions } = this.#options;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeCause, isUnplanned } from './cause.ts';
 
-test('P16: an end is unplanned unless an operator or the program asked for it, or nothing is known', () => {
+test('P16: every cause counts as unplanned except shutdown, step-down, pause, unknown and exit code 0', () => {
   const planned = ['shutdown', 'step-down', 'pause', 'unknown'] as const;
   const unplanned = [
     'failed-check',
@@ -22,7 +22,7 @@ test('P16: an end is unplanned unless an operator or the program asked for it, o
   assert.equal(isUnplanned({ code: 'program-exited', exitCode: 0 }), false);
 });
 
-test('an exit code is described with the signal that it stands for', () => {
+test('describeCause() adds the signal name to an exit code such as 137', () => {
   assert.deepEqual(
     [3, 137].map((exitCode) => describeCause({ code: 'program-exited', exitCode })),
     ['program exited with 3', 'program exited with 137 (SIGKILL)'],

@@ -13,7 +13,7 @@ const causes = {
   'etcd-restored': { text: 'etcd restored or replaced', isPlanned: false },
   revoked: { text: 'revoked in etcd', isPlanned: false },
   'cluster-refused': { text: 'refused by the cluster', isPlanned: false },
-  /** The leader recorded its start, but no end. */
+  /** The history has the start of the leadership, but the leader never recorded its end. */
   vanished: { text: 'vanished', isPlanned: false },
   /** The leader recorded nothing, so there is no reason to raise an alarm. */
   unknown: { text: 'unknown', isPlanned: true },
@@ -27,11 +27,11 @@ export interface Cause {
   readonly by?: string | undefined;
   /** The reason of a step-down, or the text of an error. */
   readonly detail?: string | undefined;
-  /** How the program of `herald run` has exited. */
+  /** The exit code of the command that `herald run` started. */
   readonly exitCode?: number | undefined;
 }
 
-/** The exit code of `timeout`, which ends a healthy worker on purpose. */
+/** The exit code of the `timeout` utility, which stops a healthy worker on purpose. */
 export const timedOutExitCode = 124;
 
 export function isCauseCode(text: string): text is CauseCode {

@@ -3,7 +3,7 @@ import type { Cause, CauseCode } from './cause.ts';
 
 type Wording = readonly [text: string, code: CauseCode, detail?: string];
 
-/** The wording in the log, the cause in the history, and a detail if that cause stands for several endings. */
+/** For each ending: its log text, its cause code in the history, and a detail if several endings share that code. */
 const endings = {
   deadline: ['own deadline passed without a renewal', 'etcd-unreachable'],
   'lease-lost': ['etcd no longer knows the lease', 'revoked', 'the lease was gone'],

@@ -16,18 +16,16 @@ export interface HandOverMode {
    * is `none`, which does not wait for the run itself.
    */
   readonly resultMs?: number | undefined;
-  /**
-   * Whether the program itself asks, possibly from within the work that the hand-over waits for.
-   */
+  /** True if the application itself requested the hand-over, possibly from within work that the hand-over waits for. */
   readonly isOwn?: boolean;
-  /** Set by a caller that knows more of the cause than the kind of its request shows. */
+  /** Overrides the recorded cause, which is otherwise derived from the kind of request. */
   readonly cause?: Cause | undefined;
 }
 
-/** A planned change that the program has not asked for. */
+/** The mode of a graceful hand-over that is requested from outside the application. */
 export const planned: HandOverMode = { waitsFor: 'all' };
 
-/** The program's own `stepDown`, `pause` or `close`. */
+/** The mode of a hand-over that the application requests by calling `stepDown`, `pause` or `close`. */
 export function ownMode(isGraceful: boolean): HandOverMode {
   return { waitsFor: isGraceful ? 'all' : 'none', isOwn: true };
 }

@@ -8,7 +8,7 @@ import { Ticket } from './ticket.ts';
 
 const key = { createRevision: 7n, modRevision: 7n };
 
-/** The test sets its time. Its timers are real. */
+/** A clock whose time is set by the test, but whose timers are real. */
 class SetClock extends Clock {
   atMs = 0;
   nowMs = () => this.atMs;
@@ -28,11 +28,11 @@ function hold(t: TestContext | undefined, ttlMs = 3_000) {
   return { lease, place: newPlace(), newPlace, clock, ends };
 }
 
-test('the margin is a tenth of the lease, but 100 ms at least and 1 s at most', () => {
+test('the safety margin is a tenth of the lease TTL, clamped between 100 ms and 1 s', () => {
   assert.deepEqual([500, 2_000, 60_000].map(pace.marginMs), [100, 200, 1_000]);
 });
 
-test('P1.1: a ticket leads from its verification to its deadline, according to the clock', (t) => {
+test('P1.1: isLeader() is true from lead() until the clock reaches the lease deadline', (t) => {
   const { place, clock, ends } = hold(t);
   place.enter(0, key);
   assert.equal(place.isLeader(), false);
@@ -64,7 +64,7 @@ test('P1.1: a ticket does not begin to lead after the deadline', (t) => {
   assert.deepEqual(ends, ['waiting: own deadline passed without a renewal']);
 });
 
-test('P4.3: the validity is the time left on the lease', (t) => {
+test('P4.3: validityMs() returns the time left on the lease', (t) => {
   const { lease, clock } = hold(t);
   clock.atMs = 1_200;
   assert.equal(lease.validityMs(), 1_800);
@@ -72,14 +72,14 @@ test('P4.3: the validity is the time left on the lease', (t) => {
   assert.equal(lease.validityMs(), 2_800);
 });
 
-test('a renewal that was sent earlier does not shorten a later one', (t) => {
+test('a late response to an older renewal does not move the lease deadline back', (t) => {
   const { lease } = hold(t);
   assert.ok(lease.renewed({ sentAtMs: 1_000, ttlMs: 3_000 }));
   assert.ok(lease.renewed({ sentAtMs: 500, ttlMs: 3_000 }));
   assert.deepEqual([lease.untilMs, lease.renewedAtMs], [3_700, 1_000]);
 });
 
-test('only the first end of a ticket counts', () => {
+test('a ticket that is ended twice keeps the first reason', () => {
   const { place, lease, ends } = hold(undefined);
   place.end('stepped-down', 'asked');
   lease.end('lease-lost');
@@ -87,7 +87,7 @@ test('only the first end of a ticket counts', () => {
   assert.match((place.signal.reason as Error).message, /stepped down: asked/);
 });
 
-test('P1.1: a ticket leads only after its key is there, and never after its end', (t) => {
+test('P1.1: a ticket cannot lead before its key exists or after it has ended', (t) => {
   const { place, lease, ends } = hold(t);
   assert.deepEqual([place.epoch, place.lead()], [0n, false]);
   place.enter(0, key);
@@ -102,14 +102,14 @@ test('P1.1: a ticket leads only after its key is there, and never after its end'
   assert.throws(() => new Ticket(lease, () => undefined));
 });
 
-test("P2: a late answer does not lower the version of a ticket's record", (t) => {
+test("P2: a late etcd response does not lower a ticket's version", (t) => {
   const { place } = hold(t);
   place.enter(0, key);
   for (const sequence of [9n, 8n]) place.changed(sequence);
   assert.equal(place.version.sequence, 9n);
 });
 
-test('P16: a ticket knows how long it has led, and the cause that the history records', (t) => {
+test('P16: a ticket reports how long it has led and why it ended', (t) => {
   const { clock, lease, newPlace, place } = hold(t);
   place.enter(0, key);
   clock.atMs = 100;
@@ -133,7 +133,7 @@ test('P16: a ticket knows how long it has led, and the cause that the history re
   }
 });
 
-test('a ticket can end alone, and all tickets end with the lease', (t) => {
+test('ending a ticket affects no other ticket, whereas ending the lease ends all its tickets', (t) => {
   const { lease, place, newPlace, ends } = hold(t);
   const [other, another] = [newPlace(), newPlace()];
   other.end('unhealthy');
@@ -153,9 +153,9 @@ test('the signal aborts at the deadline even if isLeader() is not called', async
   assert.equal(place.ending, 'deadline');
 });
 
-test('P1.2: etcd never ends a lease before its holder does, at clock rates within a tenth', () => {
-  // The holder asks at its time s; etcd counts the TTL from some moment not before that, on a clock
-  // that ticks up to a tenth faster. All renewals within the interval succeed, with any delay.
+test("P1.2: the local deadline is never later than the lease's expiry in etcd, with up to 10 % clock drift", () => {
+  // etcd starts the TTL no earlier than the holder sent the renewal, on a clock that runs up to 10 % faster. Every
+  // renewal that reaches etcd before the lease expires succeeds, whatever its delay.
   const renewal = fc.record({ afterMs: fc.nat(900), delayMs: fc.nat(200) });
   const rate = fc.double({ min: 0.9, max: 1.1, noNaN: true });
   fc.assert(

@@ -1,5 +1,5 @@
 /**
- * The lease of an elector, with the deadline that each renewal moves.
+ * The lease of an elector, with the deadline that each renewal extends.
  *
  * Rule P1.1: `isLeader()` compares the deadline with the clock when it is called, so no timer has
  * to fire first. All leaderships of an elector share the lease, and end with it.
@@ -20,7 +20,7 @@ export interface Renewal {
   readonly ttlMs: number;
 }
 
-/** What a lease needs of a `Ticket`. */
+/** The part of `Ticket` that a lease uses. */
 interface Attached {
   end(ending: Ending): void;
 }
@@ -40,7 +40,7 @@ export class Lease {
   #untilMs = -Infinity;
   #cancelTimer = (): void => undefined;
 
-  /** @param sentAtMs When the lease was asked for. */
+  /** @param sentAtMs When the grant request was sent. */
   constructor({ leaseId, ttlMs }: GrantedLease, sentAtMs: number, clock: Clock) {
     this.id = leaseId;
     this.ttlMs = ttlMs;

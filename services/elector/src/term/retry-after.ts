@@ -19,13 +19,11 @@ export function retryAfterMs(
 ): number {
   const record = best.carried?.sealed.record;
   const publishIntervalMs = Math.ceil(pace.publishIntervalMs(self.ttlMs));
-  // The caller knows a newer leadership, so an older name would not help it. The update is on its
-  // way.
+  // The caller knows a newer leadership than this member, so a redirect would not help. Gossip will catch up soon.
   if (best.behind) return pace.retryVacantMs;
   if (record?.kind === 'vacancy' && record.unknownHolder !== true) return pace.retryVacantMs;
   if (best.status !== 'current' || record?.kind !== 'leader') return publishIntervalMs;
   if (record.leader.id !== self.id) return 0;
-  // The member still names this elector although it no longer leads. The successor's record is on its
-  // way.
+  // The gossiped record still names this elector although it no longer leads. The successor's record is on its way.
   return Math.ceil(Math.min(Math.max(best.validForMs, pace.retryVacantMs), publishIntervalMs));
 }

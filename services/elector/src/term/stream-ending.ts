@@ -1,18 +1,19 @@
 /**
- * Decides when the response streams of a leadership are cut, in any protocol. Handlers may say
- * goodbye through a promise, so nothing reports when they are done. A stream therefore counts as
- * done after a round in which it has not written. Neither the hand-over nor the cut waits for a reader.
+ * Decides when the response streams of a leadership are cut (closed by force), in any protocol. A handler may write a
+ * final message, its *goodbye*, asynchronously, and no event reports when it has finished. So streams are polled, and a
+ * stream counts as done after a polling *round* in which it has not written. Neither the hand-over nor the cut waits
+ * for a reader.
  *
  *     first signal ──▶ rounds ──▶ last signal ──▶ rounds ──▶ cut ──▶ the key goes
  *
- * The first signal is that of `Term.open`, and the last that of `Term.held`. Handlers say goodbye at
- * either. While other work delays the last signal, a stream is cut as soon as it is done, because
- * that work may be waiting for it. Input brings the last signal forward, because it would be lost
- * during the rounds.
+ * The first signal is that of `Term.open`, and the last that of `Term.held`. Handlers may write their goodbye when
+ * either signal aborts. While other work delays the last signal, a stream is cut as soon as it is done, because that
+ * work may be waiting for it. An incoming message aborts the last signal early, because input would be lost during the
+ * rounds.
  *
- * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their
- * writes were handed to the system, and before the key goes. From the first signal on its handler
- * receives nothing. Any other end of a leadership cuts it at once.
+ * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their writes were handed to
+ * the operating system, and before the leader's key is deleted. From the first signal on its handler receives nothing.
+ * Any other end of a leadership cuts it at once.
  */
 import { promisify } from 'node:util';
 import { deflate } from 'node:zlib';
@@ -21,26 +22,26 @@ import { Changes } from '../time/wait.ts';
 
 export interface ResponseStream {
   /**
-   * Keeps incoming messages from the handler, and makes its late writes harmless.
+   * Stops delivering incoming messages to the handler, and makes the handler's late writes harmless.
    *
-   * @param onInput To be called for input that is lost unless `stopSender` follows.
+   * @param onInput Must be called when input arrives that is lost unless `stopSender` is called.
    */
   mute(onInput: () => void): void;
-  /** Called before the listeners of each signal. */
+  /** Called just before each of the two leadership signals aborts, when the handler may write a final message. */
   expectGoodbye?(): void;
   /** Makes the caller stop sending. Later writes are dropped. */
   stopSender?(): void;
   /** A number that changes whenever the stream writes. */
   written(): number;
-  /** Whether its writes may be waiting for the thread pool. */
+  /** Whether the stream is compressed, so that its writes may be queued in libuv's thread pool. */
   isCompressed?(): boolean;
   /**
    * Ends the stream so that it looks broken, without waiting for its reader.
    *
-   * @param isNew It has begun only after the leadership's end.
+   * @param isNew True if the stream was opened after the leadership had ended.
    */
   cut(isNew?: boolean): void;
-  /** Like `cut`, but takes care that what was written since `mute` can still arrive. */
+  /** Like `cut`, but lets the data that was written since `mute` reach the client. */
   cutGently?(): void;
 }
 
@@ -49,17 +50,19 @@ const roundMs = 50;
 /** Bounds the wait for a thread pool that stays busy. */
 const roundsMax = 100;
 
-/** A compressed goodbye queues for the thread pool this often: to be written, flushed and ended. */
+/** A compressed final message goes through the thread pool three times: for the write, the flush and the end. */
 const poolPasses = 3;
 
-/** A stream that writes in more rounds than these is not saying goodbye, so it delays nothing. */
+/**
+ * Writes delay the cut for at most this many polling rounds. A stream that writes for longer is sending ordinary data.
+ */
 const roundsPerStream = 3;
 
 interface Progress {
   written: number;
   rounds: number;
   isDone: boolean;
-  /** Whether the thread pool has passed on all that the stream was given before its last write. */
+  /** Whether all data up to the stream's last observed write has left the thread pool. */
   isFlushed: boolean;
 }
 
@@ -67,11 +70,11 @@ export class Streams {
   readonly #open = new Map<ResponseStream, Progress>();
   readonly #emptied = new Changes();
   #stage: 'open' | 'dismissed' | 'awaited' | 'cut' = 'open';
-  /** Set while the last signal waits only for the rounds. */
+  /** Aborts the signal of `Term.held`. Set while only the polling of the streams delays that abort. */
   #lastSignal: (() => void) | undefined;
   #cancelRound: (() => void) | undefined;
   #rounds = 0;
-  /** The compressed streams that the present probe of the thread pool will show to be flushed. */
+  /** The compressed streams that will count as flushed when the running `#probePool` call finishes. */
   #probed: Set<Progress> | undefined;
 
   get isEmpty(): boolean {
@@ -90,7 +93,9 @@ export class Streams {
     return () => this.#delete(stream);
   }
 
-  /** Begins the rounds. Call it right before the first signal aborts. */
+  /**
+   * Mutes all streams, and starts polling them for final writes. Call it right before the signal of `Term.open` aborts.
+   */
   dismiss(): void {
     if (this.#stage !== 'open') return;
     this.#stage = 'dismissed';
@@ -100,8 +105,8 @@ export class Streams {
   /**
    * Resolves when no stream is left. Call it when all other work has ended.
    *
-   * @param lastSignal Aborts the last signal. It is not called if the streams end by themselves.
-   * @param late Ends the rounds.
+   * @param lastSignal Aborts the signal of `Term.held`. It is not called if the streams end by themselves.
+   * @param late When it aborts, polling stops and the remaining streams are cut.
    */
   async end(lastSignal: () => void, late: AbortSignal): Promise<void> {
     if (this.#stage === 'dismissed') {
@@ -111,12 +116,12 @@ export class Streams {
     if (!this.isEmpty) await this.#emptied.next(late);
     if (this.isEmpty) return;
     this.#giveLastSignal();
-    // Node hands the listeners' writes to the system only after they have returned.
+    // Yield, because Node passes the abort listeners' writes to the operating system only after the listeners return.
     await new Promise<void>((resolve) => afterRealMs(0, resolve));
     this.#cutAll(cutGently);
   }
 
-  /** Like `cut`, but the listeners of a last signal that is due run first. */
+  /** Like `cut`, but first aborts the signal of `Term.held` if that is pending, so that its listeners run. */
   skipRounds(): void {
     this.#giveLastSignal();
     this.cut();
@@ -144,7 +149,8 @@ export class Streams {
   #dismiss(stream: ResponseStream, progress: Progress): void {
     stream.mute(() => {
       this.#giveLastSignal();
-      // Only the rounds show when a compressed goodbye has left. Any other is written in this turn.
+      // An uncompressed final message is written in this event loop iteration, so the sender can be stopped right after
+      // it. Only polling shows when a compressed message has been sent.
       if (!isCompressed(stream)) afterRealMs(0, () => stream.stopSender?.());
     });
     this.#expectGoodbye(stream, progress);
@@ -164,7 +170,7 @@ export class Streams {
     progress.written = stream.written();
     progress.isDone = false;
     this.#awaitFlush(stream, progress);
-    // The rounds begin in a later turn, so the time that the listeners take does not count.
+    // Start polling in a later event loop iteration, so that the abort listeners do not use up the first round.
     this.#cancelRound ??= afterRealMs(0, () => this.#beginRound());
   }
 
@@ -204,8 +210,9 @@ export class Streams {
   }
 
   /**
-   * Sends jobs of our own through the thread pool, which serves its jobs in order. `ws` queues most
-   * goodbyes in front of the pool, so this is repeated until no stream has written or closed meanwhile.
+   * Waits for pending compression by sending empty `deflate` jobs through the thread pool, which runs jobs in order.
+   * The `ws` library holds most messages in its own queue first, so this repeats until no stream has written or closed
+   * meanwhile.
    */
   async #probePool(): Promise<void> {
     const probed = new Set([...this.#open.values()].filter(({ isFlushed }) => !isFlushed));
@@ -214,7 +221,7 @@ export class Streams {
     let before: string;
     do {
       before = this.#compressedOutput();
-      // A probe that fails has passed through the queue too.
+      // Errors are ignored, because a failed job has also passed through the queue.
       for (let pass = 0; pass < poolPasses; pass++)
         await promisify(deflate)('').catch(() => undefined);
     } while (this.#compressedOutput() !== before);
@@ -222,7 +229,7 @@ export class Streams {
     this.#probed = undefined;
   }
 
-  /** Changes when a compressed stream that may be saying goodbye writes or closes. */
+  /** A fingerprint that changes whenever a compressed stream that is still being waited for writes or closes. */
   #compressedOutput(): string {
     let [count, written] = [0, 0];
     for (const [stream, { isDone, rounds }] of this.#open) {

@@ -34,7 +34,7 @@ function lead(stopTimeoutMs = 1_000) {
   return { begin, clock, handOver, lease, term, ticket, timesMs, warnings };
 }
 
-test('P12.3: a hand-over waits for the work that its mode names, up to the limit of each step', async () => {
+test("P12.3: a hand-over waits for the kinds of work that waitsFor selects, up to each step's timeout", async () => {
   for (const [request, kind, lastsMs, expectedMs, warningCount] of [
     [planned, 'run', 300, [300, 300], 0],
     [planned, 'result', 300, [300, 300], 0],
@@ -56,7 +56,7 @@ test('P12.3: a hand-over waits for the work that its mode names, up to the limit
   }
 });
 
-test('P12.2: once a run has had its own time to finish, only work in progress still leads', async () => {
+test('P12.2: when a job run exceeds its finishMs during a hand-over, term.open ends while term.held continues', async () => {
   const { begin, clock, handOver, term } = lead();
   begin('call', 9_000);
   begin('call', 9_000);
@@ -77,13 +77,13 @@ test('P12.2: once a run has had its own time to finish, only work in progress st
   assert.deepEqual(state(), [undefined, undefined, undefined, 0, 0]);
 });
 
-test('P1.1: a leadership is over at its deadline, before any timer has aborted its signal', () => {
+test('P1.1: isLeader() is false at the lease deadline, even before any timer has fired', () => {
   const { clock, lease, term } = lead();
   clock.stall(lease.untilMs);
   assert.equal(term.open.isLeader(), false);
 });
 
-test("P12.5: the program's own hand-over waits for all work but the run that asks for it", async () => {
+test('P12.5: a hand-over that a job run requests waits for all work except that run', async () => {
   for (const [mode, expectedMs] of [
     [ownMode(true), [0, 200]],
     [planned, [500, 500]],
@@ -95,7 +95,7 @@ test("P12.5: the program's own hand-over waits for all work but the run that ask
   }
 });
 
-test('P12.5: a run is still recognised after another run has ended', async () => {
+test('P12.5: callingWork() still returns the current run after a concurrent run has ended', async () => {
   const { begin, clock } = lead();
   const run = begin('run', 500);
   const calling = runAs(run, () => clock.sleep(100).then(callingWork));
@@ -104,7 +104,7 @@ test('P12.5: a run is still recognised after another run has ended', async () =>
   assert.equal(await calling, run);
 });
 
-test('P1.10: work that can be killed is killed at the limit, and awaited until it has ended', async () => {
+test('P1.10: a hand-over kills killable work at the stop timeout, and waits until it has ended', async () => {
   const { begin, clock, handOver, timesMs } = lead();
   const killedAtMs: number[] = [];
   begin('call', 9_000);
@@ -113,7 +113,7 @@ test('P1.10: work that can be killed is killed at the limit, and awaited until i
   assert.deepEqual([killedAtMs, timesMs], [[1_000], [0, 5_000]]);
 });
 
-test('all waits end with the ticket, and nothing is prepared afterwards', async () => {
+test('a hand-over stops waiting when the ticket ends, and does not call prepare() afterwards', async () => {
   for (const kind of ['run', 'call'] as const) {
     const { begin, clock, handOver, ticket, warnings } = lead();
     begin(kind, 9_000);
@@ -125,7 +125,7 @@ test('all waits end with the ticket, and nothing is prepared afterwards', async 
   }
 });
 
-test('a request that is withdrawn, or whose preparation fails, leaves the leadership open', async () => {
+test('the leadership continues if a hand-over is aborted or its prepare() rejects', async () => {
   const { begin, clock, handOver, term } = lead();
   begin('run', 500);
   const caller = new AbortController();
@@ -138,7 +138,7 @@ test('a request that is withdrawn, or whose preparation fails, leaves the leader
   assert.deepEqual([term.open.isLeader(), term.isHandingOver], [true, false]);
 });
 
-test('the shortest of several requests decides, and closing joins a planned one', async () => {
+test('concurrent hand-overs end at the shortest timeout, but join() makes a close wait for a graceful hand-over', async () => {
   const { begin, clock, handOver, term, timesMs } = lead();
   const hurried = { waitsFor: 'none', resultMs: 200 } as const;
   begin('result', 9_000);
@@ -149,7 +149,7 @@ test('the shortest of several requests decides, and closing joins a planned one'
   assert.deepEqual([await clock.runUntil(handing), timesMs], [200, [0, 200]]);
 });
 
-test('abandoned work counts for a minute or the stop timeout, and leaves no timer after the end', async () => {
+test('abandoned work expires after a minute or the stop timeout, whichever is longer, and leaks no timer', async () => {
   for (const stopTimeoutMs of [1_000, 2 * abandonedMs]) {
     const { clock, lease, term } = lead(stopTimeoutMs);
     term.abandon(term.begin('call'));
@@ -164,7 +164,7 @@ test('abandoned work counts for a minute or the stop timeout, and leaves no time
   }
 });
 
-test('only a caller that names this leadership counts as its caller', () => {
+test("noteCaller() updates calledAtMs only if the caller's token matches this leadership", () => {
   const { term } = lead();
   term.ticket.noteCaller({ lineage: 0, epoch: 7n });
   term.ticket.noteCaller({ lineage: 1, epoch: 8n });
@@ -173,7 +173,7 @@ test('only a caller that names this leadership counts as its caller', () => {
   assert.equal(term.ticket.calledAtMs, 0);
 });
 
-test('P12.7: a stream that begins after the cut is cut at once, and delays nothing', () => {
+test('P12.7: a stream that opens after the leadership has ended is cut immediately', () => {
   const { lease, term } = lead();
   lease.end('lease-lost');
   const calls: string[] = [];

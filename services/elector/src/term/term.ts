@@ -32,7 +32,7 @@ import {
   type WorkOptions,
 } from './work.ts';
 
-/** The `idleBecause` of `herald run`. */
+/** The value that `herald run` gives `Term.idleBecause` while its command is starting. */
 export const notStarted = 'its command has not passed its --check yet';
 
 export interface HandOverRequest extends HandOverMode {
@@ -85,19 +85,18 @@ const isKillable: WorkFilter = ({ kill }) => kill !== undefined;
 const isAny: WorkFilter = () => true;
 
 /**
- * Rule P12.4: The leader hands over after the stop timeout at the latest, and logs what it was
- * waiting for. All waits end at once if the ticket ends, as with a lost lease or a known successor,
- * or at a second signal. A failed health check ends a leadership without waiting too, but is
- * ignored once a hand-over has begun. A process that shuts down then stays for its callers
- * (`linger.ts`).
+ * Rule P12.4: The leader hands over after the stop timeout at the latest, and logs what it was waiting for. All waits
+ * end at once if the ticket ends, as with a lost lease or a known successor, or at a second termination signal. A
+ * failed health check ends a leadership without waiting too, but is ignored once a hand-over has begun. A process that
+ * shuts down then keeps running for a while to answer its callers (`linger.ts`).
  */
 export class Term {
   readonly ticket: Ticket;
-  /** The leadership as loops and runs see it: it ends when nothing new may begin. */
+  /** The leadership that `leadership()` loops and job runs get. It ends when no new work may start (step 2). */
   readonly open: Leadership;
-  /** The leadership as work in progress sees it: it ends before a successor may begin. */
+  /** The leadership that work in progress gets. It lasts through a hand-over, and ends before a successor can lead. */
   readonly held: Leadership;
-  /** Why the leader does no work, for `herald status`; undefined if nothing shows that. */
+  /** Why the leader is idle, for `herald status`; undefined if it is not known to be idle. */
   idleBecause: string | undefined;
   /** The response streams that end with this leadership. */
   readonly streams = new Streams();
@@ -132,7 +131,7 @@ export class Term {
     return this.#requests.size > 0;
   }
 
-  /** Whether a hand-over has begun that waits for work. */
+  /** Whether a graceful hand-over, which waits for work in progress, has begun. */
   get isPlanned(): boolean {
     return [...this.#requests.keys()].some(isPlanned);
   }
@@ -242,7 +241,8 @@ export class Term {
     const hint =
       'if this work awaits close(), stepDown() or pause(), it waits for itself: make that call after the work';
     this.#log('warn', text, { waitingFor, limitMs, ...(mayWaitForItself && { hint }) });
-    // Other changes wait only for the write of a run's result, which an outage of etcd delays.
+    // A non-graceful hand-over waits only for a job result to be stored. An etcd outage delays that, so report no
+    // overrun.
     if (!isPlanned(request)) return;
     const { conditions, election } = this.#options;
     const warning = `${text} after ${limitMs} ms: ${waitingFor}${mayWaitForItself ? `; ${hint}` : ''}`;
@@ -251,7 +251,7 @@ export class Term {
       text: `it has handed over, but work goes on: ${waitingFor}`,
       warning,
     });
-    // Guarded calls are cut off, and the handler of one may never report its end.
+    // Do not wait for guarded calls. They are cut off, and their handlers may never report completion.
     const goesOn: WorkFilter = (work) => isAwaited(work) && work.kind !== 'call';
     void this.#work
       .untilEnded(goesOn, new AbortController().signal)
@@ -270,7 +270,7 @@ export class Term {
     await this.#work.untilEnded(isKillable, this.held.signal);
   }
 
-  /** @returns false when the limit ended the wait */
+  /** @returns false if the wait timed out */
   async #wait(
     request: HandOverRequest,
     filter: WorkFilter,

@@ -81,8 +81,8 @@ export class Ticket {
   }
 
   /**
-   * The last time that a caller named this ticket as the newest leadership it knows. That can be
-   * before the ticket leads, and after it has ended.
+   * When a request last carried this ticket's token as the newest leadership known to its caller. That can be before
+   * the ticket leads, or after it has ended.
    */
   get calledAtMs(): number {
     return this.#calledAtMs;
@@ -135,7 +135,7 @@ export class Ticket {
     this.#onEnd(this, describeEnding(ending, detail), before);
   }
 
-  /** The reason with which signals abort. */
+  /** Builds the error that is used as the abort reason of the leadership's signals. */
   endError(ending: Ending, detail = ''): ElectorError {
     const message = `epoch ${this.epoch} ended: ${describeEnding(ending, detail)}`;
     return new ElectorError('LEADERSHIP_ENDED', message);
