@@ -56,7 +56,7 @@ export class Campaign {
    */
   #stored = { value: '', revision: 0n };
   /** The leader's id, addresses and metadata, as published under the ticket's current version. */
-  #named: Leader;
+  #publishedLeader: Leader;
   readonly #writes = new SerialQueue();
   #isRepairing = false;
   /** An ended ticket is kept until its key has been released, or etcd has failed to answer. */
@@ -69,7 +69,7 @@ export class Campaign {
    */
   #unsavedTicket: Ticket | undefined;
   /** The earliest time at which this elector may become a candidate again. */
-  #standAtMs = 0;
+  #campaignAtMs = 0;
   /** When the latest leadership's record was last published; undefined if it has not been published yet. */
   #publishedAtMs: number | undefined;
 
@@ -84,7 +84,7 @@ export class Campaign {
     this.publisher = new Publisher(election, profile, context);
     this.#profile = profile;
     this.#value = formatProposal(profile);
-    this.#named = toLeader(profile);
+    this.#publishedLeader = toLeader(profile);
     this.#cache = cache;
     this.#context = context;
     this.#loop = loop;
@@ -229,7 +229,7 @@ export class Campaign {
   get nextTicketAtMs(): number {
     const mayCampaign = this.#isHealthy && !this.#closing.signal.aborted;
     const hasKey = this.#ticket !== undefined && this.#ticket.phase !== 'entering';
-    return mayCampaign && !hasKey ? this.#standAtMs : Infinity;
+    return mayCampaign && !hasKey ? this.#campaignAtMs : Infinity;
   }
 
   /**
@@ -237,7 +237,7 @@ export class Campaign {
    * key to create, which may already exist in etcd
    */
   startTicket(lease: Lease): Pick<EtcdKey, 'key' | 'leaseId' | 'value'> {
-    if (this.#ticket === undefined) this.#named = toLeader(this.#profile);
+    if (this.#ticket === undefined) this.#publishedLeader = toLeader(this.#profile);
     this.#ticket ??= new Ticket(lease, this.#onEnd);
     return { key: this.#keyOn(lease), leaseId: lease.id, value: this.#value };
   }
@@ -309,7 +309,7 @@ export class Campaign {
     const ticket = this.#ticket;
     if (ticket?.isLeader() !== true) return;
     this.#publishedAtMs = this.#context.clock.nowMs();
-    this.publisher.renew(ticket.version, this.#named, ticket.lease.validityMs());
+    this.publisher.renew(ticket.version, this.#publishedLeader, ticket.lease.validityMs());
   }
 
   /**
@@ -326,7 +326,7 @@ export class Campaign {
    * write arrived late.
    */
   repairProfile(): void {
-    if (this.#isRepairing || !this.#isProfileDue) return;
+    if (this.#isRepairing || !this.#needsProfileWrite) return;
     this.#isRepairing = true;
     this.#loop.inBackground(this.#writeProfile().finally(() => (this.#isRepairing = false)));
   }
@@ -371,7 +371,7 @@ export class Campaign {
       );
       const isHeldBack = ticket.ending === 'stepped-down' && isAlone;
       const delayMs = isHeldBack ? pace.holdBackMs(ticket.lease.ttlMs) : pace.rejoinMs;
-      this.#standAtMs = this.#context.clock.nowMs() + delayMs;
+      this.#campaignAtMs = this.#context.clock.nowMs() + delayMs;
     }
     this.#ticket = undefined;
     this.#isStopped = this.#closing.signal.aborted;
@@ -387,7 +387,7 @@ export class Campaign {
     if (saving !== undefined) this.#loop.inBackground(this.#untilSaved(ticket, saving));
   }
 
-  get #isProfileDue(): boolean {
+  get #needsProfileWrite(): boolean {
     return (this.ticket?.epoch ?? 0n) !== 0n && this.#value !== this.#stored.value;
   }
 
@@ -401,7 +401,7 @@ export class Campaign {
     return this.#writes.take(async () => {
       const { ticket } = this;
       const value = this.#value;
-      if (ticket === undefined || !this.#isProfileDue) return;
+      if (ticket === undefined || !this.#needsProfileWrite) return;
       try {
         const revision = await this.#context.etcd.change(
           this.#keyOn(ticket.lease),
@@ -425,7 +425,7 @@ export class Campaign {
     // Never sign a value that another writer has put into the key. The next renewal overwrites such
     // a value.
     if (kind === 'foreign' || leader.id !== this.#profile.id) return;
-    this.#named = leader;
+    this.#publishedLeader = leader;
     ticket.changed(revision);
   }
 

@@ -36,7 +36,7 @@ after(async () => {
 });
 
 /** Each test gets its own in-memory gossip and key prefix, so that tests do not interfere in etcd. */
-function newGround() {
+function newFixture() {
   const gossip = new MemoryGossip(parseNodeId('tier'));
   const prefix = `test-${++prefixCount}`;
   const stack = new AsyncDisposableStackLike();
@@ -87,17 +87,17 @@ const leaderAmong = (contestants: readonly Contestant[]): Contestant | undefined
 const waitForLeader = (contestants: readonly Contestant[]) =>
   eventually('somebody leads', () => leaderAmong(contestants));
 
-const waitForAllInLine = (contestants: readonly { readonly candidacy: Candidacy }[]) =>
+const waitForAllCandidates = (contestants: readonly { readonly candidacy: Candidacy }[]) =>
   eventually('all are candidates', (note) =>
     contestants.every(({ candidacy }) => candidacy.state !== 'joining' || note(candidacy.trouble)),
   );
 
 describe('succession', { concurrency: 4 }, () => {
   test('among five candidates, each step-down passes leadership to another candidate with a higher epoch', async () => {
-    await using ground = newGround();
-    const five = await Promise.all(['a', 'b', 'c', 'd', 'e'].map((name) => ground.join(name)));
+    await using fixture = newFixture();
+    const five = await Promise.all(['a', 'b', 'c', 'd', 'e'].map((name) => fixture.join(name)));
     await using watch = checkOneLeader(five);
-    await waitForAllInLine(five);
+    await waitForAllCandidates(five);
     const epochs: bigint[] = [];
     for (let round = 0; round < 8; round++) {
       const leader = await waitForLeader(five);
@@ -114,16 +114,16 @@ describe('succession', { concurrency: 4 }, () => {
   });
 
   test("after a step-down, no vacancy record is published later than the successor's leader record", async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
-    const b = await ground.join('b');
-    await waitForAllInLine([b]);
+    const b = await fixture.join('b');
+    await waitForAllCandidates([b]);
     await a.candidacy.stepDown('test');
     await waitForLeader([b]);
-    await eventually('the tier knows b', () => ground.gossip.describe(election).endsWith(' b'));
-    const { published } = ground.gossip;
+    await eventually('the tier knows b', () => fixture.gossip.describe(election).endsWith(' b'));
+    const { published } = fixture.gossip;
     for (const { kind, version } of published.slice(published.findIndex(isOfB), -1)) {
       assert.equal(kind, 'leader', `after the successor no vacancy is news, got ${version.epoch}`);
     }
@@ -132,15 +132,15 @@ describe('succession', { concurrency: 4 }, () => {
   });
 
   test('a sole candidate that steps down publishes a vacancy record, and later leads again', async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     await a.candidacy.stepDown('test');
     assert.equal(a.candidacy.isLeader(), false);
     await waitForLeader([a]);
     // The vacancy record is published after the next successful etcd read, possibly after `stepDown` has returned.
-    const vacancies = ground.gossip.published.filter(({ kind }) => kind === 'vacancy');
+    const vacancies = fixture.gossip.published.filter(({ kind }) => kind === 'vacancy');
     assert.deepEqual(
       vacancies.map(({ version }) => version.epoch),
       [epoch],
@@ -149,12 +149,12 @@ describe('succession', { concurrency: 4 }, () => {
   });
 
   test('stepDown on an elector that does not lead changes nothing', async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
-    const b = await ground.join('b');
-    await waitForAllInLine([b]);
+    const b = await fixture.join('b');
+    await waitForAllCandidates([b]);
     assert.equal(await b.candidacy.stepDown('test'), undefined);
     assert.ok(a.candidacy.isLeader());
     assert.equal(a.candidacy.epoch, epoch);
@@ -163,24 +163,24 @@ describe('succession', { concurrency: 4 }, () => {
 
 describe('the lifetime of a leadership', { concurrency: 4 }, () => {
   test('P1.7: closing an elector during its lease grant leaves no key in etcd', async () => {
-    await using ground = newGround();
+    await using fixture = newFixture();
     let onLease = (): void => undefined;
     const etcdCall = (connection: string): void => {
       if (connection === 'lease') onLease();
     };
-    const a = await ground.join('a', { meter: { ...noMeter, etcdCall } });
+    const a = await fixture.join('a', { meter: { ...noMeter, etcdCall } });
     await new Promise<void>((resolve) => {
       onLease = () => {
         onLease = () => undefined;
         resolve(a.runtime.close());
       };
     });
-    assert.deepEqual(await etcd.keys(`${ground.path}/`), []);
+    assert.deepEqual(await etcd.keys(`${fixture.path}/`), []);
   });
 
   test('leadership() yields a new epoch for each leadership, with a signal that aborts when the leadership ends', async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     const seen: bigint[] = [];
     const reasons: string[] = [];
     for await (const { epoch, signal, isLeader } of a.candidacy.leadership()) {
@@ -199,10 +199,10 @@ describe('the lifetime of a leadership', { concurrency: 4 }, () => {
   });
 
   test('the leadership() iterator ends when the elector closes or the signal aborts', async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     await waitForLeader([a]);
-    const b = await ground.join('b');
+    const b = await fixture.join('b');
     const collect = async (signal?: AbortSignal) => {
       let count = 0;
       for await (const leadership of b.candidacy.leadership(signal ? { signal } : {})) {
@@ -221,27 +221,27 @@ describe('the lifetime of a leadership', { concurrency: 4 }, () => {
 
 describe('health checks and proclaim()', { concurrency: 4 }, () => {
   test('a health check that throws or hangs counts as failed', async () => {
-    await using ground = newGround();
-    const throwing = await ground.join('a', {
+    await using fixture = newFixture();
+    const throwing = await fixture.join('a', {
       health: () => {
         throw new Error('disk full');
       },
     });
-    const hanging = await ground.join('b', { health: () => new Promise<boolean>(() => {}) });
+    const hanging = await fixture.join('b', { health: () => new Promise<boolean>(() => {}) });
     await eventually('a says why', () => throwing.candidacy.trouble.includes('disk full'));
     await eventually('b says why', () => hanging.candidacy.trouble.includes('took longer'));
-    assert.match(await etcdctl(etcd.endpoint, 'get', '--prefix', ground.path), /^$/);
+    assert.match(await etcdctl(etcd.endpoint, 'get', '--prefix', fixture.path), /^$/);
   });
 
   test('proclaim() publishes the new address and metadata, which also apply to the next leadership', async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     await a.candidacy.proclaim({ address: '10.1.2.3:99', metadata: { zone: 'x' } });
     // A JavaScript caller may pass a number as a metadata value.
     await a.candidacy.proclaim({ metadata: { zone: 7 } as never });
-    const record = ground.gossip.held(election)?.sealed.record;
+    const record = fixture.gossip.held(election)?.sealed.record;
     assert.ok(record?.kind === 'leader');
     assert.equal(record.leader.address, '10.1.2.3:99');
     assert.deepEqual({ ...record.leader.metadata }, { zone: '7' });
@@ -250,7 +250,7 @@ describe('health checks and proclaim()', { concurrency: 4 }, () => {
     assert.deepEqual(a.candidacy.version, { ...record.version, renewal: 0 });
     await a.candidacy.stepDown('test');
     await waitForLeader([a]);
-    const next = ground.gossip.held(election)?.sealed.record;
+    const next = fixture.gossip.held(election)?.sealed.record;
     assert.equal(next?.kind === 'leader' && next.leader.address, '10.1.2.3:99');
     await assert.rejects(
       a.candidacy.proclaim({ metadata: { big: 'x'.repeat(5_000) } }),
@@ -267,8 +267,8 @@ function waitForRenewal({ candidacy }: Contestant, ttlSeconds: number): Promise<
 
 describe('faults', { concurrency: 4 }, () => {
   test("deleting the leader's key ends the leadership, and the next leadership has a higher epoch", async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     const ended = new Promise<string>((resolve, reject) => {
@@ -279,7 +279,7 @@ describe('faults', { concurrency: 4 }, () => {
         }
       })().catch(reject);
     });
-    await etcdctl(etcd.endpoint, 'del', '--prefix', ground.path);
+    await etcdctl(etcd.endpoint, 'del', '--prefix', fixture.path);
     assert.match(await ended, /the key is gone from etcd/);
     await waitForLeader([a]);
     assert.ok(a.candidacy.epoch > epoch);
@@ -287,8 +287,8 @@ describe('faults', { concurrency: 4 }, () => {
 
   test('the leader keeps leading if etcd is killed and restarts within the lease TTL', async () => {
     await using server = await startEtcd();
-    await using ground = newGround();
-    const a = await ground.join('a', { endpoint: server.endpoint, ttlSeconds: 30 });
+    await using fixture = newFixture();
+    const a = await fixture.join('a', { endpoint: server.endpoint, ttlSeconds: 30 });
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     await using watch = checkOneLeader([a]);
@@ -300,9 +300,9 @@ describe('faults', { concurrency: 4 }, () => {
   });
 
   test('an elector that steps down while etcd is unreachable removes its old key later, and leads again', async () => {
-    await using ground = newGround();
+    await using fixture = newFixture();
     await using proxy = await TcpProxy.start(etcd.endpoint);
-    const a = await ground.join('a', { endpoint: proxy.endpoint });
+    const a = await fixture.join('a', { endpoint: proxy.endpoint });
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     proxy.set({ kind: 'cut' });
@@ -311,14 +311,14 @@ describe('faults', { concurrency: 4 }, () => {
     proxy.set({ kind: 'clear' });
     await waitForLeader([a]);
     assert.ok(a.candidacy.epoch > epoch, 'a token never comes twice');
-    assert.equal((await etcd.keys(`${ground.path}/`)).length, 1);
+    assert.equal((await etcd.keys(`${fixture.path}/`)).length, 1);
   });
 
   test('P1.7: a closing elector revokes its lease through another endpoint if its current endpoint is down', async () => {
-    await using ground = newGround();
+    await using fixture = newFixture();
     await using proxy = await TcpProxy.start(etcd.endpoint);
     await using refusing = await startRefusingMember(14, 'etcdserver: no leader');
-    const a = await ground.join('a', {
+    const a = await fixture.join('a', {
       endpoint: proxy.endpoint,
       moreEndpoints: [refusing.endpoint, etcd.endpoint],
       random: () => 0,
@@ -326,14 +326,14 @@ describe('faults', { concurrency: 4 }, () => {
     await waitForLeader([a]);
     await proxy[Symbol.asyncDispose]();
     await a.runtime.close(patienceMs);
-    assert.deepEqual(await etcd.keys(`${ground.path}/`), []);
+    assert.deepEqual(await etcd.keys(`${fixture.path}/`), []);
   });
 
   test('P1.7: a closing elector stops retrying the lease revocation if every etcd endpoint fails', async () => {
-    await using ground = newGround();
+    await using fixture = newFixture();
     await using proxy = await TcpProxy.start(etcd.endpoint);
     await using refusing = await startRefusingMember(14, 'etcdserver: no leader');
-    const a = await ground.join('a', {
+    const a = await fixture.join('a', {
       endpoint: proxy.endpoint,
       moreEndpoints: [refusing.endpoint],
       random: () => 0,
@@ -348,8 +348,8 @@ describe('faults', { concurrency: 4 }, () => {
 
 describe('foreign candidates', { concurrency: 4 }, () => {
   test("etcdctl elect --listen prints Herald's current leader", async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     await using listener = startProgram([
       'etcdctl',
@@ -357,35 +357,35 @@ describe('foreign candidates', { concurrency: 4 }, () => {
       etcd.endpoint,
       'elect',
       '--listen',
-      ground.path,
+      fixture.path,
     ]);
     await eventually('etcdctl names a', () => listener.stdout.includes('"id":"a"'));
-    assert.match(listener.stdout, new RegExp(`^${ground.path}/[0-9a-f]+\n`));
-    const b = await ground.join('b');
-    await waitForAllInLine([b]);
+    assert.match(listener.stdout, new RegExp(`^${fixture.path}/[0-9a-f]+\n`));
+    const b = await fixture.join('b');
+    await waitForAllCandidates([b]);
     await a.candidacy.stepDown('test');
     await eventually('etcdctl names b', () => listener.stdout.includes('"id":"b"'));
   });
 
   test('an etcdctl elect candidate that wins the election is published as the leader until it resigns', async () => {
-    await using ground = newGround();
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     await using foreign = startProgram([
       'etcdctl',
       '--endpoints',
       etcd.endpoint,
       'elect',
-      ground.path,
+      fixture.path,
       '10.9.9.9:80',
     ]);
     await eventually('etcdctl is a candidate', async () => {
-      const keys = await etcdctl(etcd.endpoint, 'get', '--prefix', '--keys-only', ground.path);
+      const keys = await etcdctl(etcd.endpoint, 'get', '--prefix', '--keys-only', fixture.path);
       return keys.trim().split('\n\n').length === 2;
     });
     await a.candidacy.stepDown('test');
     const record = await eventually('the tier names the foreign leader', () => {
-      const held = ground.gossip.held(election)?.sealed.record;
+      const held = fixture.gossip.held(election)?.sealed.record;
       return held?.kind === 'leader' && held.leader.id.startsWith('etcd-') ? held : undefined;
     });
     assert.equal(record.leader.address, '10.9.9.9:80');
@@ -393,12 +393,12 @@ describe('foreign candidates', { concurrency: 4 }, () => {
     // etcdctl's lease lasts 60 s and is renewed every 20 s, so its last renewal may be a while ago.
     assert.ok(record.validityMs > 35_000 && record.validityMs <= 60_000, `${record.validityMs} ms`);
     await eventually('etcdctl itself says that it leads', () =>
-      foreign.stdout.includes(ground.path),
+      foreign.stdout.includes(fixture.path),
     );
-    await waitForAllInLine([a]);
+    await waitForAllCandidates([a]);
     await foreign.stop({ signal: 'SIGINT' });
     await waitForLeader([a]);
-    await eventually('the tier names a', () => ground.gossip.describe(election).endsWith(' a'));
+    await eventually('the tier names a', () => fixture.gossip.describe(election).endsWith(' a'));
   });
 });
 
@@ -414,29 +414,29 @@ describe('keys that are not candidates', { concurrency: 4 }, () => {
   });
 
   test('P1: a candidate key without a lease is deleted, and is never published as the leader', async () => {
-    await using ground = newGround();
-    await etcdctl(etcd.endpoint, 'put', `${ground.path}/1a2b3c`, dead);
-    const a = await ground.join('a');
+    await using fixture = newFixture();
+    await etcdctl(etcd.endpoint, 'put', `${fixture.path}/1a2b3c`, dead);
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     assert.ok(
-      ground.gossip.published.every(
+      fixture.gossip.published.every(
         (record) => record.issuer === 'a' && !isOf(record, 'long-gone'),
       ),
     );
     // The same holds for a key that appears while an elector leads.
-    await etcdctl(etcd.endpoint, 'put', `${ground.path}/4d5e6f`, dead);
+    await etcdctl(etcd.endpoint, 'put', `${fixture.path}/4d5e6f`, dead);
     await eventually(
       'it is deleted',
-      async () => (await etcd.keys(`${ground.path}/`)).length === 1,
+      async () => (await etcd.keys(`${fixture.path}/`)).length === 1,
     );
     assert.ok(a.candidacy.isLeader());
   });
 
   test("keys in a sub-path of an election's prefix are neither deleted nor counted as candidates", async () => {
-    await using ground = newGround();
-    const deeper = `${ground.path}/other-cluster/payments/1a2b3c`;
+    await using fixture = newFixture();
+    const deeper = `${fixture.path}/other-cluster/payments/1a2b3c`;
     await etcdctl(etcd.endpoint, 'put', deeper, dead);
-    const a = await ground.join('a');
+    const a = await fixture.join('a');
     await waitForLeader([a]);
     assert.equal((await etcd.keys(deeper)).length, 1);
     assert.deepEqual(a.candidacy.line, ['a']);
@@ -454,31 +454,31 @@ describe('gossip', { concurrency: 4 }, () => {
   });
 
   test('an elector publishes a vacancy record if gossip still names a leader but etcd has no candidates', async () => {
-    await using ground = newGround();
-    await ground.mark();
+    await using fixture = newFixture();
+    await fixture.mark();
     const put = await etcdctl(etcd.endpoint, 'put', 'x', '1', '-w', 'json');
     const { revision } = (JSON.parse(put) as { header: { revision: number } }).header;
-    ground.gossip.publish(claimOf(BigInt(revision)));
+    fixture.gossip.publish(claimOf(BigInt(revision)));
     await etcdctl(etcd.endpoint, 'put', 'x', '2');
     // An unhealthy elector observes, but does not campaign.
-    await ground.join('a', { health: () => false });
+    await fixture.join('a', { health: () => false });
     await eventually('the vacancy is published', () =>
-      ground.gossip.describe(election).startsWith(`vacancy 0.${revision}.`),
+      fixture.gossip.describe(election).startsWith(`vacancy 0.${revision}.`),
     );
   });
 
   test('an elector publishes nothing for an election that has no candidates and no earlier record', async () => {
-    await using ground = newGround();
-    const a = await ground.join('a', { health: () => false });
+    await using fixture = newFixture();
+    const a = await fixture.join('a', { health: () => false });
     await eventually('a has looked', () => a.candidacy.trouble !== '');
-    assert.deepEqual(ground.gossip.published, []);
+    assert.deepEqual(fixture.gossip.published, []);
   });
 
   test("P6: electors use the addresses in each other's etcd keys as gossip seeds while those keys exist", async () => {
-    await using ground = newGround();
+    await using fixture = newFixture();
     const tiers = ['a', 'b'].map((name) => new MemoryGossip(parseNodeId(name)));
     const [a, b] = await Promise.all(
-      tiers.map((gossip, index) => ground.join(`e${index}`, { gossip })),
+      tiers.map((gossip, index) => fixture.join(`e${index}`, { gossip })),
     );
     await eventually('each knows the other', () => {
       return (

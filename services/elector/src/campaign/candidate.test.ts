@@ -78,7 +78,7 @@ test("a foreign candidate's address is empty if its value is too long or has con
 
 test("a value in Herald's JSON format with an invalid field is parsed as a foreign candidate", () => {
   const ours = JSON.parse(formatProposal(profile)) as Record<string, unknown>;
-  const spoilt = [
+  const invalidFields = [
     { herald: 2 },
     { id: 'not a name' },
     { electorAddress: 'nowhere' },
@@ -89,7 +89,7 @@ test("a value in Herald's JSON format with an invalid field is parsed as a forei
     { ttlSeconds: 0 },
     { priority: 101 },
   ];
-  for (const part of spoilt) {
+  for (const part of invalidFields) {
     const value = JSON.stringify({ ...ours, ...part });
     assert.equal(readProposal(value, 1n).kind, 'foreign', value.slice(0, 80));
   }

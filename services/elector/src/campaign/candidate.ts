@@ -142,12 +142,12 @@ export function checkProfile(profile: Profile): void {
         `id and the elector's address, got ${bytes}`,
     );
   }
-  checkSpreadable(toLeader(profile));
+  checkFitsInRecord(toLeader(profile));
 }
 
 /** Parses any value of a candidate's key, and never throws. */
 export function readProposal(value: string, leaseId: bigint): Proposal {
-  return readOurs(value) ?? readForeign(value, leaseId);
+  return readHeraldProposal(value) ?? readForeign(value, leaseId);
 }
 
 export function toLeader(profile: Omit<Profile, 'priority' | 'ttlSeconds'>): Leader {
@@ -155,7 +155,7 @@ export function toLeader(profile: Omit<Profile, 'priority' | 'ttlSeconds'>): Lea
   return { id, address, metadata, ...(isMember && { electorAddress }) };
 }
 
-function readOurs(value: string): Proposal | undefined {
+function readHeraldProposal(value: string): Proposal | undefined {
   if (Buffer.byteLength(value) > electorLimits.candidateValueBytesMax) return undefined;
   try {
     const fields = readFields(value);
@@ -170,7 +170,7 @@ function readOurs(value: string): Proposal | undefined {
       isMember,
       metadata: textsIn(fields['metadata']),
     });
-    checkSpreadable(leader);
+    checkFitsInRecord(leader);
     return {
       kind: 'herald',
       leader,
@@ -191,7 +191,7 @@ function isTtl(value: unknown): value is number {
 }
 
 /** Checks by encoding a record, because only the codec knows a record's limits. */
-function checkSpreadable(leader: Leader): void {
+function checkFitsInRecord(leader: Leader): void {
   encodeRecord({
     kind: 'leader',
     election: parseElectionName('any'),

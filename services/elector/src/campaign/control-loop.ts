@@ -61,7 +61,7 @@ export class ControlLoop implements LoopHandle {
   #renewer: Renewer | undefined;
   #acting: Promise<void> | undefined;
   /** When the current run of failed etcd reads began; undefined if the last read succeeded. */
-  #unreadSinceMs: number | undefined;
+  #readsFailingSinceMs: number | undefined;
   #running: Promise<unknown> | undefined;
 
   /**
@@ -112,7 +112,7 @@ export class ControlLoop implements LoopHandle {
       applied: (held, isChange) => {
         const reconciler = this.#reconcilers.get(held.sealed.record.election);
         if (reconciler === undefined) return;
-        this.#vouching.hear(held);
+        this.#vouching.noteRecord(held);
         if (!isChange) return;
         reconciler.endIfSuccessorLeads();
         // The next read of etcd has to confirm the change that this record reports.
@@ -230,8 +230,8 @@ export class ControlLoop implements LoopHandle {
       for (const campaign of ending) campaign.leave(!this.#isSetAside(campaign));
     }
     const nowMs = this.#context.clock.nowMs();
-    const isCreated = await this.#keeper.stand(() =>
-      this.#mayCampaign ? this.#all.filter((each) => this.#standAtMs(each) <= nowMs) : [],
+    const isCreated = await this.#keeper.createKeys(() =>
+      this.#mayCampaign ? this.#all.filter((each) => this.#campaignAtMs(each) <= nowMs) : [],
     );
     if (isCreated) this.#timer.request();
   }
@@ -285,7 +285,7 @@ export class ControlLoop implements LoopHandle {
     this.#due.clear();
     try {
       const read = await this.#reader.read();
-      this.#unreadSinceMs = undefined;
+      this.#readsFailingSinceMs = undefined;
       // This read covers all changes that triggered the pass.
       if (this.#reader.cache.isUpToDate && this.#due.size === 0) this.#timer.clear();
       this.#reads.notify();
@@ -302,7 +302,7 @@ export class ControlLoop implements LoopHandle {
     } catch (error) {
       for (const election of due) this.#due.add(election);
       for (const { twins } of this.#all) twins.interrupt();
-      this.#withdrawIfUnread();
+      this.#withdrawIfReadsFail();
       throw error;
     }
   }
@@ -310,10 +310,10 @@ export class ControlLoop implements LoopHandle {
   /**
    * P15.1: a standby that renews its lease but cannot read would block all candidates behind it.
    */
-  #withdrawIfUnread(): void {
+  #withdrawIfReadsFail(): void {
     const { clock, ttlSeconds } = this.#context;
-    this.#unreadSinceMs ??= clock.nowMs();
-    if (clock.nowMs() - this.#unreadSinceMs < pace.unreadMsMax(ttlSeconds * 1_000)) return;
+    this.#readsFailingSinceMs ??= clock.nowMs();
+    if (clock.nowMs() - this.#readsFailingSinceMs < pace.unreadMsMax(ttlSeconds * 1_000)) return;
     for (const each of this.#all)
       if (each.ticket?.isLeader() === false) this.#keeper.withdraw(each);
   }
@@ -345,17 +345,19 @@ export class ControlLoop implements LoopHandle {
     return this.#reader.setAside.has(election);
   }
 
-  #standAtMs(campaign: Campaign): number {
+  #campaignAtMs(campaign: Campaign): number {
     const isOut = this.#isSetAside(campaign) || this.#isYielding(campaign);
-    return isOut ? Infinity : this.#keeper.standAtMs(campaign);
+    return isOut ? Infinity : this.#keeper.campaignAtMs(campaign);
   }
 
   /** When the next key has to be released or created. */
   #workAtMs(): number {
     const nowMs = this.#context.clock.nowMs();
     if (this.#all.some(({ isLeaving }) => isLeaving)) return nowMs;
-    const standAtMs = earliest(this.#mayCampaign ? this.#all : [], (each) => this.#standAtMs(each));
-    return Math.min(standAtMs, nowMs + (this.#keeper.releaseInMs ?? Infinity));
+    const campaignAtMs = earliest(this.#mayCampaign ? this.#all : [], (each) =>
+      this.#campaignAtMs(each),
+    );
+    return Math.min(campaignAtMs, nowMs + (this.#keeper.releaseInMs ?? Infinity));
   }
 
   #keepRenewing(lease: Lease): void {

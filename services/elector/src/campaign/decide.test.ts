@@ -47,11 +47,11 @@ const candidateOf = (id: string): string =>
   });
 
 /** A candidate's id, its create revision, and its mod revision if that differs. */
-type Line = readonly (readonly [id: string, created: bigint, modified?: bigint])[];
+type Queue = readonly (readonly [id: string, created: bigint, modified?: bigint])[];
 
 interface Case {
   readonly revision: bigint;
-  readonly line?: Line;
+  readonly queue?: Queue;
   readonly lineage?: number;
   /** The gossiped record before the read. It is also the current record, unless `now` is given. */
   readonly before?: HeldRecord | undefined;
@@ -71,8 +71,8 @@ const keyOf = (createRevision: bigint, modRevision: bigint, value: string) => ({
   value,
 });
 
-function viewOf({ revision, line = [], lineage = 0, before, deletedAt = 0n, strays = [] }: Case) {
-  const candidates = line.map(([id, createRevision, modRevision = createRevision]) => {
+function viewOf({ revision, queue = [], lineage = 0, before, deletedAt = 0n, strays = [] }: Case) {
+  const candidates = queue.map(([id, createRevision, modRevision = createRevision]) => {
     const value = id === 'foreign' ? 'somewhere:1' : candidateOf(id);
     const key = keyOf(createRevision, modRevision, value);
     return { ...key, proposal: readProposal(value, createRevision) };
@@ -110,7 +110,7 @@ function describeSteps(steps: readonly Step[]): string {
     .join(', ');
 }
 
-const does = (each: Case): string => describeSteps(stepsOf(each));
+const decisionFor = (each: Case): string => describeSteps(stepsOf(each));
 
 /** Builds a gossiped record that was issued at time 0. A leader record is valid for 3 s. */
 function held(
@@ -130,30 +130,36 @@ function held(
 
 describe("the elector's own candidacy", () => {
   test('P1.4: an elector leads only if its key has the lowest create revision', () => {
-    const line: Line = [
+    const queue: Queue = [
       ['me', 5n],
       ['b', 7n],
     ];
-    assert.equal(does({ revision: 9n, line, own: 5n }), 'lead');
-    assert.equal(does({ revision: 9n, line: [['b', 4n], ...line], own: 5n }), 'vouch 4');
+    assert.equal(decisionFor({ revision: 9n, queue, own: 5n }), 'lead');
+    assert.equal(decisionFor({ revision: 9n, queue: [['b', 4n], ...queue], own: 5n }), 'vouch 4');
   });
 
   test('an elector resigns if its key was deleted or replaced, or belongs to an older lineage', () => {
-    assert.equal(does({ revision: 9n, own: 5n }), 'resign key-lost');
-    assert.equal(does({ revision: 9n, line: [['me', 6n]], own: 5n }), 'resign key-lost');
+    assert.equal(decisionFor({ revision: 9n, own: 5n }), 'resign key-lost');
+    assert.equal(decisionFor({ revision: 9n, queue: [['me', 6n]], own: 5n }), 'resign key-lost');
     assert.equal(
-      does({ revision: 9n, line: [['me', 5n]], own: 5n, lineage: 1 }),
+      decisionFor({ revision: 9n, queue: [['me', 5n]], own: 5n, lineage: 1 }),
       'resign lineage-raised',
     );
     // A key that is not created yet does not count as lost.
-    assert.equal(does({ revision: 9n, own: 0n }), '');
+    assert.equal(decisionFor({ revision: 9n, own: 0n }), '');
   });
 
   test('P1: while a candidate key without a lease exists, an elector neither leads nor publishes a leader', () => {
-    const line: Line = [['me', 5n]];
-    assert.equal(does({ revision: 9n, line, own: 5n, strays: [3n] }), '');
-    assert.equal(does({ revision: 9n, line: [['b', 4n], ...line], own: 5n, strays: [7n] }), '');
-    assert.equal(does({ revision: 9n, line: [], own: 5n, strays: [3n] }), 'resign key-lost');
+    const queue: Queue = [['me', 5n]];
+    assert.equal(decisionFor({ revision: 9n, queue, own: 5n, strays: [3n] }), '');
+    assert.equal(
+      decisionFor({ revision: 9n, queue: [['b', 4n], ...queue], own: 5n, strays: [7n] }),
+      '',
+    );
+    assert.equal(
+      decisionFor({ revision: 9n, queue: [], own: 5n, strays: [3n] }),
+      'resign key-lost',
+    );
   });
 
   test('P1: hasSuccessor() is true for a higher lineage, or for a higher epoch in the same lineage', () => {
@@ -170,57 +176,63 @@ describe("the elector's own candidacy", () => {
 
 describe('the records that an elector publishes', () => {
   test('publishes nothing for an election without candidates or an earlier record', () => {
-    assert.equal(does({ revision: 9n }), '');
+    assert.equal(decisionFor({ revision: 9n }), '');
   });
 
   test("publishes on the leader's behalf if the gossiped record is missing, outdated or overdue for renewal", () => {
-    const line: Line = [
+    const queue: Queue = [
       ['a', 5n],
       ['b', 7n],
     ];
     for (const before of [undefined, held('leader', { epoch: 3n }), held('vacancy', { epoch: 4n })])
-      assert.equal(does({ revision: 9n, line, before }), 'vouch 5');
+      assert.equal(decisionFor({ revision: 9n, queue, before }), 'vouch 5');
     const before = held('leader', { epoch: 5n, renewal: 7 });
-    assert.equal(does({ revision: 9n, line, before }), '');
-    assert.equal(does({ revision: 9n, line: [['a', 5n, 8n]], before }), 'vouch 5');
-    assert.equal(does({ revision: 9n, line, before: { ...before, ageAtApplyMs: 600 } }), 'vouch 5');
+    assert.equal(decisionFor({ revision: 9n, queue, before }), '');
+    assert.equal(decisionFor({ revision: 9n, queue: [['a', 5n, 8n]], before }), 'vouch 5');
+    assert.equal(
+      decisionFor({ revision: 9n, queue, before: { ...before, ageAtApplyMs: 600 } }),
+      'vouch 5',
+    );
   });
 
   test('publishes a vacancy record whose sequence is the revision of the last key deletion, if that is known', () => {
     const before = held('leader', { epoch: 5n });
-    assert.equal(does({ revision: 9n, before, deletedAt: 8n }), 'vacancy 0.5.8.0');
-    assert.equal(does({ revision: 9n, before }), 'vacancy 0.5.9.0');
-    assert.equal(does({ revision: 9n, before, deletedAt: 5n }), 'vacancy 0.5.9.0');
-    assert.equal(does({ revision: 9n, before: held('vacancy', { epoch: 5n, sequence: 7n }) }), '');
+    assert.equal(decisionFor({ revision: 9n, before, deletedAt: 8n }), 'vacancy 0.5.8.0');
+    assert.equal(decisionFor({ revision: 9n, before }), 'vacancy 0.5.9.0');
+    assert.equal(decisionFor({ revision: 9n, before, deletedAt: 5n }), 'vacancy 0.5.9.0');
+    assert.equal(
+      decisionFor({ revision: 9n, before: held('vacancy', { epoch: 5n, sequence: 7n }) }),
+      '',
+    );
   });
 
   test('publishes nothing if gossip has delivered a record that is newer than the etcd read', () => {
-    const view = viewOf({ revision: 9n, line: [['a', 5n]] });
+    const view = viewOf({ revision: 9n, queue: [['a', 5n]] });
     const gossip = held('leader', { epoch: 12n });
     assert.equal(
       silentInMs({ self, view, gossip, own: undefined, nowMs: 0, patience: 1 }),
       Infinity,
     );
     const now = held('leader', { epoch: 12n });
-    assert.equal(does({ revision: 9n, now }), '');
-    assert.equal(does({ revision: 9n, line: [['a', 5n]], now }), '');
+    assert.equal(decisionFor({ revision: 9n, now }), '');
+    assert.equal(decisionFor({ revision: 9n, queue: [['a', 5n]], now }), '');
     // The key of b existed at the time of the read, but b became leader only afterwards.
-    const line: Line = [
+    const queue: Queue = [
       ['a', 5n],
       ['b', 7n],
     ];
-    assert.equal(does({ revision: 9n, line, now: held('leader', { epoch: 7n }) }), '');
+    assert.equal(decisionFor({ revision: 9n, queue, now: held('leader', { epoch: 7n }) }), '');
   });
 
   test('P2.4: refuses etcd if a read is older than a record that was gossiped before the read began', () => {
-    const lost = (each: Case) => assert.equal(does(each), 'refuse');
-    const line: Line = [['a', 5n]];
+    const lost = (each: Case) => assert.equal(decisionFor(each), 'refuse');
+    const queue: Queue = [['a', 5n]];
     lost({ revision: 9n, before: held('leader', { epoch: 12n }) });
     lost({ revision: 9n, before: held('vacancy', { epoch: 3n, sequence: 12n }) });
-    lost({ revision: 9n, line, before: held('leader', { epoch: 7n }) });
-    lost({ revision: 9n, line, before: held('vacancy', { epoch: 5n, sequence: 6n }) });
-    lost({ revision: 9n, line, before: held('leader', { epoch: 1n, lineage: 1 }) });
-    lost({ revision: 9n, line, own: 5n, before: held('leader', { epoch: 12n }) });
+    lost({ revision: 9n, queue, before: held('leader', { epoch: 7n }) });
+    lost({ revision: 9n, queue, before: held('vacancy', { epoch: 5n, sequence: 6n }) });
+    lost({ revision: 9n, queue, before: held('leader', { epoch: 1n, lineage: 1 }) });
+    lost({ revision: 9n, queue, own: 5n, before: held('leader', { epoch: 12n }) });
   });
 
   test('P2.4: reports the gossiped lineage in a refusal if that is higher than the lineage in etcd', () => {
@@ -231,68 +243,80 @@ describe('the records that an elector publishes', () => {
 
   test('P2.4: compares leaders by create revision first, and by mod revision second', () => {
     const before = held('leader', { epoch: 7n });
-    assert.equal(does({ revision: 9n, line: [['a', 5n, 8n]], before }), 'refuse');
+    assert.equal(decisionFor({ revision: 9n, queue: [['a', 5n, 8n]], before }), 'refuse');
     const changedLate = held('leader', { epoch: 3n, sequence: 8n });
-    assert.equal(does({ revision: 9n, line: [['a', 5n]], before: changedLate }), 'vouch 5');
+    assert.equal(decisionFor({ revision: 9n, queue: [['a', 5n]], before: changedLate }), 'vouch 5');
   });
 
   test('P4.3: publishes nothing on behalf of a leader that has retracted its record', () => {
     const before = held('leader', { epoch: 5n });
     const sealed = encodeRecord({ ...before.sealed.record, validityMs: 0 } as LeaderRecord);
-    assert.equal(does({ revision: 9n, line: [['a', 5n]], before: { ...before, sealed } }), '');
+    assert.equal(
+      decisionFor({ revision: 9n, queue: [['a', 5n]], before: { ...before, sealed } }),
+      '',
+    );
   });
 
   test('treats the leader as another elector unless both its id and its address match', () => {
-    const line: Line = [['me', 5n]];
-    assert.equal(does({ revision: 9n, line }), '');
+    const queue: Queue = [['me', 5n]];
+    assert.equal(decisionFor({ revision: 9n, queue }), '');
     for (const other of [{ id: parseNodeId('b') }, { electorAddress: parseAddress('b:7400') }])
-      assert.equal(does({ revision: 9n, line, self: other }), 'vouch 5');
+      assert.equal(decisionFor({ revision: 9n, queue, self: other }), 'vouch 5');
   });
 
   test('ignores a gossiped record from a lower lineage', () => {
     const before = held('leader', { epoch: 500n });
-    assert.equal(does({ revision: 9n, lineage: 1, before }), '');
-    assert.equal(does({ revision: 9n, line: [['a', 5n]], lineage: 1, before }), 'vouch 5');
+    assert.equal(decisionFor({ revision: 9n, lineage: 1, before }), '');
+    assert.equal(decisionFor({ revision: 9n, queue: [['a', 5n]], lineage: 1, before }), 'vouch 5');
   });
 
   test('P7.7: publishes a foreign leader as an unknown holder if records are signed and allowForeign is off', () => {
-    const line: Line = [['foreign', 5n, 6n]];
+    const queue: Queue = [['foreign', 5n, 6n]];
     const signing = { signingKeyId: 'k' };
-    assert.equal(does({ revision: 9n, line }), 'vouch 5');
-    assert.equal(does({ revision: 9n, line, self: { ...signing, allowForeign: true } }), 'vouch 5');
-    assert.equal(does({ revision: 9n, line, self: signing }), 'unknown 0.5.6.0');
+    assert.equal(decisionFor({ revision: 9n, queue }), 'vouch 5');
+    assert.equal(
+      decisionFor({ revision: 9n, queue, self: { ...signing, allowForeign: true } }),
+      'vouch 5',
+    );
+    assert.equal(decisionFor({ revision: 9n, queue, self: signing }), 'unknown 0.5.6.0');
     const before = held('unknown', { epoch: 5n, sequence: 6n });
-    assert.equal(does({ revision: 9n, line, self: signing, before }), '');
-    assert.equal(does({ revision: 9n, self: signing, before }), 'vacancy 0.5.9.0');
-    const successor: Line = [['foreign', 7n]];
-    assert.equal(does({ revision: 9n, line: successor, self: signing, before }), 'unknown 0.7.7.0');
-    const changed: Line = [['foreign', 5n, 8n]];
-    assert.equal(does({ revision: 9n, line: changed, self: signing, before }), 'unknown 0.5.8.0');
+    assert.equal(decisionFor({ revision: 9n, queue, self: signing, before }), '');
+    assert.equal(decisionFor({ revision: 9n, self: signing, before }), 'vacancy 0.5.9.0');
+    const successor: Queue = [['foreign', 7n]];
+    assert.equal(
+      decisionFor({ revision: 9n, queue: successor, self: signing, before }),
+      'unknown 0.7.7.0',
+    );
+    const changed: Queue = [['foreign', 5n, 8n]];
+    assert.equal(
+      decisionFor({ revision: 9n, queue: changed, self: signing, before }),
+      'unknown 0.5.8.0',
+    );
     const changedLate = held('leader', { epoch: 3n, sequence: 8n });
     assert.equal(
-      does({ revision: 9n, line, self: signing, before: changedLate }),
+      decisionFor({ revision: 9n, queue, self: signing, before: changedLate }),
       'unknown 0.5.6.0',
     );
     assert.equal(
-      does({ revision: 9n, line, self: { ...signing, allowForeign: true }, before }),
+      decisionFor({ revision: 9n, queue, self: { ...signing, allowForeign: true }, before }),
       'vouch 5',
     );
-    assert.equal(does({ revision: 9n, line: [['a', 5n]], self: signing }), 'vouch 5');
+    assert.equal(decisionFor({ revision: 9n, queue: [['a', 5n]], self: signing }), 'vouch 5');
   });
 
   test('P7.5: republishes its own vacancy record after the signing key is rotated', () => {
     const rotated = { signingKeyId: 'new' };
     const own = held('vacancy', { epoch: 7n, sequence: 9n }, self.id);
-    assert.equal(does({ revision: 9n, before: own }), '');
-    assert.equal(does({ revision: 9n, before: own, self: rotated }), 'vacancy 0.7.9.1');
+    assert.equal(decisionFor({ revision: 9n, before: own }), '');
+    assert.equal(decisionFor({ revision: 9n, before: own, self: rotated }), 'vacancy 0.7.9.1');
     const others = held('vacancy', { epoch: 7n, sequence: 9n });
-    assert.equal(does({ revision: 9n, before: others, self: rotated }), '');
+    assert.equal(decisionFor({ revision: 9n, before: others, self: rotated }), '');
   });
 });
 
 describe('P4.3: publishing a record on behalf of a leader', () => {
   const vouched = (id: string, termAgeMs: number, remainingMs: number): number => {
-    const [leader] = viewOf({ revision: 9n, line: [[id, 5n]] }).candidates;
+    const [leader] = viewOf({ revision: 9n, queue: [[id, 5n]] }).candidates;
     assert.ok(leader !== undefined);
     return vouchedForMs(leader.proposal, { raftTerm: '1', remainingMs, ttlMs: 3_000 }, termAgeMs);
   };
@@ -315,34 +339,39 @@ describe('P4.3: publishing a record on behalf of a leader', () => {
 });
 
 describe('how soon an elector reads the election after a change', () => {
-  const view = (line: Line): readonly CandidateKey[] => viewOf({ revision: 9n, line }).candidates;
-  const ask = (before: readonly CandidateKey[], gone: readonly bigint[], own?: bigint): boolean => {
+  const view = (queue: Queue): readonly CandidateKey[] =>
+    viewOf({ revision: 9n, queue }).candidates;
+  const isUrgentAfterDeleting = (
+    before: readonly CandidateKey[],
+    gone: readonly bigint[],
+    own?: bigint,
+  ): boolean => {
     const left = before.filter((key) => !gone.includes(key.createRevision));
     return isUrgent(before, left, own === undefined ? undefined : ownKey(own));
   };
-  const three: Line = [
+  const three: Queue = [
     ['a', 1n],
     ['b', 2n],
     ['me', 3n],
   ];
 
   test('reads immediately if it is the next leader', () => {
-    assert.equal(ask(view(three), [1n, 2n], 3n), true);
+    assert.equal(isUrgentAfterDeleting(view(three), [1n, 2n], 3n), true);
     assert.equal(isUrgent([], view([['me', 3n]]), ownKey(3n)), true);
   });
 
   test('reads immediately if no known candidate is left', () => {
-    assert.equal(ask(view([['a', 1n]]), [1n]), true);
-    assert.equal(ask(view([]), []), true);
+    assert.equal(isUrgentAfterDeleting(view([['a', 1n]]), [1n]), true);
+    assert.equal(isUrgentAfterDeleting(view([]), []), true);
   });
 
   test('P1: reads immediately if its own key was deleted', () => {
-    assert.equal(ask(view(three), [3n], 3n), true);
+    assert.equal(isUrgentAfterDeleting(view(three), [3n], 3n), true);
   });
 
   test('reads immediately if the next leader is not a Herald candidate', () => {
     assert.equal(
-      ask(
+      isUrgentAfterDeleting(
         view([
           ['a', 1n],
           ['foreign', 2n],
@@ -356,10 +385,10 @@ describe('how soon an elector reads the election after a change', () => {
   });
 
   test('delays the read if another Herald elector takes over or the leader is unchanged', () => {
-    assert.equal(ask(view(three), [1n], 3n), false);
-    assert.equal(ask(view(three), [2n], 3n), false);
+    assert.equal(isUrgentAfterDeleting(view(three), [1n], 3n), false);
+    assert.equal(isUrgentAfterDeleting(view(three), [2n], 3n), false);
     assert.equal(
-      ask(
+      isUrgentAfterDeleting(
         view([
           ['me', 1n],
           ['b', 2n],
@@ -370,7 +399,7 @@ describe('how soon an elector reads the election after a change', () => {
       false,
     );
     assert.equal(
-      ask(
+      isUrgentAfterDeleting(
         view([
           ['me', 1n],
           ['b', 2n],
@@ -383,27 +412,29 @@ describe('how soon an elector reads the election after a change', () => {
 });
 
 /** The candidates of one election at one etcd revision. */
-interface Moment {
+interface Snapshot {
   readonly revision: bigint;
-  readonly line: readonly (readonly [string, bigint, bigint])[];
+  readonly queue: readonly (readonly [string, bigint, bigint])[];
   readonly deletedAt: bigint;
 }
 
-function momentsOf(steps: readonly { kind: 'join' | 'leave' | 'change'; at: number }[]): Moment[] {
-  const moments: Moment[] = [{ revision: 1n, line: [], deletedAt: 0n }];
+function snapshotsOf(
+  steps: readonly { kind: 'join' | 'leave' | 'change'; at: number }[],
+): Snapshot[] {
+  const snapshots: Snapshot[] = [{ revision: 1n, queue: [], deletedAt: 0n }];
   for (const { kind, at } of steps) {
-    const last = moments.at(-1)!;
+    const last = snapshots.at(-1)!;
     const revision = last.revision + 1n;
-    const index = last.line.length === 0 ? 0 : at % last.line.length;
-    let { line, deletedAt } = last;
-    if (kind === 'join') line = [...line, ['a', revision, revision]];
-    if (kind === 'leave' && line.length > 0)
-      [line, deletedAt] = [line.toSpliced(index, 1), revision];
+    const index = last.queue.length === 0 ? 0 : at % last.queue.length;
+    let { queue, deletedAt } = last;
+    if (kind === 'join') queue = [...queue, ['a', revision, revision]];
+    if (kind === 'leave' && queue.length > 0)
+      [queue, deletedAt] = [queue.toSpliced(index, 1), revision];
     if (kind === 'change')
-      line = line.map((key, i) => (i === index ? ['a', key[1], revision] : key));
-    moments.push({ revision, line, deletedAt });
+      queue = queue.map((key, i) => (i === index ? ['a', key[1], revision] : key));
+    snapshots.push({ revision, queue, deletedAt });
   }
-  return moments;
+  return snapshots;
 }
 
 test("P2: electors whose etcd reads complete in any order publish only increasing versions, and converge on etcd's leader", () => {
@@ -414,15 +445,15 @@ test("P2: electors whose etcd reads complete in any order publish only increasin
   const reads = fc.array(fc.record({ skip: fc.nat(3), delay: fc.nat(3) }), { maxLength: 40 });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), reads, (steps, schedule) => {
-      const moments = momentsOf(steps);
+      const snapshots = snapshotsOf(steps);
       let gossip: HeldRecord | undefined;
       /** Carries out the decision for a read that began when `before` was the gossiped record. */
-      const act = (moment: Moment, before: HeldRecord | undefined): void => {
-        for (const each of stepsOf({ ...moment, before, now: gossip })) {
+      const act = (snapshot: Snapshot, before: HeldRecord | undefined): void => {
+        for (const each of stepsOf({ ...snapshot, before, now: gossip })) {
           assert.ok(each.do === 'vouch' || each.do === 'publish', `${each.do} is none of these`);
           const version =
             each.do === 'vouch'
-              ? nextRenewal(versionOf(viewOf(moment), each.leader), gossip)
+              ? nextRenewal(versionOf(viewOf(snapshot), each.leader), gossip)
               : each.record.version;
           const last = gossip?.sealed.record.version;
           assert.ok(last === undefined || compareVersions(version, last) > 0, 'it is news');
@@ -433,38 +464,38 @@ test("P2: electors whose etcd reads complete in any order publish only increasin
       /**
        * Reads in progress, each with the gossiped record at its start and the index of the state that it will return.
        */
-      const underWay: { before: HeldRecord | undefined; index: number; dueAt: number }[] = [];
+      const pendingReads: { before: HeldRecord | undefined; index: number; dueAt: number }[] = [];
       schedule.forEach(({ skip, delay }, time) => {
         // A read is at least as new as its start time, and gossip contains only the results of earlier reads.
-        begun = Math.min(begun + skip, moments.length - 1);
-        underWay.push({ before: gossip, index: begun, dueAt: time + delay });
-        for (const read of underWay.filter(({ dueAt }) => dueAt === time)) {
-          act(moments[read.index]!, read.before);
+        begun = Math.min(begun + skip, snapshots.length - 1);
+        pendingReads.push({ before: gossip, index: begun, dueAt: time + delay });
+        for (const read of pendingReads.filter(({ dueAt }) => dueAt === time)) {
+          act(snapshots[read.index]!, read.before);
         }
       });
       // After one last read by every observer, the gossiped record agrees with etcd.
-      const last = moments.at(-1)!;
+      const last = snapshots.at(-1)!;
       act(last, gossip);
-      assert.equal(does({ ...last, before: gossip }), '');
+      assert.equal(decisionFor({ ...last, before: gossip }), '');
       const record = gossip?.sealed.record;
-      assert.equal(record?.kind === 'leader', last.line.length > 0);
-      if (last.line.length > 0) assert.equal(record?.version.epoch, last.line[0]?.[1]);
+      assert.equal(record?.kind === 'leader', last.queue.length > 0);
+      if (last.queue.length > 0) assert.equal(record?.version.epoch, last.queue[0]?.[1]);
     }),
     { numRuns: 300 },
   );
 });
 
 test('P4.3: an elector publishes on behalf of a leader whose record is overdue, but gives a new leader time to publish first', () => {
-  const line: Line = [
+  const queue: Queue = [
     ['a', 5n],
     ['b', 7n],
     ['foreign', 8n],
   ];
-  const [a, b, foreign] = viewOf({ revision: 9n, line }).candidates;
+  const [a, b, foreign] = viewOf({ revision: 9n, queue }).candidates;
   const times = { atMs: 1_000, changedCount: 0 };
   const usual = { ...times, leader: b!, leaderBefore: b, isClosing: false, mayVouch: undefined };
-  // Columns: name, overrides for the read, gossiped epoch, `heardUntilMs`, expected step and time of the next read.
-  for (const [name, change, epoch, heardUntilMs, expected] of [
+  // Columns: name, overrides for the read, gossiped epoch, `expectedUntilMs`, expected step and time of the next read.
+  for (const [name, change, epoch, expectedUntilMs, expected] of [
     ['silent', {}, 5n, 0, 'vouch 7, 1500'],
     ['first read', { leaderBefore: undefined }, 5n, 0, 'vouch 7, 1500'],
     ['new', { leaderBefore: a }, 5n, 0, 'wait, 1150'],
@@ -482,7 +513,7 @@ test('P4.3: an elector publishes on behalf of a leader whose record is overdue, 
     const gossip = held('leader', { epoch });
     const situation = { self, view, gossip, own: undefined, nowMs: read.atMs, patience: 0.7 };
     const silentAtMs = read.atMs + silentInMs(situation);
-    const plan = planVouch(read, silentAtMs, heardUntilMs);
+    const plan = planVouch(read, silentAtMs, expectedUntilMs);
     const step = (plan.mayVouch && describeSteps(decide(situation))) || 'wait';
     assert.equal(`${step}, ${plan.atMs}`, expected, name);
   }

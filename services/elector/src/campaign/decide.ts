@@ -200,21 +200,21 @@ export interface LeaderRead {
  * late because it or this elector is slow, and vouching would slow down both.
  *
  * @param silentAtMs See `silentInMs`.
- * @param heardUntilMs Until when more records from the leader are expected. Each record from it extends this time.
+ * @param expectedUntilMs Until when more records from the leader are expected. Each record from it extends this time.
  */
 export function planVouch(
   read: LeaderRead,
   silentAtMs: number,
-  heardUntilMs: number,
+  expectedUntilMs: number,
 ): { readonly mayVouch: boolean; readonly atMs: number } {
   const { leader, leaderBefore = leader } = read;
   const isNew = leaderBefore.createRevision !== leader.createRevision;
   // A candidate that is not Herald's publishes nothing.
-  const isExpected = (isNew && leader.proposal.kind === 'herald') || heardUntilMs > read.atMs;
+  const isExpected = (isNew && leader.proposal.kind === 'herald') || expectedUntilMs > read.atMs;
   const mayVouch = read.mayVouch ?? (!isExpected || read.isClosing);
   const firstRecordMs = pace.bystanderDelayMs + pace.takeoverReadMs(read.changedCount);
   const retryAtMs = read.atMs + (mayVouch ? pace.vouchRetryMs : firstRecordMs);
-  return { mayVouch, atMs: Math.max(retryAtMs, silentAtMs, heardUntilMs) };
+  return { mayVouch, atMs: Math.max(retryAtMs, silentAtMs, expectedUntilMs) };
 }
 
 /**

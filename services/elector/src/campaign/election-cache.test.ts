@@ -6,7 +6,7 @@ import type { EtcdKey, KeysRead } from '../etcd/etcd.ts';
 import { ElectionCache } from './election-cache.ts';
 
 const [a, b] = [parseElectionName('a'), parseElectionName('b')];
-const newLines = () =>
+const newCache = () =>
   new ElectionCache(
     new Map([
       ['p/a/', a],
@@ -46,7 +46,7 @@ class Store {
   }
 
   /** The keys that the cache must hold for an election. */
-  line(election: string): string {
+  describeKeys(election: string): string {
     return [...this.keys.values()]
       .filter(({ key }) => key.startsWith(`p/${election}/`) && key.split('/').length === 3)
       .sort((one, other) => (one.createRevision < other.createRevision ? -1 : 1))
@@ -55,16 +55,16 @@ class Store {
   }
 }
 
-const described = (lines: ElectionCache, election: typeof a): string =>
-  lines
+const described = (cache: ElectionCache, election: typeof a): string =>
+  cache
     .of(election)
     .candidates.map(({ key, value }) => `${key} ${value}`)
     .join();
 
 /** Updates the cache as the control loop does: an incremental read, then a full read if the cache requires it. */
-function look(lines: ElectionCache, store: Store): readonly string[] {
-  const { since } = lines;
-  const changed = lines.applyRead(store.read(since), since) ?? lines.applyRead(store.read(0n), 0n);
+function syncCache(cache: ElectionCache, store: Store): readonly string[] {
+  const { since } = cache;
+  const changed = cache.applyRead(store.read(since), since) ?? cache.applyRead(store.read(0n), 0n);
   assert.ok(changed);
   return [...changed].toSorted();
 }
@@ -75,55 +75,55 @@ describe('the cached candidates of all elections', () => {
     const step = fc.record({
       key: name,
       isDeletion: fc.boolean(),
-      isLooked: fc.boolean(),
-      told: fc.constantFrom('now', 'late', 'never'),
+      isSynced: fc.boolean(),
+      delivery: fc.constantFrom('now', 'late', 'never'),
     });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const [lines, store] = [newLines(), new Store()];
+        const [cache, store] = [newCache(), new Store()];
         const late: Parameters<ElectionCache['applyChange']>[0][] = [];
-        look(lines, store);
-        for (const { isDeletion, isLooked, key, told } of steps) {
+        syncCache(cache, store);
+        for (const { isDeletion, isSynced, key, delivery } of steps) {
           if (isDeletion && !store.delete(key)) continue;
           if (!isDeletion) store.put(key);
           const change = { key, revision: store.revision, isDeleted: isDeletion };
-          if (told === 'now') lines.applyChange(change);
-          if (told === 'late') late.push(change);
-          if (!isLooked) continue;
-          look(lines, store);
-          assert.equal(described(lines, a), store.line('a'));
-          assert.equal(described(lines, b), store.line('b'));
-          for (const each of late.splice(0)) lines.applyChange(each);
-          assert.equal(described(lines, a), store.line('a'));
+          if (delivery === 'now') cache.applyChange(change);
+          if (delivery === 'late') late.push(change);
+          if (!isSynced) continue;
+          syncCache(cache, store);
+          assert.equal(described(cache, a), store.describeKeys('a'));
+          assert.equal(described(cache, b), store.describeKeys('b'));
+          for (const each of late.splice(0)) cache.applyChange(each);
+          assert.equal(described(cache, a), store.describeKeys('a'));
         }
       }),
     );
   });
 
   test('a read that began before a watch reported a deletion does not restore the deleted key', () => {
-    const [lines, store] = [newLines(), new Store()];
+    const [cache, store] = [newCache(), new Store()];
     store.put('p/a/1');
     store.put('p/a/2');
-    look(lines, store);
-    const early = store.read(lines.since);
+    syncCache(cache, store);
+    const early = store.read(cache.since);
     store.delete('p/a/1');
-    assert.ok(lines.applyChange({ key: 'p/a/1', revision: store.revision, isDeleted: true }));
-    assert.ok(lines.applyRead(early, early.revision));
-    assert.equal(described(lines, a), store.line('a'));
-    assert.equal(lines.isUpToDate, false);
-    assert.equal(lines.of(a).deletedAt, store.revision);
+    assert.ok(cache.applyChange({ key: 'p/a/1', revision: store.revision, isDeleted: true }));
+    assert.ok(cache.applyRead(early, early.revision));
+    assert.equal(described(cache, a), store.describeKeys('a'));
+    assert.equal(cache.isUpToDate, false);
+    assert.equal(cache.of(a).deletedAt, store.revision);
   });
 
   test('each changed election is reported once', () => {
-    const [lines, store] = [newLines(), new Store()];
+    const [cache, store] = [newCache(), new Store()];
     store.put('p/a/1');
-    assert.deepEqual(look(lines, store), ['a']);
-    assert.deepEqual(look(lines, store), []);
+    assert.deepEqual(syncCache(cache, store), ['a']);
+    assert.deepEqual(syncCache(cache, store), []);
     store.put('p/b/1');
     store.put('p/b/deeper/1');
-    assert.deepEqual(look(lines, store), ['b']);
+    assert.deepEqual(syncCache(cache, store), ['b']);
     store.delete('p/a/1');
-    assert.deepEqual(look(lines, store), ['a'], 'a deletion that nobody told of');
+    assert.deepEqual(syncCache(cache, store), ['a'], 'a deletion that nobody told of');
   });
 
   test('a changed cluster id, lineage key or Raft term, or a lower revision, forces a full read', () => {
@@ -136,32 +136,32 @@ describe('the cached candidates of all elections', () => {
       { markKey: { key: 'm', value: '', leaseId: 0n, createRevision: 1n, modRevision: 1n } },
     ];
     for (const other of others) {
-      const lines = newLines();
-      look(lines, store);
-      const { since } = lines;
-      assert.equal(lines.applyRead({ ...store.read(since), ...other }, since), undefined);
-      assert.equal(lines.since, 0n);
+      const cache = newCache();
+      syncCache(cache, store);
+      const { since } = cache;
+      assert.equal(cache.applyRead({ ...store.read(since), ...other }, since), undefined);
+      assert.equal(cache.since, 0n);
     }
   });
 
   test('P2: after forgetRevisions(), a deletion seen before an etcd restore does not hide the restored key', () => {
-    const [cache, lost, restored] = [newLines(), new Store(), new Store()];
+    const [cache, lost, restored] = [newCache(), new Store(), new Store()];
     for (const store of [lost, restored]) store.put('p/a/1');
-    look(cache, lost);
+    syncCache(cache, lost);
     cache.applyChange({ key: 'p/a/1', revision: 50n, isDeleted: true });
     cache.forgetRevisions();
-    assert.deepEqual(look(cache, restored), ['a']);
-    assert.equal(described(cache, a), restored.line('a'));
+    assert.deepEqual(syncCache(cache, restored), ['a']);
+    assert.equal(described(cache, a), restored.describeKeys('a'));
     assert.deepEqual([cache.of(a).deletedAt, cache.isUpToDate], [0n, true]);
   });
 
   test('a key without a lease is not a candidate, and a key below another prefix is ignored', () => {
-    const [lines, store] = [newLines(), new Store()];
+    const [cache, store] = [newCache(), new Store()];
     store.put('p/a/dead', 0n);
     store.put('p/a/cluster/election/1');
     store.put('p/a/2');
-    look(lines, store);
-    const { candidates, strays } = lines.of(a);
+    syncCache(cache, store);
+    const { candidates, strays } = cache.of(a);
     assert.deepEqual(
       [candidates.map(({ key }) => key), strays.map(({ key }) => key)],
       [['p/a/2'], ['p/a/dead']],

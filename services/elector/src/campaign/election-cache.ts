@@ -42,7 +42,7 @@ export function proofOf({ clusterId, markKey, raftTerm, revision }: KeysRead): P
   return { clusterId, raftTerm, revision, markRevision: markKey?.modRevision };
 }
 
-export function isContinued(earlier: Proof | undefined, later: Proof): boolean {
+export function continuesHistory(earlier: Proof | undefined, later: Proof): boolean {
   return (
     earlier?.clusterId === later.clusterId &&
     earlier.markRevision === later.markRevision &&
@@ -93,7 +93,7 @@ export class ElectionCache {
    */
   agreesWith(read: Proof & { readonly count: number; readonly changedAt: bigint }): boolean {
     return (
-      isContinued(this.#proof, read) &&
+      continuesHistory(this.#proof, read) &&
       read.count === this.#known.size &&
       read.changedAt <= this.revision
     );
@@ -130,12 +130,12 @@ export class ElectionCache {
   ): ReadonlySet<ElectionName> | undefined {
     const { count, keys, revision } = read;
     const proof = proofOf(read);
-    const isWhole = since === 0n;
-    if (!isWhole && !isContinued(this.#proof, proof)) {
+    const isFullRead = since === 0n;
+    if (!isFullRead && !continuesHistory(this.#proof, proof)) {
       this.#proof = undefined;
       return undefined;
     }
-    if (isWhole) this.#keepOnly(new Set(keys.map(({ key }) => key)));
+    if (isFullRead) this.#keepOnly(new Set(keys.map(({ key }) => key)));
     for (const [key, deletedAt] of this.#deletions) {
       if (deletedAt > revision) continue;
       // This read covers the deletion. If the key was created again, it is among the read's
@@ -146,7 +146,7 @@ export class ElectionCache {
     for (const key of keys) this.#put(key);
     // etcd's count ignores `min_mod_revision` (`apply.go`, `pruneKVs`), and the ranges of one
     // transaction show one revision.
-    if (!isWhole && this.#known.size !== count) {
+    if (!isFullRead && this.#known.size !== count) {
       this.#proof = undefined;
       return undefined;
     }

@@ -18,7 +18,7 @@ import { candidatesPrefix } from './candidate.ts';
 import { CandidateValues } from './candidate-values.ts';
 import { contradiction } from './decide.ts';
 import { ElectionCache, type CandidateKey } from './election-cache.ts';
-import { isWorthContinuing, keepsAll, ownKeysOf, type OwnKeys } from './own-keys.ts';
+import { shouldReadIncrementally, provesNoDeletion, ownKeysOf, type OwnKeys } from './own-keys.ts';
 import { findPlan, fullPlan, type ReadPlan } from './read-plan.ts';
 
 /** All elections as one linearizable read of etcd showed them. Their keys are in the cache. */
@@ -142,13 +142,13 @@ export class ElectionReader {
     const { gossip, lineageTracker } = this.#context;
     const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.held(each)]));
     const plan = this.#plan;
-    const base = last?.plan === plan && isWorthContinuing(last) ? last : undefined;
+    const base = last?.plan === plan && shouldReadIncrementally(last) ? last : undefined;
     const since = base === undefined ? 0n : base.revision + 1n;
     const read = await lineageTracker.verify(
       () => this.#fetchNames(plan.calls, since, limits),
       limits,
     );
-    if (read === undefined || plan !== this.#plan || (base && !keepsAll(base, read))) {
+    if (read === undefined || plan !== this.#plan || (base && !provesNoDeletion(base, read))) {
       return this.readOwnKeys(leaseId, undefined, limits);
     }
     const keys = ownKeysOf(leaseId, read, base);
@@ -209,8 +209,8 @@ export class ElectionReader {
       const before = this.#plan;
       try {
         const plan = await this.#findPlan();
-        const isNews = plan.calls.length > 0 && !isDeepStrictEqual(plan.calls, before.calls);
-        if (!isNews || this.#plan !== before) continue;
+        const isNewPlan = plan.calls.length > 0 && !isDeepStrictEqual(plan.calls, before.calls);
+        if (!isNewPlan || this.#plan !== before) continue;
         this.#nextPlan = plan;
         onFound();
       } catch (error) {
@@ -227,11 +227,11 @@ export class ElectionReader {
    * @throws ElectorError
    */
   timeToLiveOf(leaseId: bigint): Promise<DatedTimeToLive> {
-    const asking =
+    const request =
       this.#timeToLiveReads.get(leaseId) ??
       this.#readTimeToLive(leaseId).finally(() => this.#timeToLiveReads.delete(leaseId));
-    this.#timeToLiveReads.set(leaseId, asking);
-    return asking;
+    this.#timeToLiveReads.set(leaseId, request);
+    return request;
   }
 
   async #readTimeToLive(leaseId: bigint): Promise<DatedTimeToLive> {

@@ -158,15 +158,15 @@ async function* resultsOf(
   signal: AbortSignal,
 ): AsyncGenerator<CheckResult, void, undefined> {
   const { clock, hasStarted } = context;
-  const askExtra = () => checker.ask(service(), signal, true);
+  const runExtraCheck = () => checker.ask(service(), signal, true);
   while (!signal.aborted) {
-    const askedAtMs = clock.nowMs();
+    const startedAtMs = clock.nowMs();
     const next = clock.sleep(checker.intervalMs, signal);
     const found = await checker.ask(service(), signal);
     // Stop the extra checks early enough that one as slow as this check would not delay the next regular check.
-    const extrasUntilMs = askedAtMs + checker.intervalMs - (clock.nowMs() - askedAtMs);
+    const extrasUntilMs = startedAtMs + checker.intervalMs - (clock.nowMs() - startedAtMs);
     yield found ?? { kind: 'pass' };
-    if (!hasStarted() && (await passesBefore(extrasUntilMs, askExtra, context, signal)))
+    if (!hasStarted() && (await passesBefore(extrasUntilMs, runExtraCheck, context, signal)))
       yield { kind: 'extra-pass' };
     await next;
   }
@@ -175,14 +175,14 @@ async function* resultsOf(
 /** Checks at the default interval, and returns whether a check that began before `untilMs` has passed. */
 async function passesBefore(
   untilMs: number,
-  askNow: () => Promise<FailedCheck | undefined>,
+  runCheck: () => Promise<FailedCheck | undefined>,
   { clock, isStarting }: PaceContext,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { intervalMs } = pace.health;
   while (!signal.aborted && clock.nowMs() + intervalMs < untilMs) {
     await clock.sleep(intervalMs, signal);
-    if (!isAborted(signal) && isStarting() && (await askNow()) === undefined) return true;
+    if (!isAborted(signal) && isStarting() && (await runCheck()) === undefined) return true;
   }
   return false;
 }
@@ -195,11 +195,11 @@ export function checkerOf(
   return {
     intervalMs,
     ask: async (service, signal) => {
-      const late = clock.timeout(timeoutMs, signal);
-      const found = await ask(check, service, late.signal, timeoutMs);
+      const timeout = clock.timeout(timeoutMs, signal);
+      const found = await ask(check, service, timeout.signal, timeoutMs);
       // Leave the timeout running, so that its signal also aborts whatever the user's check left open. Cancel it only
       // if it is longer than the interval, because such timers would pile up.
-      if (timeoutMs > intervalMs) late[Symbol.dispose]();
+      if (timeoutMs > intervalMs) timeout[Symbol.dispose]();
       return found;
     },
   };
@@ -218,10 +218,10 @@ export function sharingExtraChecks(
     ask: (service, signal, isExtra = false) => {
       if (!isExtra) return checker.ask(service, signal);
       const target = targetOf(service);
-      const finding =
+      const pendingCheck =
         running.get(target) ?? checker.ask(service, signal).finally(() => running.delete(target));
-      running.set(target, finding);
-      return finding;
+      running.set(target, pendingCheck);
+      return pendingCheck;
     },
   };
 }
@@ -232,8 +232,8 @@ export function sharingExtraChecks(
 export function allOf(...checkers: readonly [Checker, ...Checker[]]): Checker {
   return {
     intervalMs: checkers[0].intervalMs,
-    ask: async (...asking) => {
-      const found = await Promise.all(checkers.map((each) => each.ask(...asking)));
+    ask: async (...args) => {
+      const found = await Promise.all(checkers.map((each) => each.ask(...args)));
       return kinds.flatMap((kind) => found.filter((each) => each?.kind === kind))[0];
     },
   };

@@ -38,7 +38,7 @@ export class LeaseKeeper {
   readonly #onGranted: (lease: Lease) => void;
   #lease: Lease | undefined;
   /** Leases that are over, and that etcd has not revoked yet. */
-  readonly #lapsed = new Set<bigint>();
+  readonly #leasesToRevoke = new Set<bigint>();
   /** Since when the deletion of ended keys has been failing. */
   #stuckSinceMs: number | undefined;
   /**
@@ -86,17 +86,17 @@ export class LeaseKeeper {
 
   /** Whether releasing an ended key or lease has failed, and has not succeeded since. */
   get isStuck(): boolean {
-    return this.#lapsed.size > 0 || this.#stuckSinceMs !== undefined;
+    return this.#leasesToRevoke.size > 0 || this.#stuckSinceMs !== undefined;
   }
 
   /** The delay until `release` has to be called again; undefined if there is nothing to release. */
   get releaseInMs(): number | undefined {
-    if (this.#withdrawn.size === 0 && this.#overdueKeys().length === 0) return undefined;
+    if (this.#withdrawn.size === 0 && this.#keysToDelete().length === 0) return undefined;
     return this.#stuckSinceMs === undefined ? this.#deleteInMs : pace.retryMsMax(this.#ttlMs);
   }
 
   /** When to create the campaign's key; Infinity if the campaign needs none. */
-  standAtMs(campaign: Campaign): number {
+  campaignAtMs(campaign: Campaign): number {
     if (this.#withdrawn.has(campaign.election)) return Infinity;
     return Math.max(campaign.nextTicketAtMs, this.#retryAtMs.get(campaign) ?? 0);
   }
@@ -131,22 +131,22 @@ export class LeaseKeeper {
     // If no election uses the lease any more, revoking the lease deletes all remaining keys at
     // once.
     if (this.#lease?.tickets.size === 0) {
-      this.#lapsed.add(this.#lease.id);
+      this.#leasesToRevoke.add(this.#lease.id);
       this.#lease.end('closing');
       this.#lease = undefined;
       this.#withdrawn.clear();
     }
     try {
-      for (const leaseId of this.#lapsed) {
+      for (const leaseId of this.#leasesToRevoke) {
         const revision = await etcd.revoke(leaseId);
-        this.#lapsed.delete(leaseId);
+        this.#leasesToRevoke.delete(leaseId);
         this.#context.leaseObserver?.drop(leaseId);
         if (revision === undefined) continue;
         for (const { key } of this.#keysOn(leaseId)) {
           this.#cache.applyChange({ key, revision, isDeleted: true });
         }
       }
-      await this.#deleteKeys(this.#overdueKeys());
+      await this.#deleteKeys(this.#keysToDelete());
       await this.#deleteWithdrawn();
       this.#stuckSinceMs = undefined;
     } catch (error) {
@@ -173,13 +173,13 @@ export class LeaseKeeper {
    * @returns whether there was anything to create
    * @throws ElectorError
    */
-  async stand(wanting: () => readonly Campaign[]): Promise<boolean> {
+  async createKeys(campaignsNeedingKey: () => readonly Campaign[]): Promise<boolean> {
     const { mark } = this.#context.lineageTracker;
-    if (wanting().length === 0 || mark === undefined) return false;
+    if (campaignsNeedingKey().length === 0 || mark === undefined) return false;
     const lease = this.#lease ?? (await this.#grant());
     // Even a new lease can have expired, if the grant was answered late. The next pass revokes it.
     if (!lease.isHeld()) return false;
-    const campaigns = wanting();
+    const campaigns = campaignsNeedingKey();
     const edits = campaigns.map((each): KeyEdit => ({
       do: 'create',
       key: each.startTicket(lease),
@@ -257,7 +257,7 @@ export class LeaseKeeper {
    * The keys to delete: candidate keys without a lease, and keys on this elector's lease that
    * belong to no current ticket.
    */
-  #overdueKeys(): readonly EtcdKey[] {
+  #keysToDelete(): readonly EtcdKey[] {
     const leaseId = this.#lease?.id;
     const isDue = (key: EtcdKey): boolean =>
       (this.#undeletable.get(key)?.retryAtMs ?? -Infinity) <= this.#context.clock.nowMs();

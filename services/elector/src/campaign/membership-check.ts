@@ -13,7 +13,7 @@ import type { Gossip } from '../gossip.ts';
  * because on a busy machine the refusal can arrive after the first key was created in etcd. A later
  * refusal is ignored, because it means that the other member is new and has the wrong credentials.
  */
-const provingMs = 10_000;
+const probationMs = 10_000;
 
 export class MembershipCheck {
   readonly #gossip: Pick<Gossip, 'refusal'>;
@@ -36,7 +36,7 @@ export class MembershipCheck {
     const { refusal } = this.#gossip;
     if (refusal === undefined) {
       const wasRefused = this.#loggedRefusal !== '';
-      this.#isAdmitted = wasRefused || this.#nowMs() - this.#startedMs > provingMs;
+      this.#isAdmitted = wasRefused || this.#nowMs() - this.#startedMs > probationMs;
       if (wasRefused) this.#logger.info('stands for election: no member refuses it any more');
       return undefined;
     }

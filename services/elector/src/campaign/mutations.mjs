@@ -14,10 +14,15 @@ export const lists = [
       [
         'P4.3',
         'nobody vouches for a successor that has fallen silent',
-        'heardUntilMs > read.atMs',
-        'heardUntilMs > 0',
+        'expectedUntilMs > read.atMs',
+        'expectedUntilMs > 0',
       ],
-      ['P4.3', 'a leader whose records arrive is vouched for', ' || heardUntilMs > read.atMs', ''],
+      [
+        'P4.3',
+        'a leader whose records arrive is vouched for',
+        ' || expectedUntilMs > read.atMs',
+        '',
+      ],
     ],
   },
   {
@@ -231,7 +236,7 @@ export const lists = [
       [
         'P1.13',
         'a refusal after the first look is ignored',
-        'wasRefused || this.#nowMs() - this.#startedMs > provingMs',
+        'wasRefused || this.#nowMs() - this.#startedMs > probationMs',
         'true',
       ],
     ],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyHead, KeysRead } from '../etcd/etcd.ts';
-import { isGone, isWorthContinuing, keepsAll, ownKeysOf } from './own-keys.ts';
+import { isGone, shouldReadIncrementally, provesNoDeletion, ownKeysOf } from './own-keys.ts';
 
 const leaseId = 0xabn;
 
@@ -34,7 +34,7 @@ test('P1.4: an incremental read rules out deletions only if the key count grew b
     ['a new key and a deleted one', read(12n, [head('p/ef', 10n)], 2), false],
     ['another Raft term', { ...read(12n, [], 2), raftTerm: '3' }, false],
   ] as const)
-    assert.equal(keepsAll(last, shown), expected, what);
+    assert.equal(provesNoDeletion(last, shown), expected, what);
 });
 
 test('an incremental read updates the keys of the lease and the highest mod revision', () => {
@@ -47,5 +47,5 @@ test('an incremental read updates the keys of the lease and the highest mod revi
 
 test('reads are incremental only if there are more than 64 keys', () => {
   const [few, many] = [64, 65].map((count) => ownKeysOf(leaseId, read(9n, [], count)));
-  assert.deepEqual([undefined, few, many].map(isWorthContinuing), [false, false, true]);
+  assert.deepEqual([undefined, few, many].map(shouldReadIncrementally), [false, false, true]);
 });

@@ -6,7 +6,7 @@
  * new keys, no key was deleted.
  */
 import { formatLeaseId, type KeyHead, type KeysRead } from '../etcd/etcd.ts';
-import { isContinued, proofOf, type Proof } from './election-cache.ts';
+import { continuesHistory, proofOf, type Proof } from './election-cache.ts';
 
 /** With at most this many keys, every read lists them all, which never needs a second round trip. */
 const listedMax = 64;
@@ -21,14 +21,14 @@ export interface OwnKeys extends Proof {
 }
 
 /** Whether the next read asks only for the changes since `last`. */
-export function isWorthContinuing(last: OwnKeys | undefined): last is OwnKeys {
+export function shouldReadIncrementally(last: OwnKeys | undefined): last is OwnKeys {
   return last !== undefined && last.count > listedMax;
 }
 
 /** Whether a read of the changes since `last` proves that all keys of `last` are still there. */
-export function keepsAll(last: OwnKeys, read: KeysRead): boolean {
+export function provesNoDeletion(last: OwnKeys, read: KeysRead): boolean {
   const created = read.keys.filter(({ createRevision }) => createRevision > last.revision);
-  return isContinued(last, proofOf(read)) && read.count === last.count + created.length;
+  return continuesHistory(last, proofOf(read)) && read.count === last.count + created.length;
 }
 
 /** @param last Given if `read` lists only the changes since then. */

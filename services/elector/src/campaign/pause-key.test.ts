@@ -23,7 +23,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
   });
 
   /** Starts electors in one election, each after the previous one has become a candidate. */
-  const newLine = (prefix: string) => {
+  const newElection = (prefix: string) => {
     const gossip = new MemoryGossip(parseNodeId('tier'));
     const start = (name: string, more: Partial<ContestantOptions> = {}): Promise<Contestant> =>
       newContestant({ name, gossip, prefix, endpoint: etcd.endpoint, ...more });
@@ -38,7 +38,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
   };
 
   test('P1: hands over the leadership, and rejoins as a standby when it is resumed', async () => {
-    const { candidates, join } = newLine('leader');
+    const { candidates, join } = newElection('leader');
     await using a = await join('a');
     await using b = await join('b');
     await eventually('a knows b', () => a.candidacy.line.length === 2);
@@ -58,7 +58,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
   });
 
   test('leaves the election without affecting the leader if it was a standby', async () => {
-    const { candidates, join } = newLine('waiting');
+    const { candidates, join } = newElection('waiting');
     await using a = await join('a');
     await using b = await join('b');
     const { epoch } = a.candidacy;
@@ -74,7 +74,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
   });
 
   test('stays paused after a restart, even if no other elector can lead', async () => {
-    const { candidates, join, start, gossip } = newLine('restart');
+    const { candidates, join, start, gossip } = newElection('restart');
     {
       await using a = await join('a');
       await eventually('a leads', () => a.candidacy.isLeader());
@@ -95,7 +95,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
   });
 
   test('leaves no candidate key if it was still joining the election', async () => {
-    const { candidates, start } = newLine('joining');
+    const { candidates, start } = newElection('joining');
     await using a = await start('a');
     await a.runtime.pause();
     assert.equal(a.candidacy.state, 'paused');
@@ -103,7 +103,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
   });
 
   test('pause() rejects and changes nothing if the lineage key in etcd was replaced', async () => {
-    const { join } = newLine('exchanged');
+    const { join } = newElection('exchanged');
     await using a = await join('a');
     await etcdctl(etcd.endpoint, 'put', `exchanged/${cluster}/.lineage`, 'another');
     const message = /^nothing was changed; retry when /;

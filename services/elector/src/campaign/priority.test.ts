@@ -49,33 +49,36 @@ test('prefer() picks the highest-priority candidate that has been a standby for 
       someSteps,
       (own, others, steps) => {
         let [nowMs, revision] = [0, 1n];
-        let standing: StandbySince = new Map();
+        let standbySince: StandbySince = new Map();
         const leader = keyOf('leader', own, revision);
-        const inLine = new Map<string, { readonly key: CandidateKey; readonly sinceMs: number }>();
+        const standbys = new Map<
+          string,
+          { readonly key: CandidateKey; readonly sinceMs: number }
+        >();
         for (const { afterMs, changes } of steps) {
           nowMs += afterMs;
           // The keys of killed electors are still there at the next check.
           const dead: CandidateKey[] = [];
           for (const [index, id] of ids.entries()) {
-            const before = inLine.get(id);
-            if (changes[index] === 'leaves') inLine.delete(id);
+            const before = standbys.get(id);
+            if (changes[index] === 'leaves') standbys.delete(id);
             if (changes[index] !== 'is started again') continue;
             if (before !== undefined) dead.push(before.key);
             const key = keyOf(id, others[index] ?? 0, ++revision);
-            inLine.set(id, { key, sinceMs: nowMs });
+            standbys.set(id, { key, sinceMs: nowMs });
           }
-          const living = [...inLine.values()];
-          const keys = [...dead, ...living.map(({ key }) => key)];
+          const liveCandidates = [...standbys.values()];
+          const keys = [...dead, ...liveCandidates.map(({ key }) => key)];
           const line = [leader, ...keys].toSorted((x, y) =>
             x.createRevision < y.createRevision ? -1 : 1,
           );
-          const look = prefer(line, { priority: own, delayMs }, standing, nowMs);
-          standing = look.standing;
-          const priorities = living
+          const preference = prefer(line, { priority: own, delayMs }, standbySince, nowMs);
+          standbySince = preference.standbySince;
+          const priorities = liveCandidates
             .filter(({ sinceMs }) => nowMs - sinceMs >= delayMs)
             .map(({ key }) => key.proposal.priority);
           const highest = Math.max(own, ...priorities);
-          const found = look.favourite && inLine.get(look.favourite);
+          const found = preference.favourite && standbys.get(preference.favourite);
           assert.equal(found?.key.proposal.priority ?? own, highest);
           if (found) assert.ok(nowMs - found.sinceMs >= delayMs && highest > own);
         }
@@ -86,8 +89,8 @@ test('prefer() picks the highest-priority candidate that has been a standby for 
 
 test("prefer() does not track candidates whose priority is at or below the leader's", () => {
   const line = [keyOf('leader', 5, 1n), keyOf('a', 5, 2n), keyOf('b', 0, 3n)];
-  const look = prefer(line, { priority: 5, delayMs: 0 }, new Map(), 0);
-  assert.deepEqual(look, { standing: new Map(), favourite: undefined });
+  const preference = prefer(line, { priority: 5, delayMs: 0 }, new Map(), 0);
+  assert.deepEqual(preference, { standbySince: new Map(), favourite: undefined });
 });
 
 describe('a leader of low priority', { concurrency: 3 }, () => {
@@ -99,7 +102,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     await etcd[Symbol.asyncDispose]();
   });
 
-  const newLine = (prefix: string, preemptDelayMs: number) => {
+  const newElection = (prefix: string, preemptDelayMs: number) => {
     const gossip = new MemoryGossip(parseNodeId('tier'));
     gossip.reachable = ['a', 'b', 'c'];
     const join = async (
@@ -116,7 +119,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
   };
 
   test('P1: hands over directly to the highest-priority candidate, skipping earlier standbys', async () => {
-    const { join, gossip } = newLine('home', 200);
+    const { join, gossip } = newElection('home', 200);
     await using a = await join('a', 0);
     await eventually('a leads', () => a.candidacy.isLeader());
     const leadership = a.candidacy.currentLeadership();
@@ -142,7 +145,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     const lines: string[] = [];
     const destination = { write: (line: string) => lines.push(line) };
     const logger = createLogger({ name: 'test', level: 'debug', destination });
-    const { join } = newLine('foreign', 200);
+    const { join } = newElection('foreign', 200);
     await using a = await join('a', 0, { logger });
     await using foreign = startProgram([
       'etcdctl',

@@ -21,7 +21,7 @@ interface Preference {
   /**
    * Since when each preferred candidate has been on standby. Pass it to the next call of `prefer`.
    */
-  readonly standing: StandbySince;
+  readonly standbySince: StandbySince;
   /** The candidate that should lead; undefined if the leader should stay. */
   readonly favourite: NodeId | undefined;
 }
@@ -29,7 +29,7 @@ interface Preference {
 /**
  * Picks the standby that should replace the leader, if there is one.
  *
- * @param before The `standing` from the previous call; empty at the start of a leadership.
+ * @param before The `standbySince` from the previous call; empty at the start of a leadership.
  */
 export function prefer(
   line: readonly CandidateKey[],
@@ -39,17 +39,17 @@ export function prefer(
 ): Preference {
   // An elector that was killed and restarted can have two keys. The last one belongs to the running
   // process.
-  const living = new Map(line.map((each) => [each.proposal.leader.id, each]));
-  const preferred = [...living.values()]
+  const liveCandidates = new Map(line.map((each) => [each.proposal.leader.id, each]));
+  const preferred = [...liveCandidates.values()]
     .filter(({ proposal }) => proposal.priority > priority)
     .map((each) => ({ ...each, sinceMs: before.get(each.createRevision) ?? nowMs }));
   const [best] = preferred
     .filter(({ sinceMs }) => nowMs - sinceMs >= delayMs)
     .toSorted((a, b) => b.proposal.priority - a.proposal.priority);
-  const standing = new Map(
+  const standbySince = new Map(
     preferred.map(({ createRevision, sinceMs }) => [createRevision, sinceMs]),
   );
-  return { standing, favourite: best?.proposal.leader.id };
+  return { standbySince, favourite: best?.proposal.leader.id };
 }
 
 interface LeadingCandidacy {
@@ -69,11 +69,11 @@ export async function handOverToPreferred(
 ): Promise<void> {
   for await (const { open } of terms) {
     const { signal } = open;
-    let standing: StandbySince = new Map();
+    let standbySince: StandbySince = new Map();
     while (!signal.aborted) {
-      const look = prefer(line(), { priority, delayMs }, standing, clock.nowMs());
-      standing = look.standing;
-      const { favourite } = look;
+      const preference = prefer(line(), { priority, delayMs }, standbySince, clock.nowMs());
+      standbySince = preference.standbySince;
+      const { favourite } = preference;
       if (favourite !== undefined) {
         // This can fail if a candidate that is not Herald's is ahead of the preferred one. The next
         // round tries again.

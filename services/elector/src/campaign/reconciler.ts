@@ -132,8 +132,8 @@ export class Reconciler {
     if (this.#silence === undefined || this.#silence.held !== held) {
       this.#silence = { held, atMs: silentInMs(this.#situation(view)) + clock.nowMs() };
     }
-    const heardUntilMs = this.#vouching.heardUntilMs(read.leader.proposal.leader.id);
-    return planVouch(read, this.#silence.atMs, heardUntilMs);
+    const expectedUntilMs = this.#vouching.expectedUntilMs(read.leader.proposal.leader.id);
+    return planVouch(read, this.#silence.atMs, expectedUntilMs);
   }
 
   /** Ends the leadership at once if gossip reports a successor, because etcd has then elected another candidate. */

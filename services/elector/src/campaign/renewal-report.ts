@@ -12,7 +12,7 @@ import type { Lease } from '../term/lease.ts';
 import type { LoopContext } from './context.ts';
 
 /** Thresholds, as fractions of the lease TTL. */
-const shares = {
+const ttlFractions = {
   /** A renewal is late if the last successful renewal is older than this. `herald run` stops its command at 0.7. */
   late: 0.6,
   /** The suggested TTL is chosen so that the observed gap between renewals is at most this fraction of it. */
@@ -46,19 +46,19 @@ export class RenewalReport {
   }
 
   get isLate(): boolean {
-    return this.#ageMs > shares.late * this.#lease.ttlMs;
+    return this.#ageMs > ttlFractions.late * this.#lease.ttlMs;
   }
 
   /** The cause to record in the leadership history. `code` is the main cause, and `detail` elaborates on it. */
   get cause(): Cause {
-    const { blockedMs, isBlocked, isEtcd, unansweredMs } = this.#findings();
+    const { blockedMs, isBlocked, isCausedByEtcd, unansweredMs } = this.#attributeDelay();
     const stall = `for ${blockedMs} ms or more`;
-    if (!isEtcd || blockedMs >= shares.blocked * this.#lease.ttlMs) {
+    if (!isCausedByEtcd || blockedMs >= ttlFractions.blocked * this.#lease.ttlMs) {
       const ofEtcd =
         this.#error === undefined
           ? `etcd gave no answer for ${unansweredMs} ms`
           : this.#describeEtcd(unansweredMs);
-      const also = isEtcd ? `; also, ${ofEtcd}` : '';
+      const also = isCausedByEtcd ? `; also, ${ofEtcd}` : '';
       return { code: 'blocked', detail: `the process stalled ${stall}${also}` };
     }
     const failure =
@@ -75,9 +75,9 @@ export class RenewalReport {
    * @param isAnswered Whether the oldest pending renewal has just succeeded.
    */
   describe(isAnswered = false): string {
-    const { blockedMs, isBlocked, isEtcd, unansweredMs } = this.#findings();
+    const { blockedMs, isBlocked, isCausedByEtcd, unansweredMs } = this.#attributeDelay();
     const causes = [
-      ...(isEtcd ? [this.#describeEtcd(unansweredMs, isAnswered)] : []),
+      ...(isCausedByEtcd ? [this.#describeEtcd(unansweredMs, isAnswered)] : []),
       ...(isBlocked ? [`this process was blocked for ${blockedMs} ms or more`] : []),
     ];
     return (this.cause.code === 'blocked' ? causes.reverse() : causes).join(', and ');
@@ -104,7 +104,7 @@ export class RenewalReport {
 
   /** To be called before the lease is extended. */
   succeeded(sentAtMs: number): void {
-    if (this.isLate) this.#warnOfCloseCall(sentAtMs === this.#sentAtMs[0]);
+    if (this.isLate) this.#warnOfLateRenewal(sentAtMs === this.#sentAtMs[0]);
     this.#sleeps = this.#sleeps.filter(({ wokeMs = Infinity }) => wokeMs > sentAtMs);
     this.#sentAtMs = this.#sentAtMs.filter((each) => each > sentAtMs);
     this.#error = undefined;
@@ -119,9 +119,9 @@ export class RenewalReport {
    * Attributes the delay to this process, to etcd, or to both. A blocked process cannot read responses, so waiting time
    * is attributed to etcd only during sleeps that ended on time.
    */
-  #findings() {
+  #attributeDelay() {
     const nowMs = this.#lease.clock.nowMs();
-    const notableMs = shares.notable * this.#lease.ttlMs;
+    const notableMs = ttlFractions.notable * this.#lease.ttlMs;
     const [askedMs = this.#lease.renewedAtMs] = this.#sentAtMs;
     let [blockedMs, waitedMs] = [0, 0];
     for (const { dueMs, fromMs, wokeMs = nowMs } of this.#sleeps) {
@@ -133,7 +133,7 @@ export class RenewalReport {
     const isBlocked = blockedMs >= notableMs;
     return {
       isBlocked,
-      isEtcd: !isBlocked || waitedMs >= notableMs || this.#error !== undefined,
+      isCausedByEtcd: !isBlocked || waitedMs >= notableMs || this.#error !== undefined,
       blockedMs: Math.round(blockedMs),
       unansweredMs: Math.round(nowMs - askedMs),
     };
@@ -153,13 +153,13 @@ export class RenewalReport {
     return this.#error !== undefined && !isUnreachable(this.#error);
   }
 
-  #warnOfCloseCall(isAnswered: boolean): void {
+  #warnOfLateRenewal(isAnswered: boolean): void {
     const { logger, meter } = this.#context;
     meter.renewedLate();
     if (this.#throttle.admit('late') === undefined) return;
     const cause = this.describe(isAnswered);
     const leftMs = Math.round(this.#lease.remainingMs());
-    const safeTtlSeconds = Math.ceil(this.#ageMs / shares.safe / 1_000);
+    const safeTtlSeconds = Math.ceil(this.#ageMs / ttlFractions.safe / 1_000);
     const remedy = `a lease of ${safeTtlSeconds} s would be safe (--ttl, ttlSeconds)`;
     logger.warn({ cause, leftMs, safeTtlSeconds, remedy }, 'lease renewed only just in time');
   }

@@ -73,7 +73,7 @@ export class Renewer {
   async run(): Promise<void> {
     const { clock } = this.#context;
     const lease = this.#lease;
-    this.#tellObserver();
+    this.#notifyObserver();
     while (lease.isHeld()) {
       const waitMs = this.#latest.sentAtMs + this.#intervalMs - clock.nowMs();
       if (waitMs > 0) {
@@ -143,9 +143,9 @@ export class Renewer {
       own.state = 'failed';
       this.#measure('failed', sentAtMs);
       // Ignore the failure if a later renewal has already succeeded.
-      const isNews = sentAtMs > lease.renewedAtMs && lease.isHeld();
-      if (isNews) this.#report.failed(error);
-      if (isNews || isElectorError(error, 'HISTORY_LOST')) this.#fail(error);
+      const isRelevant = sentAtMs > lease.renewedAtMs && lease.isHeld();
+      if (isRelevant) this.#report.failed(error);
+      if (isRelevant || isElectorError(error, 'HISTORY_LOST')) this.#fail(error);
     }
     this.#progress.notify();
   }
@@ -154,10 +154,10 @@ export class Renewer {
     // After a failure another etcd may answer, so all keys are read.
     const last = this.#isFailing ? undefined : this.#keys;
     const keys = await this.#parts.reader.readOwnKeys(this.#lease.id, last, limits);
-    const hasElected = isEarlierTerm(this.#raftTerm, keys.raftTerm);
+    const isNewRaftTerm = isEarlierTerm(this.#raftTerm, keys.raftTerm);
     if (!isEarlierTerm(keys.raftTerm, this.#raftTerm)) this.#raftTerm = keys.raftTerm;
     // etcd has a new Raft term. Renew immediately, because the keep-alives in flight belong to the previous term.
-    if (hasElected && this.#lease.isHeld()) void this.#renew();
+    if (isNewRaftTerm && this.#lease.isHeld()) void this.#renew();
     return keys;
   }
 
@@ -173,7 +173,7 @@ export class Renewer {
     this.#report.succeeded(sentAtMs);
     if (!lease.renewed({ sentAtMs, ttlMs })) return false;
     this.#isFailing = false;
-    this.#tellObserver();
+    this.#notifyObserver();
     return true;
   }
 
@@ -202,7 +202,7 @@ export class Renewer {
     this.#parts.onFailure(error);
   }
 
-  #tellObserver(): void {
+  #notifyObserver(): void {
     const { etcd, leaseObserver } = this.#context;
     leaseObserver?.keep(this.#lease.id, this.#lease.untilMs, etcd.leaseRoute);
   }

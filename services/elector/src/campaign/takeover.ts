@@ -21,7 +21,7 @@ const fewElections = 100;
  * machine `begin` is slow too, which raises the limit, because publishing early would take CPU time from the remaining
  * starts.
  */
-const leadAhead = { msEach: 1, timesOwnWork: 20 } as const;
+const deferralLimit = { msEach: 1, timesOwnWork: 20 } as const;
 /**
  * While records are deferred, one is still published at this interval, so that no other elector publishes on this
  * elector's behalf (`recordPauseMs`).
@@ -43,11 +43,11 @@ export async function takeOver(
   const won = due.filter(({ isAboutToLead }) => isAboutToLead);
   const isHeldBack = won.length > fewElections;
   const unpublished: Due[] = [];
-  let holdUntilMs = clock.nowMs() + won.length * leadAhead.msEach;
+  let holdUntilMs = clock.nowMs() + won.length * deferralLimit.msEach;
   const begin = (each: Due): void => {
     const startMs = clock.nowMs();
     each.begin();
-    holdUntilMs += (clock.nowMs() - startMs) * leadAhead.timesOwnWork;
+    holdUntilMs += (clock.nowMs() - startMs) * deferralLimit.timesOwnWork;
     if (isHeldBack) unpublished.push(each);
     else each.announce();
   };
@@ -56,7 +56,7 @@ export async function takeOver(
   let publishAtMs = -Infinity;
   while (won.length > 0) {
     if (!isHeldBack && won.length > 1) gossip?.expectRecords?.();
-    await fillTurn(won, begin, clock);
+    await beginBatch(won, begin, clock);
     const nowMs = clock.nowMs();
     if (nowMs >= publishAtMs) {
       publishAtMs = nowMs + progressMs;
@@ -73,7 +73,7 @@ export async function takeOver(
 }
 
 /** Starts as many leaderships as fit into one event loop iteration, and removes them from `waiting`. */
-async function fillTurn(waiting: Due[], begin: (each: Due) => void, clock: Clock): Promise<void> {
+async function beginBatch(waiting: Due[], begin: (each: Due) => void, clock: Clock): Promise<void> {
   const untilMs = clock.nowMs() + turn.msMax;
   for (const each of waiting.slice(0, turn.leadershipsMax)) {
     waiting.shift();

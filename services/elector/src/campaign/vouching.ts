@@ -23,7 +23,7 @@ export class Vouching {
   readonly #clock: LoopContext['clock'];
   readonly #reader: ElectionReader;
   readonly #recordPauseMs: number;
-  readonly #heardUntilMs = new Map<NodeId, number>();
+  readonly #expectedUntilMs = new Map<NodeId, number>();
 
   constructor(electionCount: number, reader: ElectionReader, { clock, random }: LoopContext) {
     this.patience = pace.vouchAfterShare + pace.vouchSpreadShare * random();
@@ -36,19 +36,19 @@ export class Vouching {
    * Postpones vouching for a leader that has published this record itself, because its records for other elections
    * probably follow.
    */
-  hear({ sealed: { record } }: HeldRecord): void {
+  noteRecord({ sealed: { record } }: HeldRecord): void {
     if (record.kind === 'leader' && record.leader.id === record.issuer)
-      this.#heardUntilMs.set(record.issuer, this.#clock.nowMs() + this.#recordPauseMs);
+      this.#expectedUntilMs.set(record.issuer, this.#clock.nowMs() + this.#recordPauseMs);
   }
 
   /** See `planVouch`. */
-  heardUntilMs(leaderId: NodeId): number {
-    return this.#heardUntilMs.get(leaderId) ?? 0;
+  expectedUntilMs(leaderId: NodeId): number {
+    return this.#expectedUntilMs.get(leaderId) ?? 0;
   }
 
   forgetBefore(nowMs: number): void {
-    for (const [id, untilMs] of this.#heardUntilMs)
-      if (untilMs < nowMs) this.#heardUntilMs.delete(id);
+    for (const [id, untilMs] of this.#expectedUntilMs)
+      if (untilMs < nowMs) this.#expectedUntilMs.delete(id);
   }
 
   /**

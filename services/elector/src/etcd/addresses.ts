@@ -28,10 +28,10 @@ import type { Dialling } from './channel.ts';
 const membersPerNameMax = 8;
 
 /** A session's DNS state for one host name. */
-interface Name {
+interface HostState {
   readonly host: string;
   /** The addresses from the last successful DNS lookup; empty before the first. */
-  kept: Addresses;
+  cached: Addresses;
   /** Whether a lookup made for a connection attempt has succeeded, and no lookup has failed with ENOTFOUND since. */
   isDialled: boolean;
   /** The addresses that connections have used, the most recent last. */
@@ -42,7 +42,7 @@ interface Name {
 
 export class EtcdAddresses {
   /** The DNS state of each endpoint's host name, keyed by endpoint URL. */
-  readonly #names = new Map<string, Name>();
+  readonly #names = new Map<string, HostState>();
   readonly #isAccepted: () => boolean;
   #isClosed = false;
 
@@ -53,7 +53,7 @@ export class EtcdAddresses {
       const host = bareHost(hostOf(endpoint)).toLowerCase();
       this.#names.set(endpoint, {
         host,
-        kept: [],
+        cached: [],
         isDialled: false,
         used: [],
         failure: undefined,
@@ -63,7 +63,7 @@ export class EtcdAddresses {
 
   /** The number of etcd members behind the endpoint, estimated from its cached addresses. */
   countMembers(endpoint: string): number {
-    return Math.min(countMachines(this.#names.get(endpoint)?.kept ?? []), membersPerNameMax) || 1;
+    return Math.min(countMachines(this.#names.get(endpoint)?.cached ?? []), membersPerNameMax) || 1;
   }
 
   /** Creates the object that chooses the IP addresses for a new connection. */
@@ -75,9 +75,9 @@ export class EtcdAddresses {
 
   /** The cached IP addresses of each endpoint that has a host name, with `first` in front. */
   byEndpoint(first: string | undefined): Readonly<Record<string, Addresses>> {
-    const known = [...this.#names].filter(([, { kept }]) => kept.length > 0);
+    const known = [...this.#names].filter(([, { cached }]) => cached.length > 0);
     const order = first === undefined ? [] : [first];
-    return Object.fromEntries(known.map(([url, { kept }]) => [url, sortedLike(kept, order)]));
+    return Object.fromEntries(known.map(([url, { cached }]) => [url, sortedLike(cached, order)]));
   }
 
   /** Ends `lookUpSpares`, whose look-ups would keep the process alive. */
@@ -92,34 +92,34 @@ export class EtcdAddresses {
   async lookUpSpares(): Promise<void> {
     for (const name of this.#names.values()) {
       if (this.#isClosed) return;
-      if (isIP(name.host) === 0 && name.kept.length === 0) await refresh(name, false);
+      if (isIP(name.host) === 0 && name.cached.length === 0) await refresh(name, false);
     }
   }
 }
 
 /** Chooses the IP addresses of one connection. All gRPC channels of the connection get them in the same order. */
 export class Dial implements Dialling {
-  readonly #name: Name;
+  readonly #name: HostState;
   readonly #isAccepted: () => boolean;
   #order: Addresses | undefined;
   #peer: string | undefined;
   /** Whether a DNS lookup has succeeded since this connection was opened. */
   #isFresh = false;
 
-  constructor(name: Name, isAccepted: () => boolean) {
+  constructor(name: HostState, isAccepted: () => boolean) {
     this.#name = name;
     this.#isAccepted = isAccepted;
   }
 
   readonly find: Dialling['find'] = async (host, onMoved) => {
-    const { kept } = this.#name;
+    const { cached } = this.#name;
     void refresh(this.#name, true).then(() => {
       this.#isFresh ||= this.#name.failure === undefined;
     });
     const moved = (addresses: Addresses): void => onMoved?.(this.#arrange(addresses));
-    const isKept = kept.length > 0 && this.#isAccepted();
+    const mayUseCache = cached.length > 0 && this.#isAccepted();
     return this.#arrange(
-      await (isKept ? lookUpOrKeep(host, kept, moved) : lookUpHost(host, moved)),
+      await (mayUseCache ? lookUpOrKeep(host, cached, moved) : lookUpHost(host, moved)),
     );
   };
 
@@ -142,10 +142,11 @@ export class Dial implements Dialling {
    */
   forgetIfUnconfirmed(): string | undefined {
     const [name, peer = ''] = [this.#name, this.#peer];
-    const isFirst = name.isDialled && name.kept.find((each) => isIP(each) === isIP(peer)) === peer;
-    const isConfirmed = isFirst || (this.#isFresh && name.kept.includes(peer));
+    const isFirst =
+      name.isDialled && name.cached.find((each) => isIP(each) === isIP(peer)) === peer;
+    const isConfirmed = isFirst || (this.#isFresh && name.cached.includes(peer));
     if (isConfirmed || this.#order?.includes(peer) !== true) return undefined;
-    name.kept = name.kept.filter((address) => address !== peer);
+    name.cached = name.cached.filter((address) => address !== peer);
     forgetAddresses(name.host);
     return peer;
   }
@@ -179,15 +180,15 @@ export class Dial implements Dialling {
 
   #use(addresses: Addresses): void {
     const name = this.#name;
-    const earlier = name.used.filter((each) => name.kept.includes(each));
+    const earlier = name.used.filter((each) => name.cached.includes(each));
     name.used = [...earlier.filter((each) => !addresses.includes(each)), ...addresses];
   }
 }
 
 /** Resolves the host name, and stores the addresses or the error code in `name`. */
-async function refresh(name: Name, isForDial: boolean): Promise<void> {
+async function refresh(name: HostState, isForDial: boolean): Promise<void> {
   try {
-    name.kept = await lookUpAfresh(name.host);
+    name.cached = await lookUpAfresh(name.host);
     name.isDialled ||= isForDial;
     name.failure = undefined;
   } catch (error) {

@@ -67,7 +67,7 @@ export class EtcdConnection {
   readonly #signIn: SignIn | undefined;
   readonly #openedAtMs: number;
   #answeredAtMs = -Infinity;
-  #spentToken: Token | undefined;
+  #rejectedToken: Token | undefined;
   #signingIn: Promise<Token> | undefined;
   #raftLog: Promise<RaftLog | undefined> | undefined;
   #isStatusRefused = false;
@@ -126,14 +126,14 @@ export class EtcdConnection {
   async signIn(timeoutMs: number): Promise<Token | undefined> {
     if (this.#signIn === undefined) return undefined;
     this.#signingIn ??= this.#signIn
-      .fetch(this.#spentToken, (user) =>
+      .fetch(this.#rejectedToken, (user) =>
         this.authenticate(user, Math.max(timeoutMs, defaults.etcdCallTimeoutMs)),
       )
       .finally(() => {
         this.#signingIn = undefined;
       });
-    using late = this.#clock.timeout(timeoutMs);
-    const token = await untilAborted(this.#signingIn, late.signal);
+    using timeout = this.#clock.timeout(timeoutMs);
+    const token = await untilAborted(this.#signingIn, timeout.signal);
     if (token !== undefined) return token;
     throw new ElectorError(
       'ETCD_TIMEOUT',
@@ -147,10 +147,10 @@ export class EtcdConnection {
    * @returns whether etcd did not execute the call, so the call may be repeated with a new token
    */
   dropIfInvalid(token: Token | undefined, error: unknown): boolean {
-    if (token === undefined || this.#signIn?.isSpent(token, error) !== true) return false;
+    if (token === undefined || this.#signIn?.isTokenRejected(token, error) !== true) return false;
     // Several calls can fail with the same token, also after it was replaced.
-    if (token === this.#signIn.token && token !== this.#spentToken) {
-      this.#spentToken = token;
+    if (token === this.#signIn.token && token !== this.#rejectedToken) {
+      this.#rejectedToken = token;
       this.#signIn.noteRefusal(token, error);
     }
     return true;
@@ -172,11 +172,11 @@ export class EtcdConnection {
    * `server/proxy/grpcproxy/cluster.go`).
    */
   async isProxy(untilMs: number): Promise<boolean> {
-    return this.#isProxy ?? this.askIfProxy(untilMs);
+    return this.#isProxy ?? this.detectProxy(untilMs);
   }
 
   /** Like `isProxy`, but always makes a call. */
-  async askIfProxy(untilMs: number): Promise<boolean> {
+  async detectProxy(untilMs: number): Promise<boolean> {
     this.#isProxy = await this.call('memberList', {}, untilMs).then(
       ({ header }) => (header as object | null) === null,
       (error: unknown) => {
@@ -200,7 +200,7 @@ export class EtcdConnection {
       .then(toRaftLog)
       .catch((error: unknown) => {
         this.#isStatusRefused = isPermissionDenied(error);
-        if (!this.#isStatusRefused) this.askRaftLogAgain();
+        if (!this.#isStatusRefused) this.invalidateRaftLog();
         return undefined;
       });
     return this.#raftLog;
@@ -211,7 +211,7 @@ export class EtcdConnection {
     return this.#isStatusRefused;
   }
 
-  askRaftLogAgain(): void {
+  invalidateRaftLog(): void {
     this.#raftLog = undefined;
   }
 

@@ -19,7 +19,7 @@ const endpointsPerCallMax = 3;
  * How long an idle spare connection stays open. This outlasts a Raft election, so each spare connects only once during
  * it.
  */
-const spareMs = 3_000;
+const spareIdleMs = 3_000;
 
 export class Connections implements Disposable {
   readonly #endpoints: readonly string[];
@@ -50,12 +50,12 @@ export class Connections implements Disposable {
   }
 
   /** @throws ElectorError `CLOSED` */
-  present(): EtcdConnection {
+  current(): EtcdConnection {
     return this.#at(this.#index);
   }
 
   /** One getter for the current connection, then one for each spare. A getter opens its connection on demand. */
-  inTurn(): readonly (() => EtcdConnection)[] {
+  inHedgeOrder(): readonly (() => EtcdConnection)[] {
     const indexes = this.#indexes().slice(0, endpointsPerCallMax);
     return indexes.map((index) => () => this.#at(index));
   }
@@ -74,14 +74,14 @@ export class Connections implements Disposable {
     return this.#open.includes(connection);
   }
 
-  isPresent(connection: EtcdConnection): boolean {
+  isCurrent(connection: EtcdConnection): boolean {
     return this.#open[this.#index] === connection;
   }
 
   /** Makes `winner` the current connection, unless the current connection has had a response since `sinceMs`. */
   prefer(winner: EtcdConnection, sinceMs: number): void {
-    const present = this.#open[this.#index];
-    if (!this.isOpen(winner) || present === winner || present?.hasAnsweredSince(sinceMs)) return;
+    const current = this.#open[this.#index];
+    if (!this.isOpen(winner) || current === winner || current?.hasAnsweredSince(sinceMs)) return;
     this.#close(this.#index);
     this.#index = this.#open.indexOf(winner);
   }
@@ -93,7 +93,7 @@ export class Connections implements Disposable {
     this.#close(index);
     if (index !== this.#index) return;
     this.#index = this.#indexes()[1] ?? index;
-    this.#open[this.#index]?.askRaftLogAgain();
+    this.#open[this.#index]?.invalidateRaftLog();
   }
 
   [Symbol.dispose](): void {
@@ -112,10 +112,10 @@ export class Connections implements Disposable {
 
   /** The slot of the current connection, followed by the slots of the spares in round-robin order. */
   #indexes(): readonly number[] {
-    const [members, present] = [this.#members(), this.#index];
+    const [members, current] = [this.#members(), this.#index];
     // A single address may be a load balancer, where a second connection reaches another member.
     const all = members.length > 1 ? members : [0, 1];
-    return [present, ...all.filter((n) => n > present), ...all.filter((n) => n < present)];
+    return [current, ...all.filter((n) => n > current), ...all.filter((n) => n < current)];
   }
 
   #at(index: number): EtcdConnection {
@@ -126,9 +126,9 @@ export class Connections implements Disposable {
     if (index === this.#index) return connection;
     // P2.4: discard the cached Raft log, because gRPC silently reconnects an idle connection, possibly to a restored
     // etcd.
-    connection.askRaftLogAgain();
+    connection.invalidateRaftLog();
     this.#cancelTrim();
-    this.#cancelTrim = this.#clock.after(spareMs, () => {
+    this.#cancelTrim = this.#clock.after(spareIdleMs, () => {
       for (const each of this.#open.keys()) if (each !== this.#index) this.#close(each);
     });
     return connection;

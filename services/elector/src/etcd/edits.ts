@@ -76,7 +76,7 @@ export function toOperations(part: readonly KeyEdit[]): IRequestOp[] {
   const operations = part.map(toOperation);
   if (operations.length <= listedMax) return operations;
   return Array.from({ length: Math.ceil(operations.length / groupSize) }, (_, index) =>
-    when([], ...operations.slice(index * groupSize, (index + 1) * groupSize)),
+    nestedTxn([], ...operations.slice(index * groupSize, (index + 1) * groupSize)),
   );
 }
 
@@ -88,7 +88,7 @@ export function whichSucceeded(part: readonly KeyEdit[], responses: IResponseOp[
 }
 
 /** Builds a nested transaction. If its compare fails, the rest of the outer transaction is still applied. */
-function when(compare: ICompare[], ...success: IRequestOp[]): IRequestOp {
+function nestedTxn(compare: ICompare[], ...success: IRequestOp[]): IRequestOp {
   return { request_txn: { compare, success, failure: [] } };
 }
 
@@ -99,16 +99,16 @@ function toOperation(edit: KeyEdit): IRequestOp {
   switch (edit.do) {
     case 'create': {
       const put = { key, value: toBytes(edit.key.value), lease: edit.key.leaseId.toString() };
-      return when([isAt(name, 'Create', 0n)], { request_put: put });
+      return nestedTxn([revisionEquals(name, 'Create', 0n)], { request_put: put });
     }
     case 'replace':
-      return when([isAt(name, 'Mod', edit.key.modRevision)], {
+      return nestedTxn([revisionEquals(name, 'Mod', edit.key.modRevision)], {
         request_put: { key, value: toBytes(edit.key.value) },
       });
     case 'delete':
-      return when([isAt(name, 'Mod', edit.key.modRevision)], deletion);
+      return nestedTxn([revisionEquals(name, 'Mod', edit.key.modRevision)], deletion);
     case 'clear':
-      return when([], deletion);
+      return nestedTxn([], deletion);
   }
 }
 
@@ -116,7 +116,7 @@ function toOperation(edit: KeyEdit): IRequestOp {
  * A condition that the key was created, or last changed, at that revision. 0 means that it does not
  * exist.
  */
-export function isAt(key: string, target: 'Create' | 'Mod', revision: bigint): ICompare {
+export function revisionEquals(key: string, target: 'Create' | 'Mod', revision: bigint): ICompare {
   const at = revision.toString();
   const base = { result: 'Equal', key: toBytes(key) } as const;
   return target === 'Create'

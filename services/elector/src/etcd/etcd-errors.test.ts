@@ -1,7 +1,7 @@
 /** Tests the classification of error messages from several etcd releases and from `etcd grpc-proxy`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromEtcd, isConnectionTrouble, isUnsent } from './etcd-errors.ts';
+import { fromEtcd, isConnectionFailure, isUnsent } from './etcd-errors.ts';
 
 /** Error messages as the etcd3 library reports them, grouped by the expected error code. */
 const texts = {
@@ -37,7 +37,7 @@ test('an error specific to one etcd member causes a switch of endpoint, but a cl
       const error = fromEtcd(new Error(message), 'reading', 'http://etcd:2379');
       assert.equal(error.code, code, message);
       const isNextTried = code === 'ETCD_UNREACHABLE' || code === 'ETCD_TIMEOUT';
-      assert.equal(isConnectionTrouble(error), isNextTried, message);
+      assert.equal(isConnectionFailure(error), isNextTried, message);
     }
   }
 });

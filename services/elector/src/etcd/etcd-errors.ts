@@ -76,7 +76,7 @@ const codeByRefusal: Readonly<Record<RefusalKind, ElectorErrorCode>> = {
  * The gRPC codes that mean a bad request if the message is not in `refusals`. With any other code, another endpoint may
  * succeed.
  */
-const requestIsToBlame = /\b\d{1,2} (?:INVALID_ARGUMENT|NOT_FOUND|ALREADY_EXISTS|OUT_OF_RANGE): /;
+const badRequestCodes = /\b\d{1,2} (?:INVALID_ARGUMENT|NOT_FOUND|ALREADY_EXISTS|OUT_OF_RANGE): /;
 
 /** The kind of refusal, if `error` is a known one. */
 export function refusalKindOf(error: unknown): RefusalKind | undefined {
@@ -154,7 +154,7 @@ export function fromEtcd(thrown: unknown, what: string, endpoint: string): Elect
 }
 
 /** Whether the connection may be the cause, so that another endpoint may succeed. */
-export function isConnectionTrouble(error: ElectorError): boolean {
+export function isConnectionFailure(error: ElectorError): boolean {
   if (isUnreachable(error) || error.code === 'ETCD_TIMEOUT') return true;
   // A watch can also be cancelled because the member cannot serve.
   return refusalKindOf(error) === 'member';
@@ -168,7 +168,7 @@ function codeOf(thrown: unknown): ElectorErrorCode {
   const message = messageOf(thrown);
   if (/\b4 DEADLINE_EXCEEDED: /.test(message)) return 'ETCD_TIMEOUT';
   const isFromCall = /\b\d{1,2} [A-Z_]+: /.test(message);
-  return isFromCall && !requestIsToBlame.test(message) ? 'ETCD_UNREACHABLE' : 'ETCD_REFUSED';
+  return isFromCall && !badRequestCodes.test(message) ? 'ETCD_UNREACHABLE' : 'ETCD_REFUSED';
 }
 
 /**

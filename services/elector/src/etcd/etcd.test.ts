@@ -17,9 +17,12 @@ after(async () => {
 });
 
 /** Calls may take long on a busy machine. Tests of deadlines set a shorter timeout. */
-const patientCallMs = 10_000;
+const longCallTimeoutMs = 10_000;
 
-function optionsOf(endpoints: readonly string[] = [etcd.endpoint], callTimeoutMs = patientCallMs) {
+function optionsOf(
+  endpoints: readonly string[] = [etcd.endpoint],
+  callTimeoutMs = longCallTimeoutMs,
+) {
   return { endpoints, callTimeoutMs, random: () => 0 };
 }
 

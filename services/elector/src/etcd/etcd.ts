@@ -12,7 +12,7 @@ import { ElectorError, isElectorError } from '../errors.ts';
 import { fromBytes, readable, toBytes } from './bytes.ts';
 import { toRaftLog, type RaftLog } from './connection.ts';
 import {
-  isAt,
+  revisionEquals,
   splitEdits,
   toOperations,
   whichSucceeded,
@@ -221,7 +221,7 @@ export class Etcd implements Disposable {
     const put = { key: toBytes(key), value: toBytes(value), lease: leaseId.toString() };
     const { succeeded, header, responses } = await this.#transact(
       `creating ${key}`,
-      [isAt(key, 'Create', 0n), isAt(mark.key, 'Mod', mark.modRevision)],
+      [revisionEquals(key, 'Create', 0n), revisionEquals(mark.key, 'Mod', mark.modRevision)],
       [{ request_put: put }],
       [{ request_range: { key: put.key } }],
     );
@@ -251,7 +251,7 @@ export class Etcd implements Disposable {
       const what = part.length === 1 ? `editing ${part[0]?.key.key ?? ''}` : 'editing keys';
       const { succeeded, header, responses } = await this.#transact(
         what,
-        [isAt(mark.key, 'Mod', mark.modRevision)],
+        [revisionEquals(mark.key, 'Mod', mark.modRevision)],
         toOperations(part),
         [],
         // Hedge deletions, because a successor is waiting for them. Their compare makes a duplicate harmless.
@@ -275,7 +275,7 @@ export class Etcd implements Disposable {
    */
   async change(key: string, createRevision: bigint, value: string): Promise<bigint> {
     const put = { key: toBytes(key), value: toBytes(value), ignore_lease: true };
-    const condition = isAt(key, 'Create', createRevision);
+    const condition = revisionEquals(key, 'Create', createRevision);
     const response = await this.#transact(`changing ${key}`, [condition], [{ request_put: put }]);
     if (response.succeeded) return BigInt(response.header.revision);
     throw new ElectorError('FENCED', `${key} is not the key created at revision ${createRevision}`);
@@ -289,7 +289,7 @@ export class Etcd implements Disposable {
    */
   async remove(key: string, other: Compare): Promise<void> {
     const deletion = { request_delete_range: { key: toBytes(key) } };
-    const { succeeded } = await this.#transact(`deleting ${key}`, [stands(other)], [deletion]);
+    const { succeeded } = await this.#transact(`deleting ${key}`, [toCompare(other)], [deletion]);
     if (!succeeded)
       throw new ElectorError('FENCED', `${other.key} was changed, so ${readable(key)} was left`);
   }
@@ -324,7 +324,7 @@ export class Etcd implements Disposable {
     conditions: readonly Compare[],
   ): Promise<bigint | undefined> {
     const put = { request_put: { key: toBytes(key), value: toBytes(value) } };
-    const response = await this.#transact(`putting ${key}`, conditions.map(stands), [put]);
+    const response = await this.#transact(`putting ${key}`, conditions.map(toCompare), [put]);
     return response.succeeded ? BigInt(response.header.revision) : undefined;
   }
 
@@ -336,7 +336,7 @@ export class Etcd implements Disposable {
    */
   async putMark(key: string, modRevision: bigint, value: string): Promise<boolean> {
     const put = { key: toBytes(key), value: toBytes(value) };
-    const conditions = [isAt(key, 'Mod', modRevision)];
+    const conditions = [revisionEquals(key, 'Mod', modRevision)];
     const limits = { anyCluster: true };
     const what = `putting ${key}`;
     return (await this.#transact(what, conditions, [{ request_put: put }], [], limits)).succeeded;
@@ -349,7 +349,7 @@ export class Etcd implements Disposable {
     await this.#session.call(
       'granting a lease',
       async (connection, untilMs) => {
-        await connection.askIfProxy(untilMs);
+        await connection.detectProxy(untilMs);
         return { header: noHeader };
       },
       { ...repeatable, ...ofLease },
@@ -467,7 +467,7 @@ export class Etcd implements Disposable {
         const [response, raftLog] = await Promise.all([reading, connection.raftLog(untilMs)]);
         const [marked] = response.responses[0]?.response_range.kvs ?? [];
         const isBehind = raftLog && marked && raftLog.revision < BigInt(marked.mod_revision);
-        if (isBehind) connection.askRaftLogAgain();
+        if (isBehind) connection.invalidateRaftLog();
         return { ...response, raftLog, isStatusRefused: connection.isStatusRefused };
       },
       { ...limits, ...repeatable, anyCluster: true },
@@ -501,10 +501,10 @@ export class Etcd implements Disposable {
   }
 }
 
-function stands(other: Compare): ICompare {
+function toCompare(other: Compare): ICompare {
   return 'createRevision' in other
-    ? isAt(other.key, 'Create', other.createRevision)
-    : isAt(other.key, 'Mod', other.modRevision);
+    ? revisionEquals(other.key, 'Create', other.createRevision)
+    : revisionEquals(other.key, 'Mod', other.modRevision);
 }
 
 /**

@@ -38,15 +38,15 @@ import type {
 
 type FaultPolicy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>;
 
-const neverHappens = () => ({ dispose: () => undefined });
+const noopEvent = () => ({ dispose: () => undefined });
 
 /**
  * Runs each call once. etcd3's default would repeat writes, and refuse calls for 5 s after three
  * errors.
  */
 const noPolicy = {
-  onSuccess: neverHappens,
-  onFailure: neverHappens,
+  onSuccess: noopEvent,
+  onFailure: noopEvent,
   execute: async (run, signal) => run({ signal: signal ?? new AbortController().signal }),
 } as Omit<FaultPolicy, '_altReturn'> as FaultPolicy;
 
@@ -169,7 +169,7 @@ async function renewOnce(
  * Adds the auth token to each call. The library etcd3 could sign in itself, but it would open an
  * extra connection and never close it, and it does not refresh the token for streams.
  */
-function showing(token: () => string): Interceptor {
+function authTokenInterceptor(token: () => string): Interceptor {
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
       start: (metadata, _, next) => {
@@ -189,7 +189,10 @@ function showing(token: () => string): Interceptor {
 }
 
 /** Keeps each call in `open` until it has ended, and then reports its peer. */
-function tracking(open: Set<InterceptingCall>, dialling: Dialling | undefined): Interceptor {
+function callTrackingInterceptor(
+  open: Set<InterceptingCall>,
+  dialling: Dialling | undefined,
+): Interceptor {
   return (options, nextCall) => {
     const call: InterceptingCall = new InterceptingCall(nextCall(options), {
       start: (metadata, _, next) => {
@@ -234,7 +237,10 @@ class GrpcChannel implements EtcdChannel {
       grpcOptions: {
         ...channelOptions,
         // This is a client option, which etcd3 passes on together with the channel options.
-        interceptors: [tracking(this.#calls, dialling), ...(token ? [showing(token)] : [])],
+        interceptors: [
+          callTrackingInterceptor(this.#calls, dialling),
+          ...(token ? [authTokenInterceptor(token)] : []),
+        ],
         [findAddressesOption]: dialling?.find,
         // grpc-js shares a TCP connection between channels with equal options. This made-up option
         // differs for each connection, so only this connection's KV and Watch channels share a TCP

@@ -27,9 +27,9 @@ export async function grantLease(
   ttlSeconds: number,
   untilMs: number,
 ): Promise<LeaseAnswer> {
-  const spare = (await connection.isProxy(untilMs)) ? proxySeconds : 0;
-  const answer = await connection.call('leaseGrant', { TTL: ttlSeconds + spare }, untilMs);
-  return { ...answer, TTL: Number(answer.TTL) - spare };
+  const extraSeconds = (await connection.isProxy(untilMs)) ? proxySeconds : 0;
+  const answer = await connection.call('leaseGrant', { TTL: ttlSeconds + extraSeconds }, untilMs);
+  return { ...answer, TTL: Number(answer.TTL) - extraSeconds };
 }
 
 export async function renewLease(

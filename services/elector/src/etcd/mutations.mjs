@@ -47,14 +47,14 @@ export const lists = [
       [
         'P1.5',
         'a creation overwrites a key that is there',
-        "isAt(name, 'Create', 0n)",
-        "isAt('none', 'Create', 0n)",
+        "revisionEquals(name, 'Create', 0n)",
+        "revisionEquals('none', 'Create', 0n)",
       ],
       [
         'P1.5',
         'a key that was changed since is deleted',
-        "isAt(name, 'Mod', edit.key.modRevision)], deletion",
-        "isAt('none', 'Mod', 0n)], deletion",
+        "revisionEquals(name, 'Mod', edit.key.modRevision)], deletion",
+        "revisionEquals('none', 'Mod', 0n)], deletion",
       ],
     ],
   },
@@ -74,11 +74,11 @@ export const lists = [
         '[condition], [{ request_put: put }]',
         '[], [{ request_put: put }]',
       ],
-      ['P1.9', 'a key is removed without its condition', '[stands(other)]', '[]'],
+      ['P1.9', 'a key is removed without its condition', '[toCompare(other)]', '[]'],
       [
         'P2.4',
         'keys are created in an etcd with another mark',
-        "[isAt(mark.key, 'Mod', mark.modRevision)],\n        toOperations",
+        "[revisionEquals(mark.key, 'Mod', mark.modRevision)],\n        toOperations",
         '[],\n        toOperations',
       ],
       [
@@ -90,13 +90,13 @@ export const lists = [
       [
         'P2.4',
         'a single key is created in an etcd with another mark',
-        "0n), isAt(mark.key, 'Mod', mark.modRevision)]",
+        "0n), revisionEquals(mark.key, 'Mod', mark.modRevision)]",
         '0n)]',
       ],
       [
         'P2.4',
         'the mark is replaced without its condition',
-        "[isAt(key, 'Mod', modRevision)]",
+        "[revisionEquals(key, 'Mod', modRevision)]",
         '[]',
       ],
     ],

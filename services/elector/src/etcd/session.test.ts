@@ -84,12 +84,12 @@ test('P15.2: a fast read does not reset the longer timeout that lease calls get 
 test('P15.2: the session keeps its current connection if a spare connection answers a lease renewal first', async () => {
   using f = start();
   f.breakWatch();
-  const present = f.session.connect();
+  const current = f.session.connect();
   await f.session.call(
     'renewing',
     (connection) =>
-      connection === present ? new Promise<never>(() => undefined) : Promise.resolve(answer),
+      connection === current ? new Promise<never>(() => undefined) : Promise.resolve(answer),
     { ...repeatable, subject: 'lease' },
   );
-  assert.equal(f.session.connect(), present);
+  assert.equal(f.session.connect(), current);
 });

@@ -17,7 +17,7 @@ import { EtcdConnection, type EtcdAccess } from './connection.ts';
 import { Connections } from './connections.ts';
 import {
   fromEtcd,
-  isConnectionTrouble,
+  isConnectionFailure,
   isLeaderChanged,
   isUnreachable,
   isUnsent,
@@ -100,7 +100,7 @@ function signInOf(options: EtcdSessionOptions): SignIn | undefined {
 }
 
 /** Adds the pending or failed DNS lookup to the error's message, if DNS may have caused the error. */
-function namingLookUp(
+function withDnsDetail(
   error: ElectorError,
   what: string,
   { dial, endpoint }: EtcdConnection,
@@ -111,7 +111,7 @@ function namingLookUp(
     const cause = new Error(noAddress, { cause: error.cause });
     return new ElectorError(error.code, `etcd at ${endpoint}: ${what}: ${noAddress}`, { cause });
   }
-  const failure = isConnectionTrouble(error) ? dial.failedLookUp() : undefined;
+  const failure = isConnectionFailure(error) ? dial.failedLookUp() : undefined;
   if (failure === undefined) return error;
   return new ElectorError(error.code, `${error.message}; ${failure}`, { cause: error.cause });
 }
@@ -199,7 +199,7 @@ export class EtcdSession implements Disposable {
   ): Promise<Response> {
     const { clock } = this;
     const [startMs, wasFailing] = [clock.nowMs(), this.#isFailing];
-    const routes = this.#connections.inTurn().slice(0, isRepeatable ? Infinity : 1);
+    const routes = this.#connections.inHedgeOrder().slice(0, isRepeatable ? Infinity : 1);
     const attempts = routes.map((connect, index) => async () => {
       const sentAtMs = clock.nowMs();
       const timeoutMs = untilMs - sentAtMs;
@@ -221,7 +221,7 @@ export class EtcdSession implements Disposable {
       isFinal: (error, index) =>
         !isElectorError(error) ||
         error.code === 'LEASE_LOST' ||
-        (index === 0 && (wasFailing || !isConnectionTrouble(error))),
+        (index === 0 && (wasFailing || !isConnectionFailure(error))),
     }).catch((error: unknown) => {
       this.#isFailing = isUnreachable(error) && isRepeatable;
       throw error;
@@ -278,7 +278,7 @@ export class EtcdSession implements Disposable {
 
   /** Returns the current connection, and creates it if needed. It connects on first use. */
   connect(): EtcdConnection {
-    return this.#connections.present();
+    return this.#connections.current();
   }
 
   /** False once the session has dropped the connection. */
@@ -299,7 +299,7 @@ export class EtcdSession implements Disposable {
   ): ElectorError {
     const error = fromEtcd(thrown, what, connection.endpoint);
     const isEndpointFailure =
-      isConnectionTrouble(error) ||
+      isConnectionFailure(error) ||
       // Another endpoint may belong to the right cluster, so one wrong entry must not stop the
       // elector.
       error.code === 'HISTORY_LOST' ||
@@ -307,10 +307,10 @@ export class EtcdSession implements Disposable {
       (refusalKindOf(thrown) === 'user' && !connection.isOpenedWith(this.#options.access?.tls?.()));
     const isTimeout = error.code === 'ETCD_TIMEOUT';
     this.#last[subject].hasTimedOut ||= isTimeout;
-    this.#hasBroken ||= isUnreachable(error) && this.#connections.isPresent(connection);
+    this.#hasBroken ||= isUnreachable(error) && this.#connections.isCurrent(connection);
     if (isTimeout ? connection.isSilentSince(sentAtMs) : isEndpointFailure)
       this.#connections.drop(connection);
-    return namingLookUp(error, what, connection);
+    return withDnsDetail(error, what, connection);
   }
 
   /**

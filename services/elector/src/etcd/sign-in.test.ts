@@ -9,16 +9,16 @@ import type { EtcdUser } from './sign-in.ts';
 const root = 'root:secret';
 
 let etcd: EtcdServer;
-let isAskingForUsers = false;
+let isAuthEnabled = false;
 let userCount = 0;
 
 async function asRoot(...words: readonly string[]): Promise<void> {
-  await etcdctl(etcd.endpoint, ...(isAskingForUsers ? ['--user', root] : []), ...words);
+  await etcdctl(etcd.endpoint, ...(isAuthEnabled ? ['--user', root] : []), ...words);
 }
 
 async function switchAuthentication(to: 'enable' | 'disable'): Promise<void> {
   await asRoot('auth', to);
-  isAskingForUsers = to === 'enable';
+  isAuthEnabled = to === 'enable';
 }
 
 async function addUser(user: EtcdUser): Promise<EtcdUser> {

@@ -92,17 +92,16 @@ export class SignIn {
   }
 
   /**
-   * Resolves with the newest token, once that differs from `spent`. Signs in unless another connection is already doing
-   * so.
+   * Resolves with the newest token, once that differs from `rejected`. Signs in unless another connection already does.
    *
    * @throws the error of `authenticate`. If etcd refused the user, the same error is thrown again
    *   during the back-off, without a call.
    */
-  async fetch(spent: Token | undefined, authenticate: Authenticate): Promise<Token> {
+  async fetch(rejected: Token | undefined, authenticate: Authenticate): Promise<Token> {
     const { clock, refresh } = this.#options;
-    if (refresh && (this.#token === undefined || this.#token === spent)) await refresh();
+    if (refresh && (this.#token === undefined || this.#token === rejected)) await refresh();
     let own: Promise<void> | undefined;
-    while (this.#token === undefined || this.#token === spent) {
+    while (this.#token === undefined || this.#token === rejected) {
       const waitMs = (this.#lastAttempt?.awaitedUntilMs ?? -Infinity) - clock.nowMs();
       if (own === undefined && waitMs > 0) await clock.sleep(waitMs, undefined, this.#ends);
       else await Promise.race([(own ??= this.#attempt(authenticate)), this.#ends.next()]);
@@ -126,7 +125,7 @@ export class SignIn {
       member
         .call('txn', {}, nowMs + timeoutMs)
         .catch(async (error: unknown) => {
-          if (nowMs - this.#repairedAtMs < repairMs || !this.isSpent(token, error)) return;
+          if (nowMs - this.#repairedAtMs < repairMs || !this.isTokenRejected(token, error)) return;
           this.#repairedAtMs = nowMs;
           await this.fetch(token, (user) => inUse.authenticate(user, timeoutMs));
         })
@@ -143,7 +142,7 @@ export class SignIn {
   }
 
   /** Whether the error of a call shows that etcd did not execute it, and that a new token may help. */
-  isSpent({ text, user }: Token, error: unknown): boolean {
+  isTokenRejected({ text, user }: Token, error: unknown): boolean {
     const refusal = refusalKindOf(error);
     const isOther = () => text === '' || !isDeepStrictEqual(this.#options.user(), user);
     return refusal === 'token' || refusal === 'edited' || (refusal === 'user' && isOther());
@@ -151,7 +150,7 @@ export class SignIn {
 
   /** Delays the next sign-in if `token` was refused before any call had succeeded with it. */
   noteRefusal(token: Token, error: unknown): void {
-    if (!token.isProven && this.#refused === undefined) this.#holdBack(error);
+    if (!token.isProven && this.#refused === undefined) this.#startBackoff(error);
   }
 
   async #attempt(authenticate: Authenticate): Promise<void> {
@@ -169,7 +168,7 @@ export class SignIn {
       const text = await authenticate(user).catch((error: unknown) => {
         const refusal = refusalKindOf(error);
         // Another user may have signed in meanwhile, on another connection.
-        if (refusal === 'user' && this.#lastAttempt === attempt) this.#holdBack(error);
+        if (refusal === 'user' && this.#lastAttempt === attempt) this.#startBackoff(error);
         if (refusal !== 'open') throw error;
         return '';
       });
@@ -183,7 +182,7 @@ export class SignIn {
     }
   }
 
-  #holdBack(error: unknown): void {
+  #startBackoff(error: unknown): void {
     this.#refused = { error, untilMs: this.#options.clock.nowMs() + this.#backoff.nextMs() };
   }
 }

@@ -34,14 +34,15 @@ export async function waitForEtcd(
   // now belong to another etcd, in which the elector would be a second leader.
   for (const endpoint of endpoints) forgetAddresses(hostOf(endpoint));
   const backoff = new Backoff({ ...pace.retryBackoff, random });
-  using late = clock.timeout(waitMs, signal);
-  const either = late.signal;
+  using timeout = clock.timeout(waitMs, signal);
+  const either = timeout.signal;
   const where = endpoints.join(', ');
   let last: { readonly error: unknown; readonly reason: string } | undefined;
-  const slowName = (): string | undefined => endpoints.map(hostOf).map(whyNoAddress).find(Boolean);
+  const dnsProblem = (): string | undefined =>
+    endpoints.map(hostOf).map(whyNoAddress).find(Boolean);
   const cancelWarning = clock.after(warnAfterMs, () => {
     logger.warn(
-      { endpoints, reason: last?.reason ?? slowName() ?? 'no answer yet' },
+      { endpoints, reason: last?.reason ?? dnsProblem() ?? 'no answer yet' },
       'waiting for etcd',
     );
   });
@@ -66,7 +67,7 @@ export async function waitForEtcd(
   signal.throwIfAborted();
   throw new ElectorError(
     'ETCD_UNREACHABLE',
-    `no etcd at ${where} within ${waitMs / 1_000} s (${last?.reason ?? slowName() ?? 'no answer'})`,
+    `no etcd at ${where} within ${waitMs / 1_000} s (${last?.reason ?? dnsProblem() ?? 'no answer'})`,
     { cause: last?.error },
   );
 }

@@ -33,7 +33,7 @@ const accepted = (lineage: number, revision: bigint): AcceptedLineage => ({
   revision,
   markRevision: 1n,
 });
-const tierAt = (lineage: number, epoch: bigint): Version => ({
+const gossipAt = (lineage: number, epoch: bigint): Version => ({
   lineage,
   epoch,
   sequence: epoch,
@@ -52,7 +52,7 @@ test('an etcd without a lineage key counts as new if no earlier history is known
 });
 
 test('P2: an etcd without a lineage key counts as wiped if gossip has any record', () => {
-  const verdict = judgeLineage(read(9_000n), { accepted: undefined, gossip: tierAt(3, 2n) });
+  const verdict = judgeLineage(read(9_000n), { accepted: undefined, gossip: gossipAt(3, 2n) });
   assertLost(verdict, /has no marker key, but the members know version 3\.2\.2\.0/, 3);
 });
 
@@ -121,11 +121,11 @@ test('P2: the history counts as lost if the lineage or the revision decreases', 
 test('P2.4: the history counts as lost if gossip has a higher revision or lineage than etcd', () => {
   // A standby that was cut off from etcd has accepted a history, but has not read its last revisions.
   for (const known of [undefined, accepted(2, 6n)]) {
-    const before = { accepted: known, gossip: tierAt(2, 5n), gossipRevision: 8n };
+    const before = { accepted: known, gossip: gossipAt(2, 5n), gossipRevision: 8n };
     assertLost(judgeLineage(read(7n, marked(2)), before), /revision 8, .* only at revision 7/, 2);
     assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
     assert.equal(judgeLineage(read(7n, marked(3)), before).kind, 'accepted');
-    const raised = { accepted: known, gossip: tierAt(3, 5n) };
+    const raised = { accepted: known, gossip: gossipAt(3, 5n) };
     assertLost(judgeLineage(read(9n, marked(2)), raised), /members are at lineage 3, etcd at 2/, 3);
   }
 });
@@ -163,7 +163,7 @@ test('P2: the accepted (lineage, revision) never decreases, for any sequence of 
   );
   fc.assert(
     fc.property(reads, fc.option(fc.nat(3), { nil: undefined }), (sequence, tierLineage) => {
-      const gossip = tierLineage === undefined ? undefined : tierAt(tierLineage, 5n);
+      const gossip = tierLineage === undefined ? undefined : gossipAt(tierLineage, 5n);
       let last: AcceptedLineage | undefined;
       for (const [revision, mark, clusterId] of sequence) {
         const verdict = judgeLineage(read(revision, mark, clusterId), { accepted: last, gossip });

@@ -128,7 +128,7 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
     lineage,
   });
 
-  const acceptUnlessBehindTier = (marked: number, revisionBefore: bigint): LineageVerdict => {
+  const acceptUnlessBehindGossip = (marked: number, revisionBefore: bigint): LineageVerdict => {
     if (gossip !== undefined && gossip.lineage > marked) {
       return lost(`the members are at lineage ${gossip.lineage}, etcd at ${marked}`);
     }
@@ -140,11 +140,11 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
     return accept(read, marked, revisionBefore);
   };
 
-  const objection = mark && objectionTo(mark, read);
+  const objection = mark && whyMarkIsInvalid(mark, read);
   // If no history is known yet, lineage -1 makes any valid mark count as newer.
   const last = accepted ?? { clusterId, lineage: -1, revision: 0n };
   if (mark !== undefined && objection === undefined && mark.lineage > last.lineage) {
-    return acceptUnlessBehindTier(mark.lineage, 0n);
+    return acceptUnlessBehindGossip(mark.lineage, 0n);
   }
   if (clusterId !== last.clusterId) {
     const detail = `it belongs to cluster ${clusterId}, and was cluster ${last.clusterId} before`;
@@ -164,17 +164,17 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
   if (revision < last.revision) {
     return lost(`its revision went back from ${last.revision} to ${revision}`);
   }
-  return acceptUnlessBehindTier(mark.lineage, last.revision);
+  return acceptUnlessBehindGossip(mark.lineage, last.revision);
 }
 
 /** Why the mark is not valid for the etcd that it was read from; undefined if it is valid. */
-function objectionTo(mark: Mark, read: LineageRead): string | undefined {
+function whyMarkIsInvalid(mark: Mark, read: LineageRead): string | undefined {
   if (mark.lost !== undefined) return mark.lost;
   if (mark.clusterId !== read.clusterId) {
     const marked = `marked by cluster ${mark.clusterId}, and is cluster ${read.clusterId}`;
     return `it was ${marked}: its data came from a backup, or from elsewhere`;
   }
-  return isLogNew(mark, read)
+  return hasRaftLogRestarted(mark, read)
     ? 'it was restored from a backup: its Raft log has restarted'
     : undefined;
 }
@@ -183,7 +183,7 @@ function objectionTo(mark: Mark, read: LineageRead): string | undefined {
  * Whether etcd's log is younger than the mark, which means that the mark was restored from a
  * backup.
  */
-function isLogNew({ surplus }: Mark, { markKey, raftLog }: LineageRead): boolean {
+function hasRaftLogRestarted({ surplus }: Mark, { markKey, raftLog }: LineageRead): boolean {
   if (surplus === undefined || markKey === undefined || raftLog === undefined) return false;
   // An etcd member that has not applied the mark's write yet reports an older surplus, which proves
   // nothing.

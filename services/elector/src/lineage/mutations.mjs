@@ -25,8 +25,8 @@ export const lists = [
       [
         'P2.4',
         'one stale read makes the loss final',
-        'const isDoubtful = this.#isDoubtful(verdict);',
-        'const isDoubtful = false;',
+        'const needsConfirmation = this.#needsConfirmation(verdict);',
+        'const needsConfirmation = false;',
       ],
     ],
   },
@@ -45,7 +45,7 @@ export const lists = [
       [
         'P2.4',
         'a known etcd is not compared with the members',
-        'acceptUnlessBehindTier(mark.lineage, last',
+        'acceptUnlessBehindGossip(mark.lineage, last',
         'accept(read, mark.lineage, last',
       ],
     ],

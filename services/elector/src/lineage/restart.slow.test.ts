@@ -34,7 +34,7 @@ async function rollBack(scene: Scene, ending?: Parameters<Scene['endAll']>[0]) {
 }
 
 /** Raises the lineage, and checks that the next leader's fencing token is higher than `last`. */
-async function goOn(scene: Scene, by: Contestant, last: FencingToken): Promise<void> {
+async function raiseAndCheckToken(scene: Scene, by: Contestant, last: FencingToken): Promise<void> {
   assert.equal((await scene.raise(by)).raisedTo, 1);
   assert.ok(compareTokens(tokenOf(await scene.leader()), last) > 0);
 }
@@ -53,7 +53,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
 
     const b = await scene.join('b');
     await scene.untilAllRefuse(/it was restored from a backup/);
-    await goOn(scene, b, last);
+    await raiseAndCheckToken(scene, b, last);
     // An elector that starts later accepts the raised lineage.
     await scene.endAll();
     await scene.join('c');
@@ -71,7 +71,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await scene.untilAllRefuse(/its revision went back from \d+ to \d+/);
     await scene.join('d');
     await scene.untilAllRefuse(/its revision went back from \d+ to \d+/);
-    await goOn(scene, c, last);
+    await raiseAndCheckToken(scene, c, last);
   });
 
   test('an elector detects a rolled-back etcd disk from gossiped records alone', async () => {
@@ -80,7 +80,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     const last = await rollBack(scene, { keepTier: true });
     const b = await scene.join('b');
     await scene.untilAllRefuse(/the members know of revision/);
-    await goOn(scene, b, last);
+    await raiseAndCheckToken(scene, b, last);
   });
 
   test('after an undetectable rollback, raising the lineage with atLeast makes fencing tokens increase again', async () => {
@@ -111,6 +111,6 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await scene.endAll();
     const b = await scene.join('b');
     await scene.untilAllRefuse(/its marker key is gone/);
-    await goOn(scene, b, last);
+    await raiseAndCheckToken(scene, b, last);
   });
 });

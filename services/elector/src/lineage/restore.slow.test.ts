@@ -21,7 +21,7 @@ async function leadingToken(scene: Scene): Promise<FencingToken> {
 }
 
 /** Advances the Raft index but not the revision: each `alarm list` adds one Raft log entry. */
-async function makeUpSurplus(scene: Scene): Promise<void> {
+async function advanceRaftIndex(scene: Scene): Promise<void> {
   for (let count = 0; count < 40; count++) await scene.etcd.ctl('alarm', 'list');
 }
 
@@ -61,7 +61,7 @@ test('P2.4: a restored etcd is refused even if its Raft index catches up before 
   const snapshot = await scene.etcd.snapshot();
   await scene.endAll();
   await scene.etcd.restore(snapshot, 'first');
-  betweenReads(t, () => makeUpSurplus(scene));
+  betweenReads(t, () => advanceRaftIndex(scene));
   await scene.join('b');
   await scene.untilAllRefuse(/it was restored from a backup/);
 });
@@ -80,7 +80,7 @@ for (const way of ['a new token', 'the same flags'] as const) {
     for (const minute of [29_000_000, 29_000_001]) {
       await scene.endAll();
       await scene.etcd.restore(snapshot, way === 'a new token' ? `restored-${minute}` : 'first');
-      await makeUpSurplus(scene);
+      await advanceRaftIndex(scene);
       if (way === 'the same flags') await scene.etcd.ctl('put', markKey, 'restored');
       const { runtime } = await scene.join('b');
       await scene.untilAllRefuse(

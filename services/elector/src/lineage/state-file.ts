@@ -40,7 +40,7 @@ export interface StateFileOptions {
 /** Incremented when a field changes its meaning, but not when a field is added. */
 const format = 1;
 /** The read timeout is this multiple of the write timeout, because a slow read delays only startup. */
-const readPatience = 10;
+const readTimeoutFactor = 10;
 
 /** A disk operation has timed out. The disk may be slow rather than broken. */
 class SlowDisk extends Error {}
@@ -70,9 +70,9 @@ export class StateFile {
     const { folder } = this.#options;
     let newest: KnownLineage | undefined;
     try {
-      const names = await this.#inTime(this.#disk.list(folder));
+      const names = await this.#withReadTimeout(this.#disk.list(folder));
       for (const name of names.filter((each) => each.endsWith(this.#suffix))) {
-        const known = await this.#inTime(this.#readOne(join(folder, name)));
+        const known = await this.#withReadTimeout(this.#readOne(join(folder, name)));
         if (known !== undefined && !covers(newest, known)) newest = known;
       }
     } catch (error) {
@@ -124,9 +124,9 @@ export class StateFile {
    * Applies the timeout to a single read. A shared folder can hold many files, so a total limit would mistake a slow
    * disk for a hung one.
    */
-  async #inTime<T>(reading: Promise<T>): Promise<T> {
+  async #withReadTimeout<T>(reading: Promise<T>): Promise<T> {
     const { clock, waitMs = pace.stateWaitMs } = this.#options;
-    const limitMs = readPatience * waitMs;
+    const limitMs = readTimeoutFactor * waitMs;
     using late = clock.timeout(limitMs);
     const read = await untilAborted(
       reading.then((value) => ({ value })),

@@ -186,11 +186,11 @@ export class LineageTracker {
     const read = await perform();
     const verdict = judgeLineage(read, before);
     if (this.#isOvertaken(verdict, before)) return undefined;
-    const isDoubtful = this.#isDoubtful(verdict);
-    if (isDoubtful) await this.#settleDoubt(read, verdict, etcd, limits);
-    else this.#take(read, verdict, before, etcd);
+    const needsConfirmation = this.#needsConfirmation(verdict);
+    if (needsConfirmation) await this.#checkSuspectedLoss(read, verdict, etcd, limits);
+    else this.#applyVerdict(read, verdict, before, etcd);
     if (this.#refusal !== undefined) throw this.#error();
-    if (isDoubtful) {
+    if (needsConfirmation) {
       const message = `etcd answered with old data, of revision ${read.revision}`;
       throw new ElectorError('ETCD_UNREACHABLE', message);
     }
@@ -303,8 +303,8 @@ export class LineageTracker {
   async #judge(read: LineageRead, before: KnownBefore, etcd: Etcd): Promise<LineageRead> {
     const verdict = judgeLineage(read, before);
     if (this.#isOvertaken(verdict, before)) return read;
-    if (this.#isDoubtful(verdict)) return this.#settleDoubt(read, verdict, etcd);
-    this.#take(read, verdict, before, etcd);
+    if (this.#needsConfirmation(verdict)) return this.#checkSuspectedLoss(read, verdict, etcd);
+    this.#applyVerdict(read, verdict, before, etcd);
     return read;
   }
 
@@ -315,7 +315,7 @@ export class LineageTracker {
     return isRaised && lineage < this.lineage;
   }
 
-  #isDoubtful(verdict: LineageVerdict): boolean {
+  #needsConfirmation(verdict: LineageVerdict): boolean {
     // Another cluster is refused at once, unless a higher lineage is known. The read may then
     // simply predate the new cluster's mark.
     if (verdict.kind === 'lost' && verdict.isElsewhere) {
@@ -334,7 +334,7 @@ export class LineageTracker {
    * @throws ElectorError when etcd cannot be reached. The loss then remains suspected, and the next
    *   read calls this method again
    */
-  async #settleDoubt(
+  async #checkSuspectedLoss(
     discarded: LineageRead,
     { kind }: LineageVerdict,
     etcd: Etcd,
@@ -363,7 +363,7 @@ export class LineageTracker {
     }
     const isElsewhere = verdict.kind === 'lost' && verdict.isElsewhere;
     if (this.#doubt === doubt && !isElsewhere) this.#doubt = undefined;
-    if (!this.#isOvertaken(verdict, before)) this.#take(read, verdict, before, etcd);
+    if (!this.#isOvertaken(verdict, before)) this.#applyVerdict(read, verdict, before, etcd);
     return read;
   }
 
@@ -386,7 +386,7 @@ export class LineageTracker {
   }
 
   /** Acts on a verdict that needs no further confirmation. */
-  #take(read: LineageRead, verdict: LineageVerdict, before: KnownBefore, etcd: Etcd): void {
+  #applyVerdict(read: LineageRead, verdict: LineageVerdict, before: KnownBefore, etcd: Etcd): void {
     const { gossip } = before;
     if (verdict.kind === 'accepted' && this.#accept(verdict.accepted)) {
       if (gossip?.lineage === this.lineage) void this.remember(gossip.epoch);
@@ -465,8 +465,8 @@ export class LineageTracker {
     const refusal = this.#refusal;
     const mark = markKey && readMark(markKey.value);
     // Never write to another cluster, because it may belong to other users.
-    const isToTell = refusal?.isElsewhere === false && mark?.lost === undefined;
-    if (!isToTell || this.#marking !== undefined) return;
+    const shouldRecordLoss = refusal?.isElsewhere === false && mark?.lost === undefined;
+    if (!shouldRecordLoss || this.#marking !== undefined) return;
     const { logger } = this.#options;
     const lineage = Math.max(refusal.lineage, mark?.lineage ?? 0);
     const value = formatLostMark(lineage, refusal.detail);

@@ -9,23 +9,23 @@ import { Ticket } from './ticket.ts';
 const key = { createRevision: 7n, modRevision: 7n };
 
 /** A clock whose time is set by the test, but whose timers are real. */
-class SetClock extends Clock {
+class SettableClock extends Clock {
   atMs = 0;
   nowMs = () => this.atMs;
   dayMs = () => this.atMs;
   after = (delayMs: number, then: () => void) => processClock.after(delayMs, then);
 }
 
-function hold(t: TestContext | undefined, ttlMs = 3_000) {
-  const clock = new SetClock();
+function newLease(t: TestContext | undefined, ttlMs = 3_000) {
+  const clock = new SettableClock();
   const ends: string[] = [];
   const lease = new Lease({ leaseId: 0xabcn, ttlMs }, 0, clock);
-  const newPlace = () =>
+  const newTicket = () =>
     new Ticket(lease, (_, reason, before) => ends.push(`${before}: ${reason}`));
   t?.after(() => {
     lease.end('closing');
   });
-  return { lease, place: newPlace(), newPlace, clock, ends };
+  return { lease, ticket: newTicket(), newTicket, clock, ends };
 }
 
 test('the safety margin is a tenth of the lease TTL, clamped between 100 ms and 1 s', () => {
@@ -33,39 +33,39 @@ test('the safety margin is a tenth of the lease TTL, clamped between 100 ms and 
 });
 
 test('P1.1: isLeader() is true from lead() until the clock reaches the lease deadline', (t) => {
-  const { place, clock, ends } = hold(t);
-  place.enter(0, key);
-  assert.equal(place.isLeader(), false);
-  assert.ok(place.lead());
+  const { ticket, clock, ends } = newLease(t);
+  ticket.enter(0, key);
+  assert.equal(ticket.isLeader(), false);
+  assert.ok(ticket.lead());
   clock.atMs = 2_699;
-  assert.ok(place.isLeader());
+  assert.ok(ticket.isLeader());
   clock.atMs = 2_700;
   // No timer has fired. The call itself ends the ticket, and aborts its signal.
-  assert.equal(place.isLeader(), false);
-  assert.ok(place.signal.aborted);
+  assert.equal(ticket.isLeader(), false);
+  assert.ok(ticket.signal.aborted);
   assert.deepEqual(ends, ['leading: own deadline passed without a renewal']);
 });
 
 test('P1.1: once isLeader() is false it stays false, even if a renewal arrives late', (t) => {
-  const { lease, place, clock, ends } = hold(t);
-  place.enter(0, key);
-  place.lead();
+  const { lease, ticket, clock, ends } = newLease(t);
+  ticket.enter(0, key);
+  ticket.lead();
   clock.atMs = 2_701;
   assert.equal(lease.renewed({ sentAtMs: 2_600, ttlMs: 3_000 }), false);
   clock.atMs = 100;
-  assert.deepEqual([place.isLeader(), place.lead(), ends.length], [false, false, 1]);
+  assert.deepEqual([ticket.isLeader(), ticket.lead(), ends.length], [false, false, 1]);
 });
 
 test('P1.1: a ticket does not begin to lead after the deadline', (t) => {
-  const { place, clock, ends } = hold(t);
-  place.enter(0, key);
+  const { ticket, clock, ends } = newLease(t);
+  ticket.enter(0, key);
   clock.atMs = 2_700;
-  assert.equal(place.lead(), false);
+  assert.equal(ticket.lead(), false);
   assert.deepEqual(ends, ['waiting: own deadline passed without a renewal']);
 });
 
 test('P4.3: validityMs() returns the time left on the lease', (t) => {
-  const { lease, clock } = hold(t);
+  const { lease, clock } = newLease(t);
   clock.atMs = 1_200;
   assert.equal(lease.validityMs(), 1_800);
   lease.renewed({ sentAtMs: 1_000, ttlMs: 3_000 });
@@ -73,29 +73,29 @@ test('P4.3: validityMs() returns the time left on the lease', (t) => {
 });
 
 test('a late response to an older renewal does not move the lease deadline back', (t) => {
-  const { lease } = hold(t);
+  const { lease } = newLease(t);
   assert.ok(lease.renewed({ sentAtMs: 1_000, ttlMs: 3_000 }));
   assert.ok(lease.renewed({ sentAtMs: 500, ttlMs: 3_000 }));
   assert.deepEqual([lease.untilMs, lease.renewedAtMs], [3_700, 1_000]);
 });
 
 test('a ticket that is ended twice keeps the first reason', () => {
-  const { place, lease, ends } = hold(undefined);
-  place.end('stepped-down', 'asked');
+  const { ticket, lease, ends } = newLease(undefined);
+  ticket.end('stepped-down', 'asked');
   lease.end('lease-lost');
   assert.deepEqual(ends, ['entering: stepped down: asked']);
-  assert.match((place.signal.reason as Error).message, /stepped down: asked/);
+  assert.match((ticket.signal.reason as Error).message, /stepped down: asked/);
 });
 
 test('P1.1: a ticket cannot lead before its key exists or after it has ended', (t) => {
-  const { place, lease, ends } = hold(t);
-  assert.deepEqual([place.epoch, place.lead()], [0n, false]);
-  place.enter(0, key);
-  place.end('key-lost');
-  place.end('closing');
-  assert.deepEqual([place.lead(), place.ending, ends.length], [false, 'key-lost', 1]);
-  assert.equal((place.signal.reason as { code: string }).code, 'LEADERSHIP_ENDED');
-  assert.throws(() => place.enter(0, key));
+  const { ticket, lease, ends } = newLease(t);
+  assert.deepEqual([ticket.epoch, ticket.lead()], [0n, false]);
+  ticket.enter(0, key);
+  ticket.end('key-lost');
+  ticket.end('closing');
+  assert.deepEqual([ticket.lead(), ticket.ending, ends.length], [false, 'key-lost', 1]);
+  assert.equal((ticket.signal.reason as { code: string }).code, 'LEADERSHIP_ENDED');
+  assert.throws(() => ticket.enter(0, key));
   lease.end('lease-lost');
   lease.end('closing');
   assert.deepEqual([lease.ending, lease.signal.aborted], ['lease-lost', true]);
@@ -103,19 +103,19 @@ test('P1.1: a ticket cannot lead before its key exists or after it has ended', (
 });
 
 test("P2: a late etcd response does not lower a ticket's version", (t) => {
-  const { place } = hold(t);
-  place.enter(0, key);
-  for (const sequence of [9n, 8n]) place.changed(sequence);
-  assert.equal(place.version.sequence, 9n);
+  const { ticket } = newLease(t);
+  ticket.enter(0, key);
+  for (const sequence of [9n, 8n]) ticket.changed(sequence);
+  assert.equal(ticket.version.sequence, 9n);
 });
 
 test('P16: a ticket reports how long it has led and why it ended', (t) => {
-  const { clock, lease, newPlace, place } = hold(t);
-  place.enter(0, key);
+  const { clock, lease, newTicket, ticket } = newLease(t);
+  ticket.enter(0, key);
   clock.atMs = 100;
-  place.lead();
+  ticket.lead();
   clock.atMs = 350;
-  assert.deepEqual([place.ledForMs(), newPlace().ledForMs()], [250, 0]);
+  assert.deepEqual([ticket.ledForMs(), newTicket().ledForMs()], [250, 0]);
   lease.whyLate = () => ({ code: 'blocked' });
   for (const [ending, code] of [
     ['deadline', 'blocked'],
@@ -127,17 +127,17 @@ test('P16: a ticket reports how long it has led and why it ended', (t) => {
     ['unhealthy', 'failed-check'],
     ['paused', 'pause'],
   ] as const) {
-    const ticket = newPlace();
+    const ticket = newTicket();
     ticket.end(ending);
     assert.equal(ticket.cause?.code, code);
   }
 });
 
 test('ending a ticket affects no other ticket, whereas ending the lease ends all its tickets', (t) => {
-  const { lease, place, newPlace, ends } = hold(t);
-  const [other, another] = [newPlace(), newPlace()];
+  const { lease, ticket, newTicket, ends } = newLease(t);
+  const [other, another] = [newTicket(), newTicket()];
   other.end('unhealthy');
-  assert.deepEqual([...lease.tickets], [place, another]);
+  assert.deepEqual([...lease.tickets], [ticket, another]);
   lease.end('lease-lost');
   assert.equal(lease.tickets.size, 0);
   const lost = 'entering: etcd no longer knows the lease';
@@ -145,12 +145,12 @@ test('ending a ticket affects no other ticket, whereas ending the lease ends all
 });
 
 test('the signal aborts at the deadline even if isLeader() is not called', async (t) => {
-  const { place, clock } = hold(t, 120);
+  const { ticket, clock } = newLease(t, 120);
   clock.atMs = 120;
   await new Promise((resolve) => {
-    place.signal.addEventListener('abort', resolve);
+    ticket.signal.addEventListener('abort', resolve);
   });
-  assert.equal(place.ending, 'deadline');
+  assert.equal(ticket.ending, 'deadline');
 });
 
 test("P1.2: the local deadline is never later than the lease's expiry in etcd, with up to 10 % clock drift", () => {
@@ -161,7 +161,7 @@ test("P1.2: the local deadline is never later than the lease's expiry in etcd, w
   fc.assert(
     fc.property(fc.array(renewal, { maxLength: 20 }), rate, (renewals, etcdRate) => {
       const ttlMs = 3_000;
-      const { lease, clock } = hold(undefined, ttlMs);
+      const { lease, clock } = newLease(undefined, ttlMs);
       let etcdEndsAtMs = ttlMs / etcdRate;
       for (const { afterMs, delayMs } of renewals) {
         const sentAtMs = clock.atMs + afterMs;

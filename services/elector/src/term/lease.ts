@@ -21,7 +21,7 @@ export interface Renewal {
 }
 
 /** The part of `Ticket` that a lease uses. */
-interface Attached {
+interface AttachedTicket {
   end(ending: Ending): void;
 }
 
@@ -32,7 +32,7 @@ export class Lease {
   readonly clock: Clock;
   /** Reports why this lease is not being renewed. The renewer replaces this default. */
   whyLate = (): Cause => ({ code: 'etcd-unreachable' });
-  readonly #tickets = new Set<Attached>();
+  readonly #tickets = new Set<AttachedTicket>();
   readonly #ended = new AbortController();
   #ending: Ending | undefined;
   #renewedAtMs = -Infinity;
@@ -50,7 +50,7 @@ export class Lease {
   }
 
   /** The tickets that have not ended. */
-  get tickets(): ReadonlySet<Attached> {
+  get tickets(): ReadonlySet<AttachedTicket> {
     return this.#tickets;
   }
 
@@ -116,12 +116,12 @@ export class Lease {
   }
 
   /** Called by the constructor of `Ticket`. */
-  add(ticket: Attached): void {
+  add(ticket: AttachedTicket): void {
     assert(this.#ending === undefined, 'a ticket needs a lease that is held');
     this.#tickets.add(ticket);
   }
 
-  remove(ticket: Attached): void {
+  remove(ticket: AttachedTicket): void {
     this.#tickets.delete(ticket);
   }
 

@@ -58,8 +58,8 @@ export const lists = [
       [
         'P12.7',
         'input overtakes a goodbye at the last signal',
-        'this.#giveLastSignal();\n      // Only',
-        '// Only',
+        'this.#abortLastSignal();\n      // An uncompressed',
+        '// An uncompressed',
       ],
       [
         'P12.7',
@@ -123,7 +123,7 @@ export const lists = [
     file: 'term.ts',
     tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
     edits: [
-      ['P12.1', 'a run is not let finish', 'if (this.#work.has(isOfJob))', 'if (false)'],
+      ['P12.1', 'a run is not let finish', 'if (this.#work.has(isJobWork))', 'if (false)'],
       ['P12.1', "a run's own limit is ignored", 'this.#work.list(isRun)[0]?.finishMs ?? ', ''],
       ['P12.1', 'the result is not waited for', " || kind === 'result';", ';'],
       [

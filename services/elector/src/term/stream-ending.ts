@@ -115,7 +115,7 @@ export class Streams {
     }
     if (!this.isEmpty) await this.#emptied.next(late);
     if (this.isEmpty) return;
-    this.#giveLastSignal();
+    this.#abortLastSignal();
     // Yield, because Node passes the abort listeners' writes to the operating system only after the listeners return.
     await new Promise<void>((resolve) => afterRealMs(0, resolve));
     this.#cutAll(cutGently);
@@ -123,7 +123,7 @@ export class Streams {
 
   /** Like `cut`, but first aborts the signal of `Term.held` if that is pending, so that its listeners run. */
   skipRounds(): void {
-    this.#giveLastSignal();
+    this.#abortLastSignal();
     this.cut();
   }
 
@@ -148,7 +148,7 @@ export class Streams {
 
   #dismiss(stream: ResponseStream, progress: Progress): void {
     stream.mute(() => {
-      this.#giveLastSignal();
+      this.#abortLastSignal();
       // An uncompressed final message is written in this event loop iteration, so the sender can be stopped right after
       // it. Only polling shows when a compressed message has been sent.
       if (!isCompressed(stream)) afterRealMs(0, () => stream.stopSender?.());
@@ -156,7 +156,7 @@ export class Streams {
     this.#expectGoodbye(stream, progress);
   }
 
-  #giveLastSignal(): void {
+  #abortLastSignal(): void {
     const lastSignal = this.#lastSignal;
     if (lastSignal === undefined) return;
     this.#lastSignal = undefined;
@@ -192,7 +192,7 @@ export class Streams {
       this.#delete(stream);
       cutGently(stream);
     }
-    if ([...this.#open.values()].every(({ isDone }) => isDone)) this.#giveLastSignal();
+    if ([...this.#open.values()].every(({ isDone }) => isDone)) this.#abortLastSignal();
     else if (this.#probed === undefined) void this.#probePool();
   }
 

@@ -80,7 +80,7 @@ export interface TermOptions {
  */
 export const abandonedMs = 60_000;
 
-const isOfJob: WorkFilter = ({ kind }) => kind === 'run' || kind === 'result';
+const isJobWork: WorkFilter = ({ kind }) => kind === 'run' || kind === 'result';
 const isKillable: WorkFilter = ({ kill }) => kill !== undefined;
 const isAny: WorkFilter = () => true;
 
@@ -150,7 +150,7 @@ export class Term {
     const isOpen = this.open.isLeader();
     return {
       step: isOpen ? 'finishing' : 'stopping',
-      waitingFor: this.#work.describe(isOpen ? isOfJob : isAny),
+      waitingFor: this.#work.describe(isOpen ? isJobWork : isAny),
       leftMs: Math.max(0, untilMs - this.#options.clock.nowMs()),
     };
   }
@@ -198,12 +198,12 @@ export class Term {
   async handOver(request: HandOverRequest): Promise<void> {
     const { cause, ending, prepare, reason, signal } = request;
     const caller = request.isOwn === true ? callingWork() : undefined;
-    const isRun: WorkFilter = (work) => work !== caller && isOfJob(work);
+    const isRun: WorkFilter = (work) => work !== caller && isJobWork(work);
     const isAwaited: WorkFilter = (work) =>
       isPlanned(request) ? work !== caller : work.kind === 'result';
     this.#requests.set(request, Infinity);
     try {
-      if (this.#work.has(isOfJob)) await this.#letRunFinish(request, isRun);
+      if (this.#work.has(isJobWork)) await this.#letRunFinish(request, isRun);
       if (prepare !== undefined && this.ticket.isLeader()) await prepare();
       if (signal?.aborted === true || !this.ticket.isLeader()) return;
       const untilMs = this.#options.clock.nowMs() + this.#options.stopTimeoutMs;
@@ -252,9 +252,9 @@ export class Term {
       warning,
     });
     // Do not wait for guarded calls. They are cut off, and their handlers may never report completion.
-    const goesOn: WorkFilter = (work) => isAwaited(work) && work.kind !== 'call';
+    const isOverrunning: WorkFilter = (work) => isAwaited(work) && work.kind !== 'call';
     void this.#work
-      .untilEnded(goesOn, new AbortController().signal)
+      .untilEnded(isOverrunning, new AbortController().signal)
       .then(() => conditions.clear('WORK_OVERRUNS', election));
   }
 
