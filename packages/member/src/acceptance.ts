@@ -39,10 +39,7 @@ export class Acceptance {
     this.#notify();
   }
 
-  /**
-   * Forgets what was rejected at these addresses, because other processes may get the addresses
-   * next.
-   */
+  /** Forgets the rejections recorded for these addresses, because new processes may reuse the addresses. */
   forget(addresses: readonly Address[]): void {
     for (const address of addresses) this.#strangers.delete(address);
   }

@@ -1,6 +1,6 @@
 /**
- * The limits on what one address may use of a member. Other addresses are unaffected, and refusals
- * are logged at a limited rate.
+ * Tests the per-address limits on a member's connections and links. An address that exceeds them does not affect other
+ * addresses, and refusals are logged at a limited rate.
  */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
@@ -44,7 +44,7 @@ function opened(gate: Admission, address: string): FakeSocket | undefined {
   return isAdmitted ? socket : undefined;
 }
 
-test('P6: an address is refused exactly when it has used its share, or all connections are taken', () => {
+test('P6: a connection is refused only when the per-address limit or the total limit is reached', () => {
   const steps = fc.array(
     fc.record({ address: fc.constantFrom('a', 'b', 'c'), closes: fc.boolean() }),
     { maxLength: 100, size: 'max' },
@@ -103,7 +103,7 @@ test('a flood of connections is logged at a limited rate, with the number of sup
   assert.equal(gate.refused, 1_001);
 });
 
-test('silent connections beyond the share of their address are closed, and closed ones make room', async () => {
+test('connections beyond the per-address limit are refused until existing connections close', async () => {
   const member = await startMember('crowded', { connectionsPerAddressMax: 4 });
   const port = listenPortOf(member);
   const silent = Array.from({ length: 4 }, () => connect(port, '127.0.0.1'));
@@ -120,7 +120,7 @@ test('silent connections beyond the share of their address are closed, and close
   await Promise.all([member.close(), other.close()]);
 });
 
-test('a member that closes ends silent connections, too', async () => {
+test('closing a member also closes connections that never sent data', async () => {
   const member = await startMember('closing');
   const port = listenPortOf(member);
   const silent = connect(port, '127.0.0.1').resume();
@@ -131,8 +131,8 @@ test('a member that closes ends silent connections, too', async () => {
 });
 
 /**
- * An admission with a stopped clock, and a function that returns its verdict on one more link from
- * an address. That link greets at once.
+ * Creates an `Admission` with a manual clock. `tryLink` opens a link from an address, completes its handshake at once,
+ * and returns 'welcome' or the reason for the refusal.
  */
 function linkGate() {
   const time = { nowMs: 0 };
@@ -146,7 +146,7 @@ function linkGate() {
   return { gate, judge, time };
 }
 
-test('an address that opens links without pause is refused, and others are not', () => {
+test('new links are rate-limited separately for each address', () => {
   const { judge, time } = linkGate();
   const { burst, perSecond } = peerLimits.linksOpened;
   for (let count = 0; count < burst; count++) assert.equal(judge('a'), 'welcome');
@@ -156,7 +156,7 @@ test('an address that opens links without pause is refused, and others are not',
   assert.equal(judge('a'), 'welcome');
 });
 
-test('links without a greeting count against the share of their address until they are closed', () => {
+test('links that have not sent a hello count towards the per-address limit until they are released', () => {
   const { gate, judge } = linkGate();
   for (let id = 0; id < peerLimits.greetingsMax; id++) gate.admitLink(id as LinkId, 'a');
   assert.equal(judge('a'), 'too-many-greetings');
@@ -210,7 +210,7 @@ function openedStream() {
   return { stream, peer };
 }
 
-test('a link that floods the member is closed with the reason, and counted', async () => {
+test('a link that sends too many frames is aborted and counted in the statistics', async () => {
   const member = await startMember('flooded');
   const { stream, peer } = openedStream();
   member.linkStreams.accept(stream, '10.0.0.1');
@@ -222,7 +222,7 @@ test('a link that floods the member is closed with the reason, and counted', asy
   await member.close();
 });
 
-test('links without a greeting from one address leave room for the links of others', async () => {
+test('a flood of unfinished handshakes from one address does not block links from other addresses', async () => {
   const member = await startMember('crowded');
   const refused: string[] = [];
   for (let count = 0; count < limits.greetingLinksMax + 50; count++) {

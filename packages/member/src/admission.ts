@@ -1,9 +1,10 @@
 /**
- * Limits what one address may use, so that one host cannot use up all descriptors or all links. A fleet behind one
- * router has one address, so the limits are far above what such a fleet needs when all its members start at once.
+ * Limits connections and links per IP address, so that one host cannot use up all file descriptors or all links.
+ * Members behind one NAT router share an address, so the limits are far above what they need when they all start at
+ * once.
  *
- * Rule P6.3: Both the rate at which one address opens links and the rate at which one link sends are bounded. A member
- * can always override a false claim in its name with a higher version.
+ * Rule P6.3: New links are rate-limited per address, and frames are rate-limited per link. If a peer spreads a false
+ * state for a member, that member can always override it by publishing a higher version.
  *
  * Rule P6.4: Connections are bounded per address and in total, from the moment that they are accepted.
  */
@@ -14,14 +15,13 @@ import type { MemberLogger } from './options.ts';
 
 export const peerLimits = {
   /**
-   * The rate at which one address may open links. If 500 members on one machine start at once and
-   * all know this member, they dial it some thousand times within seconds. At the allowed rate, the
-   * greetings cost a tenth of a core.
+   * The rate at which one address may open links. If 500 members on one machine start at once and all know this member,
+   * they dial it some thousand times within seconds. At the allowed rate, the link handshakes use 10 % of a CPU core.
    */
   linksOpened: { perSecond: 200, burst: 2_000 },
   /**
-   * How much of `limits.greetingLinksMax` one address may use. The rest is reserved for other
-   * addresses.
+   * How many links from one address may be waiting for their `hello` frame. The rest of `limits.greetingLinksMax` is
+   * reserved for other addresses.
    */
   greetingsMax: (limits.greetingLinksMax * 3) / 4,
   /**
@@ -30,18 +30,18 @@ export const peerLimits = {
    * stays at the allowed rate costs a fifth of a core.
    */
   framesPerLink: { perSecond: 2_000, burst: 20_000 },
-  /** Addresses that are remembered although they have neither connections nor links. */
+  /** Once this many addresses are tracked, each new address evicts the oldest idle address. */
   addressesMax: 4_096,
 } as const;
 
 export interface ConnectionBounds {
-  /** Connections of one address. */
+  /** The maximum number of connections from one address. */
   readonly perAddressMax?: number | undefined;
-  /** Connections of all addresses together. */
+  /** The maximum number of connections from all addresses together. */
   readonly max?: number | undefined;
 }
 
-/** What one address uses, and how many more links it may open. */
+/** The open connections, unfinished link handshakes and link rate limiter of one address. */
 interface Account {
   connections: number;
 
@@ -72,7 +72,7 @@ export class Admission {
     return this.#refused;
   }
 
-  /** Counts the connection until it is closed, or destroys it and returns false. */
+  /** Admits the connection and tracks it until it closes. If a limit is reached, destroys it and returns false. */
   admitConnection(socket: Socket): boolean {
     // A connection without an address has been reset already.
     const address = socket.remoteAddress && plainPeer(socket.remoteAddress);
@@ -90,7 +90,9 @@ export class Admission {
     return true;
   }
 
-  /** Counts the link until `releaseLink`, or returns why it is refused. */
+  /**
+   * Admits the link and counts it as an unfinished handshake until `releaseLink`. Returns the reason if it is refused.
+   */
   admitLink(link: LinkId, address: string): 'too-often' | 'too-many-greetings' | undefined {
     const account = this.#accountOf(address);
     if (!account.links.take(this.#nowMs())) return 'too-often';
@@ -100,14 +102,14 @@ export class Admission {
     return undefined;
   }
 
-  /** To be called when the link has sent its greeting or is closed. Links that this member dialled are ignored. */
+  /** Call this when a link has finished its handshake or has closed. Does nothing for outbound links. */
   releaseLink(link: LinkId): void {
     const account = this.#accountsOfLinks.get(link);
     if (account !== undefined) account.linksWithoutGreeting--;
     this.#accountsOfLinks.delete(link);
   }
 
-  /** @param peer `host:port`, as grpc-js writes it */
+  /** @param peer `host:port`, as returned by grpc-js's `getPeer()` */
   disconnect(peer: string): void {
     for (const socket of this.#sockets) {
       if (`${socket.remoteAddress}:${socket.remotePort}` === peer) socket.destroy();

@@ -8,7 +8,7 @@ import { ServerCredentials, status, type sendUnaryData } from '@grpc/grpc-js';
 import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
 import { AnsweringServer, type AnswerBounds } from './answering-server.ts';
 
-/** More than HTTP/2's flow control lets through unread. */
+/** Larger than HTTP/2's flow control window, so an unread response stays in the server's memory. */
 const answerBytes = 200_000;
 const path = '/test/Large';
 
@@ -74,7 +74,7 @@ function ask(session: ClientHttp2Session): ClientHttp2Stream {
   return stream;
 }
 
-/** Resolves with the status of gRPC once the answer has been read. */
+/** Reads the response, and resolves with its gRPC status code. */
 async function statusOf(stream: ClientHttp2Stream): Promise<number> {
   return new Promise((resolve) => {
     const settle = (headers: object): void => {
@@ -85,20 +85,20 @@ async function statusOf(stream: ClientHttp2Stream): Promise<number> {
   });
 }
 
-it('P6: unread answers are bounded for each connection, and others are served', async () => {
+it('P6: only the connection with too many unread responses gets RESOURCE_EXHAUSTED', async () => {
   await using here = await stage({ connectionBytesMax: 3 * answerBytes });
   const idle = here.connect();
   const unread = [ask(idle), ask(idle), ask(idle)];
   await eventually('three answers wait', () => here.server.unreadBytes === 3 * answerBytes);
   assert.equal(await statusOf(ask(idle)), status.RESOURCE_EXHAUSTED);
   assert.equal(await statusOf(ask(here.connect())), status.OK);
-  // Once the caller reads its answers, it has room for new ones.
+  // Once the client has read its responses, its requests succeed again.
   assert.deepEqual(await Promise.all(unread.map(statusOf)), [0, 0, 0]);
   await eventually('nothing waits', () => here.server.unreadBytes === 0);
   assert.equal(await statusOf(ask(idle)), status.OK);
 });
 
-it('P6: unread answers are bounded in total, and a connection that ends frees its share', async () => {
+it('P6: requests fail at the total limit of unread responses until a connection closes', async () => {
   await using here = await stage({ bytesMax: 3 * answerBytes });
   const idle = [here.connect(), here.connect(), here.connect()];
   for (const session of idle) ask(session);
@@ -110,7 +110,7 @@ it('P6: unread answers are bounded in total, and a connection that ends frees it
   assert.equal(await statusOf(ask(reader)), status.OK);
 });
 
-it('P6: a connection whose answer is not read in time is closed', async () => {
+it('P6: the server closes a connection that does not read its response in time', async () => {
   await using here = await stage({ readTimeoutMs: 50 });
   const idle = here.connect();
   ask(idle);

@@ -1,7 +1,6 @@
 /**
- * A grpc-js server that limits the answers that callers have not read yet. Such answers stay in
- * memory, and a caller that reads nothing can keep sending requests. For streaming calls, the
- * handlers set their own limits.
+ * A grpc-js server that limits the bytes of unary responses that clients have not read yet. Unread responses stay in
+ * memory, and a client that reads nothing can keep sending requests. Streaming handlers set their own limits.
  *
  * Rule P6.5: Unread answers are bounded: 4 MB per connection, and 64 MB in total. A caller that reads nothing for 30 s
  * is disconnected. Members are listed in pages of at most 500.
@@ -31,7 +30,9 @@ export interface AnswerBounds {
   readonly readTimeoutMs: number;
 }
 
-/** The largest page of members has some 300 kB, a usual one 50 kB, and an answer about a leader less than 1 kB. */
+/**
+ * For scale: a `ListMembers` page is usually 50 kB and at most about 300 kB, and a `GetLeader` response is under 1 kB.
+ */
 const defaults: AnswerBounds = {
   connectionBytesMax: 4_000_000,
   bytesMax: 64_000_000,
@@ -53,7 +54,7 @@ export class AnsweringServer extends Server {
   #streams = 0;
   #onStreamsEnded: (() => void) | undefined;
 
-  /** @param disconnect Ends the connection of a peer, as `getPeer` names it. */
+  /** @param disconnect Closes a client's connection, given the address from `call.getPeer()`. */
   constructor(
     options: ServerOptions,
     disconnect: (peer: string) => void,
@@ -101,14 +102,13 @@ export class AnsweringServer extends Server {
   }
 
   #countStreams(handler: UntypedHandleCall): UntypedHandleCall {
-    // This assumes a handler without a callback. Only a call that streams its requests but not its
-    // answer would have one, and Herald's services have no such call.
+    // This assumes a handler without a callback. Among streaming methods, only client-streaming handlers take a
+    // callback, and Herald has none.
     const serve = handler as (call: EventEmitter) => void;
     const counted: typeof serve = (call) => {
       this.#streams++;
       call.once('cancelled', () => {
-        // Wait, because grpc-js sends the status of the stream at the end of this turn of the event
-        // loop.
+        // Deferred, because grpc-js sends the stream's status at the end of this event loop iteration.
         if (--this.#streams === 0) setImmediate(() => this.#onStreamsEnded?.());
       });
       serve(call);

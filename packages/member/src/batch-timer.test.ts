@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import type { SealedRecord } from '@herald/core';
 import { BatchTimer } from './batch-timer.ts';
 
-/** The sizes of the batches, if ten records are issued at this pace and none fills its batch. */
+/** Issues ten records, `stepMs` apart, and returns the sizes of their batches. These batches have no size limit. */
 async function batchesAt(stepMs: number): Promise<number[]> {
   const open = new Set<SealedRecord>();
   const sizes: number[] = [];
@@ -23,7 +23,7 @@ async function batchesAt(stepMs: number): Promise<number[]> {
   return sizes;
 }
 
-it('records share a batch, unless a slow elector would keep it open for long', async () => {
+it('consecutive records share a batch until it has been open for 400 ms', async () => {
   assert.deepEqual(await batchesAt(1), [10]);
   assert.deepEqual(await batchesAt(100), [4, 4, 2]);
 });

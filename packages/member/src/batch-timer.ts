@@ -1,13 +1,16 @@
 /**
- * Decides when a batch of this member's own records is complete. An elector issues many records
- * over several turns of the event loop, to avoid blocking its program. Every batch costs every
- * member a signature check, so a batch stays open until it is full, a turn adds nothing, or it has
- * waited for too long. A single record is sent without delay.
+ * Decides when to close and send a batch of this member's own records. An elector spreads many records over several
+ * event loop iterations, to avoid blocking the application. Every member verifies one signature per batch, so a batch
+ * stays open until it is full, an iteration adds no record, or `openMsMax` has passed. A single record is sent without
+ * delay.
  */
 import type { SealedRecord } from '@herald/core';
 import type { Batches } from '@herald/wire';
 
-/** A starved elector can need seconds to fill a batch, and its standbys would take it for silent. */
+/**
+ * How long a batch may stay open. A CPU-starved elector can need seconds to fill a batch, and its standbys would
+ * conclude that it has stopped publishing.
+ */
 const openMsMax = 400;
 
 type OpenBatch = Pick<Batches, 'close' | 'isOpen' | 'issued'>;
@@ -15,7 +18,7 @@ type OpenBatch = Pick<Batches, 'close' | 'isOpen' | 'issued'>;
 export class BatchTimer {
   readonly #batches: OpenBatch;
   readonly #onClosed: () => void;
-  /** How many records were issued since the last turn of the event loop that added none. */
+  /** How many records were issued in the current burst. An event loop iteration without a record ends the burst. */
   #count = 0;
   #first: { readonly sealed: SealedRecord; readonly atMs: number } | undefined;
 
@@ -33,7 +36,7 @@ export class BatchTimer {
     this.expectMore();
   }
 
-  /** Counts as a record, so that the next one is not taken for a single one. */
+  /** Announces more records, so that the next record waits for a batch instead of being sent alone at once. */
   expectMore(): void {
     if (this.#count++ > 0) return;
     queueMicrotask(() => {

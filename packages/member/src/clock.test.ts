@@ -31,7 +31,7 @@ function newMachine(bootStepMs = 10) {
   return { machine, sources, clock, run, suspend, setWallClock };
 }
 
-test('a suspension counts from the first reading after it', () => {
+test('the first reading after a suspension includes the suspended time', () => {
   const { clock, run, suspend } = newMachine();
   const startMs = clock.nowMs();
   run(1_000);
@@ -41,7 +41,7 @@ test('a suspension counts from the first reading after it', () => {
   assert.ok(Math.abs(clock.nowMs() - startMs - 62_000) <= 10);
 });
 
-test('a boot clock of whole seconds costs no precision, and the wall clock may still be set', () => {
+test('the clock stays accurate when the boot clock has a resolution of one second', () => {
   const { clock, run, setWallClock, suspend } = newMachine(1_000);
   let expectedMs = clock.nowMs();
   for (const ms of [700, 60_400, 300, 1_500, 150]) {
@@ -56,7 +56,7 @@ test('a boot clock of whole seconds costs no precision, and the wall clock may s
   }
 });
 
-test('another process counts suspensions from the given time on, including those before it started', () => {
+test("a clock created from another clock's offsets counts all suspensions since they were taken", () => {
   const { clock, run, sources, suspend } = newMachine();
   suspend(30_000);
   const { leads } = clock;
@@ -69,7 +69,7 @@ test('another process counts suspensions from the given time on, including those
   assert.ok(Math.abs(clock.nowMs() - startMs - 91_000) <= 20);
 });
 
-test('setting the wall clock by any amount changes nothing', () => {
+test('setting the wall clock does not affect the lease clock', () => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: -1e10, max: 1e10 })), (steps) => {
       const { clock, run, setWallClock } = newMachine();
@@ -85,7 +85,7 @@ test('setting the wall clock by any amount changes nothing', () => {
   );
 });
 
-test('the clock never goes back, and misses no suspension that is longer than the tolerances', () => {
+test('the clock is monotonic and counts every suspension longer than 300 ms', () => {
   const event = fc.oneof(
     fc.record({ kind: fc.constant('run' as const), ms: fc.nat(10_000) }),
     fc.record({ kind: fc.constant('suspend' as const), ms: fc.nat(100_000) }),
@@ -101,8 +101,7 @@ test('the clock never goes back, and misses no suspension that is longer than th
         else setWallClock(ms);
         const nowMs = clock.nowMs();
         assert.ok(nowMs >= lastMs);
-        // A suspension below the hint's tolerance is missed, so the error is at most that tolerance
-        // plus one step.
+        // Very short suspensions go undetected, so allow for the clock's tolerances and the boot clock's resolution.
         if (kind === 'suspend' && ms > 300) assert.ok(nowMs - lastMs >= ms - 170);
         lastMs = nowMs;
       }
@@ -110,7 +109,7 @@ test('the clock never goes back, and misses no suspension that is longer than th
   );
 });
 
-test('the boot clock is not read while the other two agree', () => {
+test('the boot clock is not read while the wall clock and the monotonic clock advance equally', () => {
   const { clock, run, machine } = newMachine();
   const before = machine.bootReads;
   for (let count = 0; count < 1_000; count++) {
@@ -120,10 +119,10 @@ test('the boot clock is not read while the other two agree', () => {
   assert.equal(machine.bootReads, before);
 });
 
-test('the system clock is the monotonic clock, which all processes of the machine share', () => {
+test('the default clock matches process.hrtime', () => {
   const clock = new SuspendAwareClock();
   const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
-  // Clocks are read one after the other, and rounded differently.
+  // Allow 1 ms on each side, because the clocks are read at different moments and rounded differently.
   const [beforeMs, nowMs, afterMs] = [monotonicMs() - 1, clock.nowMs(), monotonicMs() + 1];
   assert.ok(beforeMs <= nowMs && nowMs <= afterMs, `${beforeMs} <= ${nowMs} <= ${afterMs}`);
   assert.equal(clock.suspendedMs, 0);

@@ -78,8 +78,8 @@ function hasFineUptime(): boolean {
   try {
     return existsSync('/proc/uptime');
   } catch {
-    // Node's permission model hides the file from this code, but not from libuv. A fraction proves
-    // that libuv reads it.
+    // Node's permission model blocks `existsSync`, but libuv can still read /proc/uptime. If `uptime()` has a
+    // fractional part, it came from that file.
     return !Number.isInteger(uptime());
   }
 }
@@ -119,8 +119,8 @@ export class SuspendAwareClock implements LeaseClock {
   }
 
   /**
-   * The offsets that a clock in another process needs to count suspended time from now on. Getting
-   * them reads a file only after a suspension.
+   * The offsets that a clock in another process needs to count suspended time from now on. This getter is cheap,
+   * because it reads the boot clock only after the wall clock has jumped.
    */
   get leads(): SuspendedTime {
     this.nowMs();

@@ -1,4 +1,4 @@
-/** Starts a member. Its port is opened first, since others have to be told the address. */
+/** Starts a member. The port is opened first, because the advertised address includes the port number. */
 import type { AddressInfo, Socket } from 'node:net';
 import { ServerCredentials, type Server } from '@grpc/grpc-js';
 import { ownHost, parseAddress } from '@herald/core';

@@ -1,4 +1,4 @@
-/** The ids of members that were given none. */
+/** Default node ids, for members that have no configured id. */
 import { hostname } from 'node:os';
 import { isMainThread, threadId } from 'node:worker_threads';
 import { limits, parseNodeId, type NodeId } from '@herald/core';
@@ -11,7 +11,7 @@ export function defaultNodeId(port?: number): NodeId {
 }
 
 /**
- * The default id of an elector on port 0, where the process and its thread take the port's place.
+ * The default id of an elector that listens on port 0. It contains the process id and thread id instead of the port.
  *
  * @param ordinal counts the electors of this thread that listen on port 0
  */

@@ -10,8 +10,8 @@ import { lateLookUpOf } from '@herald/wire/look-up-host';
 import { causeIn, Dialer } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 
-describe('a dial', () => {
-  it('for a look ends when the connection is accepted, and is refused if no process listens', async () => {
+describe('Dialer', () => {
+  it('reports a TCP check as "ended" if the port is open, and as "refused" if it is closed', async () => {
     const server = createServer((socket) => socket.resume());
     const port = await listenOnLoopback(server);
     const look = (): Promise<CloseCause> =>
@@ -33,7 +33,7 @@ describe('a dial', () => {
     assert.equal(await look(), 'refused');
   });
 
-  it('that waits for the name server is not blamed on the peer, until that look-up has failed', async (t) => {
+  it('does not count a slow DNS lookup as a peer failure until a lookup of that host has failed', async (t) => {
     let fail = (): void => undefined;
     const unanswered = () =>
       new Promise((_, reject) => {
@@ -65,7 +65,7 @@ describe('a dial', () => {
     assert.deepEqual(causes, ['ended', 'ended', 'lost']);
   });
 
-  it('that fails on this machine is not blamed on the peer', () => {
+  it('does not count local errors such as EMFILE as peer failures', () => {
     const causes = {
       'connect ECONNREFUSED 10.0.0.1:7400': 'refused',
       'connect EHOSTUNREACH 10.0.0.1:7400': 'lost',

@@ -30,7 +30,7 @@ import type { FrameStream } from './link-stream.ts';
 import type { FrameCounter } from './frame-counter.ts';
 import type { Gatekeeper } from './tls/index.ts';
 
-/** The code of a failure whose reason is in Herald's own words. */
+/** Classifies the dial failures that Herald diagnoses itself: TLS errors and slow DNS lookups. */
 export type DialFailure = TlsFailureCode | 'slow-name';
 
 interface DialerListener {
@@ -39,7 +39,7 @@ interface DialerListener {
   failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void;
 }
 
-/** How long a dial waits for the first address of a name. It must end before the core gives up. */
+/** How long a dial waits for the first DNS lookup of a host. Must be shorter than the engine's dial timeout. */
 const firstLookUpMs = 500;
 const unknownHostsMax = 1_024;
 
@@ -47,9 +47,9 @@ export class Dialer {
   readonly #gate: Gatekeeper | undefined;
   readonly #listener: DialerListener;
   readonly #frames: FrameCounter;
-  /** What cancels each dial that is in progress. */
+  /** The cancel function of each dial in progress. */
   readonly #pending = new Map<LinkId, () => void>();
-  /** Names whose slow look-up has failed. */
+  /** Host names whose DNS lookup was slow and then failed. */
   readonly #unknownHosts = new Set<string>();
 
   constructor(gate: Gatekeeper | undefined, frames: FrameCounter, listener: DialerListener) {
@@ -59,10 +59,10 @@ export class Dialer {
   }
 
   /**
-   * Starts a dial, and reports its first failure. The core decides how long a dial without an
-   * answer may take, and then calls `cancel`. A `look` is a bare TCP connection, and a `probe`
-   * begins with one. That is because a gRPC channel costs some twenty times as much, and most dials
-   * fail after a mass failure.
+   * Starts a dial, and reports its first failure. There is no timeout here, because the engine calls `cancel`. With
+   * `how: 'look'`, the dial only checks that the TCP port is open. With `how: 'probe'`, it does the same check before
+   * it opens a gRPC channel. A channel costs about twenty times as much as the check, and most dials fail after a large
+   * outage.
    */
   dial({ link, address, how }: Extract<Effect, { kind: 'dial' }>): void {
     const { host } = splitAddress(address);
@@ -94,9 +94,10 @@ export class Dialer {
   }
 
   /**
-   * A dial that still waits for the name server reveals nothing about the peer, but its time-out
-   * would close links and raise a suspicion. The look-up goes on, for the next dial. If it fails,
-   * later dials count, because the name of a stopped container can fail slowly too.
+   * Ends a dial early if its DNS lookup is still pending. Otherwise the dial would time out, and the engine would close
+   * links and suspect a peer that may be healthy. The lookup continues, so that the next dial can use its result. If
+   * the lookup fails, later dials to this host are allowed to time out, because the lookup of a stopped container's
+   * name can also be slow.
    */
   #endIfNameIsSlow(link: LinkId, host: string): void {
     setTimeout(() => {
@@ -159,8 +160,8 @@ export class Dialer {
   }
 
   /**
-   * A channel does not report why it cannot connect, but a call on it fails at once with the reason. If TLS fails, the
-   * peer has answered, so it is alive.
+   * Finds out why a gRPC channel cannot connect. The channel does not expose the error, but a call on it fails at once
+   * with that error. Most TLS errors show that the peer is alive, so they do not count as `lost`.
    */
   #findCause(link: LinkId, client: GossipClient): void {
     this.#open(client).on('error', ({ message }: Error) => {
@@ -180,8 +181,8 @@ export class Dialer {
 export const localFailure = /\b(?:EMFILE|ENFILE|ENOBUFS|EADDRNOTAVAIL|ENOMEM|EACCES|EPERM)\b/;
 
 /**
- * A refused connection means that the process is gone. A missing answer does not, because the
- * machine or the network may only be slow.
+ * Classifies a connection error. ECONNREFUSED proves that the process is gone. A timeout does not, because the machine
+ * or the network may only be slow.
  */
 export function causeIn(reason: string): CloseCause {
   if (reason.includes('ECONNREFUSED')) return 'refused';

@@ -4,7 +4,7 @@ import { gossipService, type ReceivedMessage, type SentMessage } from '@herald/w
 export interface FrameCounts {
   readonly framesSent: number;
   readonly framesReceived: number;
-  /** Encoded frames, without what HTTP/2 and TCP add (some 20 to 80 bytes each). */
+  /** The size of the encoded frames, without HTTP/2 and TCP overhead (about 20 to 80 bytes per frame). */
   readonly bytesSent: number;
   readonly bytesReceived: number;
   /** Frames of a kind that this build does not know. They are ignored. */

@@ -8,10 +8,10 @@ import { acceptedStream } from './grpc-streams.ts';
 import { LinkStream } from './link-stream.ts';
 import { leaderRecord } from './test-support/members.ts';
 
-it('P3.4: the pushes that arrive while a message is being written share the next message', async () => {
+it('P3.4: pushes queued during a write are sent together in the next message', async () => {
   const written: SentMessage[] = [];
   const pending: (() => void)[] = [];
-  // The calls of grpc-js are such streams, which accept 16 messages before they push back.
+  // Imitates a grpc-js call: an object-mode stream that buffers 16 messages before it signals backpressure.
   const call = new Duplex({
     objectMode: true,
     read: () => undefined,

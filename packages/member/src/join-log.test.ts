@@ -32,7 +32,7 @@ async function listen(server: Server, port = 0): Promise<number> {
   return portOf(server);
 }
 
-it('the cause of a failed join is logged once, and again when it changes; the first join is logged with the number of members', async () => {
+it('a member logs each new cause of a failed join once, and then logs the successful join', async () => {
   let dials = 0;
   const closing = createServer((socket) => {
     dials++;
@@ -77,7 +77,7 @@ it('the cause of a failed join is logged once, and again when it changes; the fi
   assert.ok(causes.every((cause, index) => cause !== causes[index + 1]));
 });
 
-it('P1.13: of the failures of TLS, only the certificate of another cluster makes a stranger', () => {
+it('P1.13: a TLS error marks the peer as outside the cluster only if its CA or identity is wrong', () => {
   const engine = { links: () => [], memberCounts: { live: 1, unreachable: 0, left: 0 } };
   const link = 1 as LinkId;
   for (const [error, count] of [
@@ -94,7 +94,7 @@ it('P1.13: of the failures of TLS, only the certificate of another cluster makes
   }
 });
 
-it('a taken node id, in the wording of released members, does not count as a refusal by the cluster', () => {
+it('the "node id is taken" message of earlier releases is not reported as a refusal to join', () => {
   const engine = { links: () => [], memberCounts: { live: 1, unreachable: 0, left: 0 } };
   const refusalAfter = (detail: string): string | undefined => {
     const address = parseAddress('a:1');
@@ -106,7 +106,7 @@ it('a taken node id, in the wording of released members, does not count as a ref
   assert.equal(refusalAfter('another cause'), 'a:1: refused (invalid): another cause');
 });
 
-it('an unknown host, a web server and a silent port have different explanations', async () => {
+it('the log gives different causes for an unknown host, an HTTP server and an unresponsive port', async () => {
   const web = createHttpServer((_request, response) => response.end());
   const sockets: Socket[] = [];
   const silent = createServer((socket) => {
@@ -131,7 +131,7 @@ it('an unknown host, a web server and a silent port have different explanations'
   for (const socket of sockets) socket.destroy();
 });
 
-it('a graceful stop of the only other member causes warnings only if its address was configured', async () => {
+it('a member warns about the graceful exit of its only peer only if that peer is a configured seed', async () => {
   for (const isConfigured of [false, true]) {
     const levels = new Map<string, string>();
     const keep = (level: string) => (_fields: object, message: string) => {
@@ -161,7 +161,7 @@ it('a graceful stop of the only other member causes warnings only if its address
   }
 });
 
-it("the log suggests no correction for a lost member's address that no operator configured", async () => {
+it('a refused connection to a discovered address is logged as a stopped member, not as a wrong address', async () => {
   const causes = new Map<unknown, unknown>();
   const warn = ({ address, cause }: { address?: string; cause?: string }): void => {
     causes.set(address, cause);

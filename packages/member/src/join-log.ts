@@ -27,7 +27,7 @@ import { nowMs } from './clock.ts';
 import { localFailure, type DialFailure } from './dialer.ts';
 import type { MemberLogger } from './options.ts';
 
-/** A new member learns of the others within this time after its first link. */
+/** Delays the "joined the cluster" log line until the new member has received the member list and can count it. */
 const countAfterMs = 1000;
 
 /** Matches errors that mean that no process listens at the dialled address, or none does yet. */
@@ -36,14 +36,13 @@ const notRunning = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
 const slowName = `the name server is slow: ${slowLookUpAdvice}`;
 
 /**
- * A member that uses TLS ends a plain-text connection at once. So does a member that is stopping.
+ * The explanation for a connection that the peer closed immediately. The peer probably uses TLS while this member does
+ * not, but it may also be shutting down.
  */
 const endedAtOnce =
   'it ended the connection at once, as members do that speak TLS: give this one keys (--keys, keys) instead of plain text (--insecure, insecure), or let that one use plain text too. If both are insecure, that is not its gRPC port';
 
-/**
- * The message for an address that no operator has configured, so there is no setting to correct.
- */
+/** The explanation for ECONNREFUSED at a discovered address. It gives no advice, because no setting is wrong. */
 const stoppedAbruptly = 'connection refused: that member has stopped without leaving the cluster';
 
 /**
@@ -76,7 +75,7 @@ const explanations: readonly (readonly [RegExp, string])[] = [
 interface JoinRefusal {
   readonly cause: string;
   readonly atMs: number;
-  /** The connection was merely ended, so the process at that address may not be a member. */
+  /** True if the peer closed the connection without a reply, so it may not be a Herald member at all. */
   readonly mayBeAnother: boolean;
 }
 
@@ -97,9 +96,9 @@ export class JoinLog {
   readonly #engine: Pick<Engine, 'links' | 'memberCounts'>;
   readonly #closing: AbortSignal;
   #hasJoined = false;
-  /** Members that answered and refused this one. */
+  /** The last refusal from each configured address. */
   readonly #refusals = new Map<Address, JoinRefusal>();
-  /** Whether any member that has answered would accept this member. */
+  /** Whether any peer's reply has shown that this member is allowed in the cluster. */
   #isAccepted = false;
 
   constructor(
@@ -116,15 +115,15 @@ export class JoinLog {
   }
 
   /**
-   * Why this member is refused, if all members that answered refuse it. Undefined while this member
-   * has a link, and while no member has answered.
+   * Why the cluster refuses this member. Undefined if this member has a link, if any peer would accept it, or if no
+   * peer has replied yet.
    */
   get refusal(): string | undefined {
     const [first] = this.#isAccepted || this.#isLinked ? [] : this.#refusals;
     return first && `${first[0]}: ${first[1].cause}`;
   }
 
-  /** Whether all others have left gracefully, and no address to join was configured. */
+  /** Whether all other members have left gracefully, and no seed address was configured. */
   get isLastMember(): boolean {
     const { live, unreachable } = this.#engine.memberCounts;
     return (
@@ -169,7 +168,7 @@ export class JoinLog {
     this.#dials.set(link, address);
   }
 
-  /** A member of this cluster has answered, even if it then declines to stay connected. */
+  /** Records a `welcome` frame. It proves that the peer is in this cluster, even if the peer then closes the link. */
   welcomed(link: LinkId): void {
     const address = this.#dials.get(link);
     this.#dials.delete(link);
@@ -207,14 +206,14 @@ export class JoinLog {
   }
 
   /**
-   * A dial has failed. If a member answered, the cause is always logged. Otherwise it is logged
-   * only for a join address, and only while there is no link.
+   * Records a failed dial. If the peer replied, the cause is always logged as a warning. Otherwise the warning is
+   * logged only for a join address, and only while this member has no link.
    */
   failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void {
     const address = this.#dials.get(link);
     if (address === undefined) return;
     this.#dials.delete(link);
-    // An expired certificate does not count, because it may belong to this cluster.
+    // An expired certificate is not recorded as a rejection, because its owner may belong to this cluster.
     if (trouble === 'foreign-ca' || trouble === 'wrong-identity')
       this.acceptance.rejected(address, reason);
     const explanation =

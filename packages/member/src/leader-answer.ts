@@ -1,4 +1,4 @@
-/** What a member answers when it is asked for a leader, or for its elections. */
+/** Builds a member's responses to requests for the leader and for the list of elections. */
 import {
   ageMs,
   isBehind,
@@ -13,7 +13,7 @@ import { answerFieldsOf, type KnownElection, type LeaderAnswer } from '@herald/w
 
 const membersToAskMax = 5;
 
-/** @param minVersion The newest change that the caller knows. */
+/** @param minVersion The newest record version that the caller has seen. */
 export function leaderAnswer(
   engine: Pick<Engine, 'held' | 'links' | 'self'>,
   election: ElectionName,

@@ -69,7 +69,7 @@ function push(epoch: number, renewal = 0, election = 'e', padding = 0): PushFram
   return { kind: 'push', mode: 'eager', sealed, ageMs: 10, hops: 0, sentAtMs: 5 };
 }
 
-/** Frames that are sent during a turn are written at its end. */
+/** Waits for the microtask in which `LinkStream` writes its queued frames. */
 const endOfTurn = (): Promise<void> => Promise.resolve();
 
 async function blockedLink(): Promise<{ stream: BlockableStream; link: LinkStream }> {
@@ -101,14 +101,14 @@ describe('LinkStream', () => {
     );
   });
 
-  it('gives up a link whose peer reads nothing, because the queue is bounded', async () => {
+  it('returns false from send() when the queue of a blocked stream is full', async () => {
     const { link } = await blockedLink();
     let accepted = 0;
     while (link.send({ kind: 'prune' })) accepted++;
     assert.equal(accepted, controlQueueMax);
   });
 
-  it('writes queued frames in order, alternating pushes and others, and stops when it is blocked again', async () => {
+  it('alternates between queued pushes and control frames when the stream drains', async () => {
     const { stream, link } = await blockedLink();
     link.send(push(7));
     link.send({ kind: 'round-reply', nonce: 1, sentAtMs: 6 });
@@ -123,7 +123,7 @@ describe('LinkStream', () => {
     assert.equal(stream.written.at(-1)?.kind, 'prune');
   });
 
-  it('puts the pushes of one turn into one message if the peer knows the protocol', async () => {
+  it("combines consecutive pushes into one message if the peer's protocol version supports it", async () => {
     const member = { nodeId: parseNodeId('b'), generation: 1, address: parseAddress('b:1') };
     for (const protocol of [pushesProtocol - 1, pushesProtocol]) {
       const stream = new BlockableStream();
@@ -146,7 +146,7 @@ describe('LinkStream', () => {
     }
   });
 
-  it('sends no message that is too large, however many pushes there are', async () => {
+  it('splits many pushes into messages that stay within the size limit', async () => {
     const stream = new BlockableStream();
     const delivered: IncomingFrame[] = [];
     const link = new LinkStream(stream, new Batches({}), {
@@ -161,7 +161,7 @@ describe('LinkStream', () => {
       member: { ...member, role: 'node' },
     });
     for (let index = 0; index < limits.electionsMax; index++) {
-      // Every seventh is as large as a record can be.
+      // Every seventh record is close to the maximum size.
       link.send(push(1, 0, `e${index}`, index % 7 === 0 ? 3_500 : 0));
     }
     await endOfTurn();
@@ -179,7 +179,7 @@ describe('LinkStream', () => {
     );
   });
 
-  it('writes the frames that wait when it is closed, also to a blocked stream', async () => {
+  it('writes its queued frames on close(), even if the stream is blocked', async () => {
     const { stream, link } = await blockedLink();
     link.send({ kind: 'prune' });
     link.send(push(7));
@@ -192,7 +192,7 @@ describe('LinkStream', () => {
     await closed;
   });
 
-  it('is cancelled if its peer does not end its side in time', async (t) => {
+  it('aborts the stream if the peer does not end it within the grace period after close()', async (t) => {
     t.mock.timers.enable({ apis: ['setTimeout'] });
     const { stream, link } = await blockedLink();
     const abort = t.mock.method(stream, 'abort');
@@ -204,7 +204,7 @@ describe('LinkStream', () => {
     assert.equal(abort.mock.callCount(), 1);
   });
 
-  it('reports its end once, and not after it was closed on this side', () => {
+  it('notifies the listener once when the stream ends, unless close() was called first', () => {
     const reasons: string[] = [];
     const open = (): { stream: BlockableStream; link: LinkStream } => {
       const stream = new BlockableStream();

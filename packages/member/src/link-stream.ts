@@ -1,8 +1,7 @@
 /**
- * The stream of one link. Frames are written at the end of a turn of the event loop, and pushes
- * share a message if the peer's protocol allows it. While the peer does not read, the stream keeps
- * only the newest push of each election and a bounded queue of other frames. So a slow peer costs
- * little memory and never causes a backlog.
+ * The stream of one link. Frames are queued and written in a microtask, and pushes of leader records are combined into
+ * one message if the peer's protocol version allows it. Under backpressure, only the newest push of each election and a
+ * bounded queue of other frames are kept. So a slow peer costs little memory and never causes a backlog.
  */
 import type { CloseCause, Frame } from '@herald/core';
 import {
@@ -29,7 +28,7 @@ export const closeGraceMs = 1000;
 export interface FrameStream {
   write(message: SentMessage): boolean;
   end(): void;
-  /** Ends the stream at once, even if frames still wait. The peer is told the reason if the stream can carry one. */
+  /** Ends the stream at once, even if frames are still queued. Only server streams can send `reason` to the peer. */
   abort(reason?: string): void;
   onMessage(listener: (message: ReceivedMessage) => void): void;
   onDrain(listener: () => void): void;
@@ -78,7 +77,7 @@ export class LinkStream {
     });
   }
 
-  /** Returns false if the peer reads too slowly for the link to be of use. */
+  /** Queues a frame. Returns false if the queue has overflowed because the peer reads too slowly. */
   send(frame: Frame): boolean {
     if (this.#isEnded) return true;
     if (!this.#isFlushScheduled) {
@@ -95,15 +94,14 @@ export class LinkStream {
     return this.#controlFrames.length <= controlQueueMax;
   }
 
-  /** Writes the frames that wait, unless the stream is blocked. */
+  /** Writes the queued frames, unless the stream is blocked. */
   flush(): void {
     this.#flush();
   }
 
   /**
-   * Ends the stream after writing the queued frames. From now on, the listener is told of neither
-   * frames nor the end. Resolves when the peer has read everything and ended its side, or when the
-   * stream is cancelled after `closeGraceMs`.
+   * Writes the queued frames and ends the stream. The listener is not called again. Resolves when the peer has read
+   * everything and ended its side, or when the stream is cancelled after `closeGraceMs`.
    */
   async close(): Promise<void> {
     if (this.#isEnded) return;
@@ -125,14 +123,13 @@ export class LinkStream {
   }
 
   /**
-   * The last frames are written even if the stream is blocked, because their number is bounded and
-   * they may announce that this member leaves.
+   * With `isLast`, writes the queued frames even if the stream is blocked. The queue is bounded, and it may contain the
+   * announcement that this member is leaving.
    */
   #flush({ isLast = false } = {}): void {
     this.#isFlushScheduled = false;
-    // Pushes of leader records alternate with other frames, so that news of a leader never waits
-    // behind a list of members. Another frame goes first, because the greeting must open the
-    // stream.
+    // Pushes of leader records alternate with control frames, so that a leader update never waits behind a long member
+    // list. A control frame goes first, because a stream must start with the handshake frame.
     for (let isPushNext = false; !this.#isEnded; isPushNext = !isPushNext) {
       if (this.#isBlocked && !isLast) return;
       const message = isPushNext
@@ -144,7 +141,7 @@ export class LinkStream {
     }
   }
 
-  /** The welcome states the protocol version, whichever end sends it. */
+  /** Reads the negotiated protocol version from a `welcome` frame, whether sent or received. */
   #learnProtocol(frame: IncomingFrame): void {
     if (frame.kind === 'welcome') this.#sharesMessages = frame.protocol >= pushesProtocol;
   }

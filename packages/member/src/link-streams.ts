@@ -35,7 +35,7 @@ export interface LinkStreamsOptions {
   readonly joinLog: JoinLog;
   readonly logger: MemberLogger;
   readonly newLinkId: () => LinkId;
-  /** Passes an event on a link to the engine. */
+  /** Passes a link event to the engine. */
   readonly feed: (input: Input) => void;
 }
 
@@ -111,8 +111,8 @@ export class LinkStreams {
   }
 
   /**
-   * Writes the queued frames of all links. Call this after a batch of records was closed, because
-   * the pushes of those records wait until then.
+   * Writes the queued frames of all links. Call this after closing a batch, because records are held back while their
+   * batch is open.
    */
   flush(): void {
     for (const stream of this.#streams.values()) stream.flush();

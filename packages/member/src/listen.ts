@@ -25,7 +25,7 @@ const listenFailures: Readonly<Record<string, string>> = {
 
 /** @throws MemberError `ADDRESS_IN_USE` or `LISTEN_FAILED`. */
 export async function listenOn({ host, port }: MemberSettings['listen']): Promise<Server> {
-  // Without `exclusive`, workers of node:cluster share the port, and each gets connections that are meant for another.
+  // Without `exclusive`, node:cluster workers would share the port and receive each other's connections.
   const listener = createServer().listen({ port, host: hostToListenOn(host), exclusive: true });
   try {
     await once(listener, 'listening');

@@ -21,7 +21,7 @@ function contactOf(index: number, role: Role = 'node'): Contact {
   return { nodeId: parseNodeId(`m-${digits}`), generation: 1, address, role };
 }
 
-/** The members that an engine knows. It counts how many of them are looked at. */
+/** A fake of the engine's member table. `readCount` counts the entries that have been read. */
 class KnownMembers {
   readonly self = contactOf(0);
   readonly lists = new MemberLists(testCluster, this, seededRandom(1));
@@ -84,12 +84,12 @@ class KnownMembers {
 
 const idsOf = ({ members }: MemberList): string[] => members.map(({ contact }) => contact.nodeId);
 
-test('pages list no member twice while members join and leave', () => {
+test('pagination returns each member once, even if members join and leave between pages', () => {
   const fleet = new KnownMembers(1_200);
   const ids = [...fleet.views.keys()].sort();
   const pages = [fleet.lists.answer({ pageSize: 10_000 }, 0)];
   for (let token = pages[0]?.nextPageToken; token; token = pages.at(-1)?.nextPageToken) {
-    // The page's last member is forgotten, and a member joins that would have been on that page.
+    // Between two requests, remove the member that the token names, and add a member whose id sorts before it.
     fleet.views.delete(parseNodeId(token));
     fleet.set({ ...contactOf(0), nodeId: parseNodeId('m-0000-new') });
     pages.push(fleet.lists.answer({ pageToken: token }, 0));
@@ -102,11 +102,11 @@ test('pages list no member twice while members join and leave', () => {
   assert.deepEqual(idsOf(fleet.lists.answer({ pageSize: 2 }, 0)), ['m-0000', 'm-0000-new']);
 });
 
-test('a full last page has no token', () => {
+test('the last page has no nextPageToken, even if it is full', () => {
   assert.equal(new KnownMembers(500).lists.answer({}, 0).nextPageToken, undefined);
 });
 
-test('P13.7: pages and samples look only at the members that they list', () => {
+test('P13.7: building a page or a sample does not scan the whole member table', () => {
   const fleet = new KnownMembers(5_000, 3);
   fleet.lists.answer({}, 0);
   fleet.looks = 0;
@@ -117,7 +117,7 @@ test('P13.7: pages and samples look only at the members that they list', () => {
   assert.equal(fleet.looks, members.length);
 });
 
-test('P13.7: a sample of 5,000 members is no larger than the list of 50', () => {
+test('P13.7: a sample from 5,000 members takes no more bytes than a full list of 50 members', () => {
   const bytes = (list: MemberList): number =>
     nodeService.listMembers.responseSerialize(list).length;
   const sample = new KnownMembers(5_000, 100).lists.answer({ sampleSize: 32 }, 0);
@@ -130,7 +130,7 @@ test('P13.7: a sample of 5,000 members is no larger than the list of 50', () => 
   );
 });
 
-test('samples spread over all reachable members, and leave out the others', () => {
+test('repeated samples cover all reachable members and no unreachable member', () => {
   const fleet = new KnownMembers(100, 2);
   fleet.lists.answer({ sampleSize: 8 }, 0);
   fleet.set(contactOf(1), 'unreachable');
@@ -142,7 +142,7 @@ test('samples spread over all reachable members, and leave out the others', () =
   assert.deepEqual(unseen.sort(), ['m-0001', 'm-0002', 'm-0099']);
 });
 
-test('a sample has each member of the full list whose address is named', () => {
+test('a sample includes the members at the requested addresses, even if they are unreachable', () => {
   const fleet = new KnownMembers(1_000);
   fleet.set(contactOf(1), 'unreachable');
   fleet.set(contactOf(2), 'left');
@@ -157,7 +157,7 @@ test('a sample has each member of the full list whose address is named', () => {
   assert.deepEqual(found(2 * 3_600_000), ['m-0001', 'm-0003', 'm-0004']);
 });
 
-test('P13: a sample costs no more after many members have gone', () => {
+test('P13: building a sample does not scan unreachable members', () => {
   const fleet = new KnownMembers(10);
   for (let index = 10; index < 2000; index++) fleet.set(contactOf(index), 'unreachable');
   fleet.lists.answer({ sampleSize: 8 }, 0);

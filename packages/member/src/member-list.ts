@@ -1,9 +1,10 @@
 /**
- * The lists of members that a member answers with: all, a page, or a sample. Older members answer a request for a
- * sample with the first page, and refuse one of more than 1,024 bytes.
+ * Builds member lists: the full list, one page, or a random sample. Members of older releases return the first page
+ * instead of a sample, and reject requests larger than 1,024 bytes.
  *
- * Rule P13.7: The size of a sample does not grow with the fleet. Nor does its cost for the member, which indexes its
- * members again only after they have changed. A takeover, a hand-over, a lookup and a scrape never list the fleet.
+ * Rule P13.7: Neither the size of a sample nor the work to build it grows with the cluster, because the index is
+ * rebuilt only after a membership change. Takeovers, hand-overs, leader lookups and metrics scrapes never list all
+ * members.
  */
 import {
   pickSomeInPlace,
@@ -26,7 +27,7 @@ const membersPerPageMax = 500;
 /** The most members that are chosen at random for one sample, even if the caller asks for more. */
 const sampleBounds = { nodesMax: 64, electorsMax: 16 } as const;
 
-/** Members that left are listed for this time. */
+/** How long a member stays in the list after it has left. */
 const leftShownMs = 3_600_000;
 
 type MemberSource = Pick<
@@ -68,7 +69,7 @@ export class MemberLists {
     );
   }
 
-  /** What `all` says of one member, without listing the others. */
+  /** The status, reachability and labels of one member, without building the full list. */
   standing(nodeId: NodeId, nowMs: number): MemberStanding | undefined {
     const [view] = this.#listed([nodeId], 1, nowMs);
     return view && standingOf(view, nowMs);
@@ -79,8 +80,8 @@ export class MemberLists {
   }
 
   /**
-   * The cost depends only on the size of the answer, unless the members have changed since the
-   * previous answer.
+   * Returns the requested page or sample. The cost depends only on the size of the response, unless a membership change
+   * requires a new index.
    */
   answer(request: ListMembersRequest, nowMs: number): MemberList {
     const { addresses = [], pageSize = membersPerPageMax, pageToken = '' } = request;

@@ -71,7 +71,7 @@ function helloFrom(name: string): Extract<Frame, { kind: 'hello' }> {
 }
 
 describe('a member over gRPC', () => {
-  it('links to its seed, applies a record with age and hops, and answers with it', async () => {
+  it("receives a record from its seed, and reports the record's age and hop count", async () => {
     const a = await startMember('a');
     const b = await startMember('b', { seeds: [a.address] });
     await closing([a, b], async () => {
@@ -103,7 +103,7 @@ describe('a member over gRPC', () => {
     assert.ok(a.answer(testElection).validForMs <= 50_000);
   });
 
-  it('P2: refuses older records, and tells the publisher', async () => {
+  it('P2: returns false from publish() for a record that is not newer than the stored record', async () => {
     const a = await startMember('a');
     await closing([a], async () => {
       assert.equal(a.publish(leaderRecord(5)), true);
@@ -115,14 +115,14 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('a late joiner learns what the others know', async () => {
+  it('receives records that were published before it joined', async () => {
     const a = await startMember('a');
     a.publish(leaderRecord(9));
     const b = await startMember('b', { seeds: [a.address] });
     await closing([a, b], () => eventually('learnt', () => epochOf(b) === 9n));
   });
 
-  it('P2, P3: two dozen members converge on every change, and never go back', async () => {
+  it('P2, P3: 24 members converge on every leader change, and never apply an older version', async () => {
     const count = 24;
     const seen = new Map<string, Version>();
     let backwards = 0;
@@ -152,7 +152,8 @@ describe('a member over gRPC', () => {
         members[0]?.publish(leaderRecord(epoch, { renewal: 1, issuer: 'm0' }));
       }
       assert.equal(backwards, 0);
-      // A member may be missed for some milliseconds while the tree repairs itself after a change.
+      // Retry from the next member if needed, because a count can miss members while the broadcast tree is being
+      // repaired.
       const counts: string[] = [];
       for (const member of members) {
         const { applied, behind, counted } = await member.convergence(testElection);
@@ -165,7 +166,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('finds new links when its peers die, and is isolated while it has none', async () => {
+  it('is isolated after its last peer stops, and reconnects when its seed comes back', async () => {
     const a = await startMember('a');
     const b = await startMember('b', { seeds: [a.address] });
     const c = await startMember('c', { seeds: [a.address] });
@@ -188,7 +189,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('P4: a watch yields the present answer, each change and the expiry, and skips outdated answers', async () => {
+  it('P4: watch() yields the current state, leader changes and expiry, but not plain renewals', async () => {
     const a = await startMember('a');
     const answers: LeaderAnswer[] = [];
     const abort = new AbortController();
@@ -221,7 +222,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('a caller with a newer version is told which members to ask, and makes the member catch up', async () => {
+  it('suggests other members to a caller that knows a newer version, until it has caught up', async () => {
     const slow = { roundMs: 3_600_000, lazyDelayMs: 3_600_000 };
     const a = await startMember('a', { tuning: slow });
     const b = await startMember('b', { seeds: [a.address], tuning: slow });
@@ -237,7 +238,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('closes the link of a peer that sends nonsense, and continues', async () => {
+  it('closes a link that violates the protocol, and keeps running', async () => {
     const a = await startMember('a');
     const client = new GossipClient(a.address, credentials.createInsecure(), channelOptions.link);
     await closing([a], async () => {
@@ -255,7 +256,7 @@ describe('a member over gRPC', () => {
     client.close();
   });
 
-  it('an accepted link is lost if its connection breaks, and ended if its peer ends it', async () => {
+  it('logs different reasons for a broken connection and for a stream that the peer ended', async () => {
     for (const how of ['reset', 'closed', 'ended'] as const) {
       const downs: string[] = [];
       const note = (fields: object, message: string): void => {
@@ -293,7 +294,7 @@ describe('a member over gRPC', () => {
     }
   });
 
-  it("members know each other's labels, and a convergence count includes all of them", async () => {
+  it('learns the labels of all members, and includes all members in the convergence report', async () => {
     const a = await startMember('a', { facts: { zone: 'north', build: '1.0.0' } });
     const b = await startMember('b', { seeds: [a.address], facts: { zone: 'south' } });
     const c = await startMember('c', { seeds: [a.address] });
@@ -323,7 +324,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('a newcomer learns of all members over one link, even if they have a lot of metadata', async () => {
+  it('receives the whole member list on joining, even if members have large metadata', async () => {
     const a = await startMember('a');
     const client = new GossipClient(a.address, credentials.createInsecure(), channelOptions.link);
     await closing([a], async () => {
@@ -348,7 +349,7 @@ describe('a member over gRPC', () => {
     client.close();
   });
 
-  it('a member that closes is seen as having left at once, not as failed', async () => {
+  it('is marked by its peers as left, not as failed, when it closes', async () => {
     const changes: string[] = [];
     const a = await startMember('a', {
       observer: {
@@ -376,7 +377,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('a member that closes delivers its last frames over a link that it has dialled', async () => {
+  it('delivers its queued frames on outbound links before it closes', async () => {
     await using a = await startMember('a');
     await using b = await startMember('b', { seeds: [a.address] });
     await eventually('both know both', () => [a, b].every((m) => m.memberCounts().live === 2));
@@ -386,7 +387,7 @@ describe('a member over gRPC', () => {
     assert.deepEqual({ left: a.memberCounts().left, epoch: epochOf(a) }, { left: 1, epoch: 7n });
   });
 
-  it('a port in use is named in the error', async () => {
+  it('fails to start with ADDRESS_IN_USE if its port is taken', async () => {
     const blocker = createServer();
     const port = await listenOnLoopback(blocker);
     await assert.rejects(
@@ -399,7 +400,7 @@ describe('a member over gRPC', () => {
     await new Promise((resolve) => blocker.close(resolve));
   });
 
-  it('a member may be its own seed', async () => {
+  it('joins the cluster even if one of its seeds is unreachable', async () => {
     const a = await startMember('a', { listen: { host: '127.0.0.1', port: 0 } });
     const again = await startMember('b', { seeds: [a.address, parseAddress('127.0.0.1:9')] });
     await closing([a, again], () => eventually('linked', () => again.links().length === 1));

@@ -1,4 +1,4 @@
-/** The node service of real members, asked over gRPC on loopback. */
+/** Tests the `Node` gRPC service of real members over loopback. */
 import assert from 'node:assert/strict';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer, type Socket } from 'node:net';
@@ -72,7 +72,7 @@ function getLeader(client: NodeClient, request: Partial<GetLeaderRequest>): Prom
   });
 }
 
-/** A watch whose answers are collected, and its end. */
+/** Collects the responses of a watch stream. `ended` resolves when the stream ends, with its error if any. */
 function collect(stream: ClientReadableStream<LeaderAnswer>): {
   readonly answers: LeaderAnswer[];
   readonly ended: Promise<ServiceError | undefined>;
@@ -92,7 +92,7 @@ function collect(stream: ClientReadableStream<LeaderAnswer>): {
 
 const watchRequest = { election: testElection, minVersion: undefined, includeRenewals: false };
 
-test('GetLeader returns what the member knows, its age and its validity', async () => {
+test('GetLeader returns the stored record with its age and remaining validity', async () => {
   await using asked = await startAsked('node-a');
   assert.equal((await getLeader(asked.client, {})).status, 'unknown');
   asked.member.publish(leaderRecord(7, { validityMs: 60_000 }), 1_000);
@@ -105,7 +105,7 @@ test('GetLeader returns what the member knows, its age and its validity', async 
   assert.equal(answer.behind, false);
 });
 
-test('GetLeader tells a caller with a newer version that this member is behind, and which members to ask', async () => {
+test('GetLeader sets "behind" and suggests other members if the caller knows a newer version', async () => {
   await using first = await startAsked('node-a');
   await using second = await startAsked('node-b', { seeds: [first.member] });
   await eventually('both are linked', () => second.member.links().length === 1);
@@ -119,7 +119,7 @@ test('GetLeader tells a caller with a newer version that this member is behind, 
   assert.equal((await getLeader(second.client, { minVersion: renewed })).behind, false);
 });
 
-test('P13.5: a member spreads a burst of questions over several turns, and answers them all', async (t) => {
+test('P13.5: a member serves a burst of GetLeader requests over several event loop iterations', async (t) => {
   await using asked = await startAsked('node-a');
   const answer = asked.member.answer.bind(asked.member);
   const answersByTurn: number[] = [];
@@ -134,7 +134,7 @@ test('P13.5: a member spreads a burst of questions over several turns, and answe
     return answer(...given);
   });
   await Promise.all(Array.from({ length: 400 }, () => getLeader(asked.client, {})));
-  // One turn as counted here can overlap two turns of the queue.
+  // The limit is generous, because one iteration as measured here can span two batches of the request queue.
   assert.ok(Math.max(...answersByTurn) <= 200, String(answersByTurn));
 });
 
@@ -147,7 +147,7 @@ function listMembers(client: NodeClient, request: ListMembersRequest = {}): Prom
   });
 }
 
-test('ListMembers lists the member itself and those it knows', async () => {
+test('ListMembers returns the member itself and its known peers', async () => {
   await using first = await startAsked('node-a');
   await using second = await startAsked('node-b', { seeds: [first.member] });
   await eventually('both are linked', () => second.member.links().length === 1);
@@ -167,7 +167,7 @@ test('ListMembers lists the member itself and those it knows', async () => {
   );
 });
 
-test('ListMembers answers a request for a sample that names 64 long addresses', async () => {
+test('ListMembers accepts up to 64 long addresses in a request for a sample', async () => {
   await using first = await startAsked('node-a');
   await using second = await startAsked('node-b', { seeds: [first.member] });
   await eventually('both are known', () => second.member.members().members.length === 2);
@@ -183,11 +183,11 @@ test('ListMembers answers a request for a sample that names 64 long addresses', 
   );
 });
 
-test('WatchLeader sends the present answer and each change, and renewals on request', async () => {
+test('WatchLeader streams the current state and each change, and includes renewals only if requested', async () => {
   await using asked = await startAsked('node-a');
   const plain = collect(asked.client.watchLeader(watchRequest));
   const all = collect(asked.client.watchLeader({ ...watchRequest, includeRenewals: true }));
-  // Ignores the answers that are repeated while nothing changes.
+  // A set, because the watch repeats its last response as a heartbeat.
   const renewals = (): Set<number | undefined> =>
     new Set(all.answers.map(({ carried }) => renewalOf(carried)));
   await eventually('the first answers', () => plain.answers.length === 1 && renewals().size === 1);
@@ -210,7 +210,7 @@ function renewalOf(carried: LeaderAnswer['carried']): number | undefined {
   return version && Number(version.epoch) * 100 + version.renewal;
 }
 
-test('P4: a watch with renewals is never silent for much more than a second', async () => {
+test('P4: a watch that includes renewals repeats its response about once a second', async () => {
   await using asked = await startAsked('node-a');
   asked.member.publish(leaderRecord(7, { validityMs: 60_000 }));
   const plain = collect(asked.client.watchLeader(watchRequest));
@@ -226,7 +226,7 @@ test('P4: a watch with renewals is never silent for much more than a second', as
   assert.equal(plain.answers.length, 1);
 });
 
-test('P2: WatchLeader says that this member is behind until it has caught up with the caller', async () => {
+test('P2: WatchLeader sets "behind" until the member has reached the requested minVersion', async () => {
   await using asked = await startAsked('node-a');
   asked.member.publish(leaderRecord(7));
   const { version } = leaderRecord(9);
@@ -242,7 +242,7 @@ test('P2: WatchLeader says that this member is behind until it has caught up wit
   );
 });
 
-test('a watcher that does not read causes no queue, and gets the newest answer when it reads again', async () => {
+test('a paused watch stream skips outdated responses and gets the newest response when it resumes', async () => {
   await using asked = await startAsked('node-a');
   const stream = asked.client.watchLeader({ ...watchRequest, includeRenewals: true });
   stream.on('error', () => undefined);
@@ -250,7 +250,7 @@ test('a watcher that does not read causes no queue, and gets the newest answer w
   assert.equal(first.status, 'unknown');
   stream.pause();
   const last = 5_000;
-  // Large enough for a thousand of them to fill the windows of any Node's HTTP/2 many times over.
+  // Makes the records so large that a thousand of them far exceed the HTTP/2 flow control window of any Node version.
   const metadata = Object.fromEntries(['a', 'b', 'c'].map((key) => [key, key.repeat(1_000)]));
   for (let renewal = 0; renewal <= last; renewal++) {
     asked.member.publish(leaderRecord(7, { renewal, metadata }));
@@ -271,7 +271,7 @@ test('a watcher that does not read causes no queue, and gets the newest answer w
   stream.cancel();
 });
 
-test('watches are bounded, and one that ends makes room', async () => {
+test('watches beyond the limit are refused until an open watch ends', async () => {
   await using asked = await startAsked('node-a', { watchesMax: 2 });
   const open = [0, 1].map(() => asked.client.watchLeader(watchRequest));
   const collected = open.map(collect);
@@ -286,10 +286,10 @@ test('watches are bounded, and one that ends makes room', async () => {
   open[1]?.cancel();
 });
 
-test('a connection that carries all watches of a node has room for other requests', async (t) => {
+test('a connection with the maximum number of watches can still make a GetLeader call', async (t) => {
   await using asked = await startAsked('node-a');
-  // Both ends share this event loop. So many calls of grpc-js in one turn could block it for longer
-  // than a ping may take, which drops the connection. Plain HTTP/2 streams cost far less.
+  // Use raw HTTP/2 streams, which are far cheaper than grpc-js calls. Client and server share this event loop, and
+  // thousands of grpc-js calls could block it until a keepalive ping times out and drops the connection.
   const session = connectHttp2(`http://${asked.member.address}`);
   t.after(() => session.destroy());
   const errors: unknown[] = [];
@@ -319,11 +319,11 @@ test('a connection that carries all watches of a node has room for other request
   await untilAnswered(nodeWatchesMax + 1);
 });
 
-test('the watch of a client that vanishes silently ends', async () => {
-  // Longer than a live process takes to answer on a busy machine.
+test('the server ends a watch when the client stops answering keepalive pings', async () => {
+  // The timeout is long enough for a healthy client to answer a ping on a busy machine.
   const pings = { 'grpc.keepalive_time_ms': 50, 'grpc.keepalive_timeout_ms': 1_500 };
   await using asked = await startAsked('node-a', { server: pings });
-  // The relay between the two can go silent, so that connections stay open but carry nothing.
+  // A TCP proxy between client and server. Pausing it keeps the connections open but stops all traffic.
   const sockets: Socket[] = [];
   const relay = createServer((inbound) => {
     const outbound = connect(listenPortOf(asked.member), '127.0.0.1');
@@ -355,7 +355,7 @@ test('a member that stops ends its watches with UNAVAILABLE', async () => {
   assert.match(error.details, /stopping/);
 });
 
-test('an invalid election name is a clear error', async () => {
+test('GetLeader rejects an invalid election name with an error that names the field', async () => {
   await using asked = await startAsked('node-a');
   const bad = 'no spaces' as ReturnType<typeof parseElectionName>;
   await assert.rejects(getLeader(asked.client, { election: bad }), (thrown: ServiceError) => {

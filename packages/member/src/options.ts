@@ -33,14 +33,14 @@ export const silentLogger: MemberLogger = {
  * observer throws becomes a process warning.
  */
 export interface MemberObserver {
-  /** The member holds a newer record. `isChange` is false for a renewal. */
+  /** Called when the member has stored a newer record. `isChange` is false for a renewal. */
   applied?(held: HeldRecord, isChange: boolean): void;
   /**
    * A member joined (`previous` is undefined), changed its status or reachability, restarted, or
    * was forgotten (`view` is undefined).
    */
   memberChanged?(view: MemberView | undefined, previous: MemberView | undefined): void;
-  /** @internal The member is about to tell somebody who leads this election. */
+  /** @internal Called just before the member reports this election's leader to a caller. */
   asked?(election: ElectionName): void;
 }
 
@@ -55,8 +55,8 @@ export interface MemberSettings {
   /** The address that others dial. Default: the host of `listen` with the port that was opened. */
   readonly advertise?: Address;
   /**
-   * Members to join through, which are tried for as long as this member runs. This member itself
-   * may be among them.
+   * Addresses of members through which to join the cluster. They are retried for as long as this member runs. The list
+   * may include this member's own address.
    */
   readonly seeds: readonly Address[];
   /** Zone, build and metadata. All other members receive them. */
@@ -66,7 +66,9 @@ export interface MemberSettings {
   readonly tuning?: Partial<EngineTuning>;
   readonly logger?: MemberLogger;
   readonly observer?: MemberObserver;
-  /** @internal The list of a member whose other parts start before it. Default: a list of its own. */
+  /**
+   * @internal A `Conditions` instance to share with components that start before the member. Default: a new instance.
+   */
   readonly conditions?: Conditions | undefined;
   /**
    * TCP connections allowed for one address, at least 1. Default: `limits.connectionsPerAddressMax`. Raise it if more
@@ -80,7 +82,7 @@ export interface MemberSettings {
   readonly tls?: TlsKeeper | undefined;
   /** @internal An elector's certificates for etcd. The member only reports when they expire. */
   readonly etcdTls?: (() => EtcdMaterial) | undefined;
-  /** @internal The same, but cheap enough to be called every few seconds. Default: `etcdTls`. */
+  /** @internal Like `etcdTls`, but cheap enough to be called every few seconds. Default: `etcdTls`. */
   readonly watchedEtcdTls?: (() => EtcdMaterial) | undefined;
   /** Checks the signatures of records. Without this option, the member accepts all records. */
   readonly trust?: RecordCheck;

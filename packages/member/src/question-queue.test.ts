@@ -1,4 +1,4 @@
-/** The queue in front of a real gRPC server. The test ends each turn, and moves the clock. */
+/** Tests the request queue with a real gRPC server. The tests control the clock and the event loop iterations. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -39,7 +39,7 @@ class Scene implements Disposable {
   answered = 0;
   readonly refusals: ServiceError[] = [];
   readonly warnings: string[] = [];
-  /** Callbacks that wait for the end of the turn. */
+  /** The callbacks that the queue has scheduled for the end of the event loop iteration. */
   readonly callbacks: (() => void)[] = [];
   readonly #clients: NodeClient[] = [];
   readonly #server: Server;
@@ -89,7 +89,7 @@ class Scene implements Disposable {
     else if (error.code !== status.CANCELLED) this.refusals.push(error);
   };
 
-  /** Resolves when all questions have reached the queue. */
+  /** Sends `each` requests on each new connection, and resolves when all have reached the queue. */
   async ask(connections: number, each = 1): Promise<ClientUnaryCall[]> {
     const calls = Array.from({ length: connections }, () => this.connect()).flatMap((client) =>
       Array.from({ length: each }, () => client.getLeader(request, this.note)),
@@ -103,7 +103,7 @@ class Scene implements Disposable {
     await eventually('the questions', () => this.#arrived === expected);
   }
 
-  /** Uses up the requests that one turn answers without queueing. */
+  /** Uses up this iteration's quota of requests, so that further requests are queued. */
   async fillTurn(): Promise<void> {
     await this.ask(1, perTurn);
     await this.outcomes(perTurn);
@@ -129,7 +129,7 @@ class Scene implements Disposable {
   }
 }
 
-test('P13.5: a few questions in each turn never wait, and nothing is scheduled at rest', async () => {
+test('P13.5: requests within the quota of an event loop iteration are served without queueing', async () => {
   using scene = await Scene.open();
   assert.equal(scene.callbacks.length, 0);
   for (let turn = 0; turn < 3; turn++) {
@@ -141,18 +141,18 @@ test('P13.5: a few questions in each turn never wait, and nothing is scheduled a
   assert.deepEqual(scene.refusals, []);
 });
 
-test('P13.5: each turn serves a quarter of the questions that wait, and at least 16', async () => {
+test('P13.5: each event loop iteration serves a quarter of the queued requests, and at least 16', async () => {
   using scene = await Scene.open();
   await scene.fillTurn();
   await scene.ask(1, 128);
   let turns = 0;
   for (; scene.callbacks.length > 0; turns++) scene.endTurn();
-  // 32, 24, 18, 16, 16, 16, 6, and a turn that finds none.
+  // Seven iterations serve 32, 24, 18, 16, 16, 16 and 6 requests. The eighth finds the queue empty.
   assert.equal(turns, 8);
   assert.deepEqual(await scene.outcomes(128), { answered: 128, refused: 0 });
 });
 
-test('P13.5: a crowd that is served in time is not refused', async () => {
+test('P13.5: requests from many clients are not refused if they are served within the maximum wait', async () => {
   using scene = await Scene.open();
   await scene.fillTurn();
   await scene.ask(32);
@@ -162,7 +162,7 @@ test('P13.5: a crowd that is served in time is not refused', async () => {
   assert.deepEqual(scene.warnings, []);
 });
 
-test('P13.5: a handful of callers is not refused, however long their many questions wait', async () => {
+test('P13.5: requests from up to 16 connections are never refused, however long they wait', async () => {
   using scene = await Scene.open();
   await scene.fillTurn();
   await scene.ask(handful, 5);
@@ -171,7 +171,7 @@ test('P13.5: a handful of callers is not refused, however long their many questi
   assert.deepEqual(await scene.outcomes(5 * handful), { answered: 5 * handful, refused: 0 });
 });
 
-test('P13.5: of a crowd that has waited too long, one in eight is answered and the others are pushed back', async () => {
+test('P13.5: under overload, seven of eight overdue requests are refused with a retry delay', async () => {
   using scene = await Scene.open();
   await scene.fillTurn();
   await scene.ask(24);
@@ -188,7 +188,7 @@ test('P13.5: of a crowd that has waited too long, one in eight is answered and t
   assert.equal((await scene.outcomes(49)).refused, 21, 'the refusals end with the queue');
 });
 
-test('P13.5: new watches wait too, and lists of members and operators do not', async () => {
+test("P13.5: WatchLeader calls are queued, but ListMembers calls and operators' calls bypass the queue", async () => {
   using scene = await Scene.open();
   await scene.fillTurn();
   const client = scene.connect();
@@ -206,7 +206,7 @@ test('P13.5: new watches wait too, and lists of members and operators do not', a
   await eventually('the watch', () => watched === 1);
 });
 
-test('questions that are cancelled while they wait do not affect the others', async () => {
+test('cancelling queued requests does not affect other requests', async () => {
   using scene = await Scene.open();
   await scene.fillTurn();
   for (const call of await scene.ask(20)) call.cancel();

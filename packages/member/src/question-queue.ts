@@ -1,10 +1,10 @@
 /**
- * Queues clients' requests for later turns of the event loop, because Node serves all ready sockets in one turn,
- * however long that takes. Refusing alone would not shorten the turns, because a refusal costs almost as much as an
- * answer. But it tells the client to back off, so requests that have waited for long are refused.
+ * Spreads client requests over several event loop iterations, because Node would serve all ready sockets in one
+ * iteration, however long that takes. Refusing requests would not be enough, because a refusal costs almost as much CPU
+ * as a response. Requests that have waited too long are still refused, to make their clients back off.
  *
- * Rule P13.5: A crowd of clients cannot occupy the event loop so much that the lease or the user's service suffers.
- * Only their new `GetLeader` and `WatchLeader` calls wait. In plain text, an operator counts as a client.
+ * Rule P13.5: Client load cannot block the event loop enough to harm lease renewals or the user's service. Only new
+ * `GetLeader` and `WatchLeader` calls from clients are queued. Without TLS, operators count as clients.
  */
 import {
   Metadata,
@@ -18,14 +18,11 @@ import type { MemberLogger } from './options.ts';
 import { unchanged } from './unchanged-call.ts';
 
 export const questionLimits = {
-  /**
-   * How many client requests one turn of the event loop may always serve. They take some 6 ms of
-   * CPU.
-   */
+  /** How many client requests one event loop iteration may always serve. Together they take about 6 ms of CPU. */
   perTurn: 16,
   /**
-   * A turn of the event loop serves this share of the waiting requests, if that is more than
-   * `perTurn`. So the queue holds at most the requests that arrive in four turns.
+   * Each iteration serves this fraction of the queued requests, if that is more than `perIteration`. So the queue holds
+   * at most the requests that arrive in four iterations.
    */
   sharePerTurn: 1 / 4,
   /**
@@ -34,14 +31,11 @@ export const questionLimits = {
    */
   waitMsMax: 200,
   /**
-   * Nothing is refused unless more than this many connections wait, because a few callers cannot be
+   * Requests are refused only if more than this many connections have queued requests, because a few clients cannot be
    * the cause of an overload.
    */
   handful: 16,
-  /**
-   * One in this many overdue requests is answered instead of refused, so that a crowd of clients
-   * gradually gets served.
-   */
+  /** Every n-th overdue request is served instead of refused, so that clients make progress even under overload. */
   answerEvery: 8,
   /**
    * How long a refused client is asked to wait before it retries. A client's calls time out after
@@ -51,7 +45,8 @@ export const questionLimits = {
 } as const;
 
 /**
- * The list of members never waits, because a client asks for it only after an answer, and needs it to move to a node.
+ * The methods whose calls are queued. `ListMembers` is exempt: a client calls it only after it has been served, and
+ * needs the list to switch to a gossip node.
  */
 const paths = new Set([nodeService.getLeader.path, nodeService.watchLeader.path]);
 
@@ -77,14 +72,11 @@ export class QuestionQueue {
   readonly #afterTurn: (callback: () => void) => void;
   readonly #throttle: LogThrottle;
   readonly #waiting: Question[] = [];
-  /**
-   * How many requests were served in this turn of the event loop. While the count is above 0, a
-   * callback is scheduled for the end of the turn.
-   */
+  /** How many requests were served in this event loop iteration. While it is above 0, `#nextIteration` is scheduled. */
   #served = 0;
   #overdue = 0;
 
-  /** @param isClient False for callers that are known to be operators or members. They never wait. */
+  /** @param isClient Returns false for authenticated operators and members, whose calls bypass the queue. */
   constructor(
     isClient: (call: ServerInterceptingCallInterface) => boolean,
     logger: MemberLogger,

@@ -1,4 +1,4 @@
-/** P7 on links: how members handle records that no trusted key has signed. */
+/** Tests rule P7: how members handle incoming records that no trusted key has signed. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -44,7 +44,7 @@ function shard(index: number, epoch = 5): LeaderRecord {
 
 const signed = encodeRecord(leaderRecord(99), signerOf(oldKey));
 
-/** Each has an epoch that would win if it were accepted. */
+/** Forged records. Their epochs are so high that they would replace the genuine record if they were accepted. */
 const forgeries: readonly (readonly [RecordObjection, string, SealedRecord])[] = [
   ['unsigned', 'nobody has signed', encodeRecord(leaderRecord(99))],
   [
@@ -71,8 +71,8 @@ const forgeries: readonly (readonly [RecordObjection, string, SealedRecord])[] =
   ],
 ];
 
-describe('P7: records on links', () => {
-  it('cost no check of their signature if a later renewal is held, and are not accepted', async (t) => {
+describe('P7: signature checks of incoming records', () => {
+  it('an outdated renewal is ignored without verifying its signature', async (t) => {
     const trust = trusting(oldKey);
     await using member = await startMember('a', { trust, signer: signerOf(oldKey) });
     member.publish(leaderRecord(5, { renewal: 2 }));
@@ -89,7 +89,7 @@ describe('P7: records on links', () => {
     assert.deepEqual([checked, member.leader(testElection)], [[3], held]);
   });
 
-  it('are passed on if a trusted elector has signed them', async () => {
+  it('a record signed by a trusted key is forwarded to other members', async () => {
     const trust = trusting(oldKey);
     await using a = await startMember('a', { trust, signer: signerOf(oldKey) });
     await using b = await startMember('b', { trust: trusting(oldKey), seeds: [a.address] });
@@ -101,7 +101,7 @@ describe('P7: records on links', () => {
   });
 
   for (const [objection, what, forged] of forgeries) {
-    it(`that ${what} are refused and counted, and end their link with the reason`, async () => {
+    it(`a member refuses a record that ${what}, and closes the link`, async () => {
       const signer = signerOf(oldKey);
       await using a = await startMember('a', { trust: trusting(oldKey), signer });
       await using b = await startMember('b', { trust: trusting(oldKey), seeds: [a.address] });
@@ -114,8 +114,8 @@ describe('P7: records on links', () => {
       await eventually('the end of its link', () => liar.ended !== undefined);
       assert.match(liar.ended ?? '', new RegExp(`ABORTED: record refused: ${objection}$`));
       assert.equal(b.stats().recordsRefused[objection], 1);
-      // The next genuine record reaches both members, so no forgery was applied and only the liar's
-      // link ended.
+      // The next genuine record reaches both members, which shows that no forgery was applied and that their link is
+      // intact.
       a.publish(leaderRecord(6));
       await eventually('the next true record', () => epochOf(b) === 6n);
       assert.equal(a.stats().recordsRefused[objection], 0);
@@ -123,7 +123,7 @@ describe('P7: records on links', () => {
     });
   }
 
-  it('with an unknown key are dropped without ending the link, because the key may become known', async () => {
+  it('a record signed by an unknown key is dropped, but the link stays open', async () => {
     const trust = trusting(oldKey);
     await using b = await startMember('b', { trust });
     using liar = new Liar(b.address);
@@ -138,7 +138,7 @@ describe('P7: records on links', () => {
     assert.equal(liar.ended, undefined);
   });
 
-  it('are never refused during an orderly key rotation, and the old key is rejected afterwards', async () => {
+  it('a key rotation causes no refused records, and the old key is rejected afterwards', async () => {
     const sets = [trusting(oldKey), trusting(oldKey), trusting(oldKey)] as const;
     const signer = signerOf(oldKey);
     await using a = await startMember('a', { trust: sets[0], signer });
@@ -177,7 +177,7 @@ describe('P7: records on links', () => {
     assert.ok(a.links().length >= links, 'no link was lost');
   });
 
-  it('are forgotten with their key, so that a stolen key cannot block newer ones for ever', async () => {
+  it('removing a trusted key discards the records that it signed', async () => {
     const sets = [trusting(oldKey, strange), trusting(oldKey, strange)] as const;
     await using a = await startMember('a', { trust: sets[0], signer: signerOf(oldKey) });
     await using b = await startMember('b', { trust: sets[1], seeds: [a.address] });
@@ -210,7 +210,7 @@ describe('P7: records on links', () => {
     assert.deepEqual([applied, newest?.epoch], [2, 6n], 'nobody counts the lie');
   });
 
-  it('are logged at a limited rate when they are refused', async () => {
+  it('warnings about refused records are rate-limited', async () => {
     const lines: string[] = [];
     const none = (): undefined => undefined;
     const warn = (fields: object, message: string): void => {
@@ -230,7 +230,7 @@ describe('P7: records on links', () => {
   });
 });
 
-describe('P7.8: batches on links', () => {
+describe('P7.8: signed batches of records', () => {
   /** For each message that this peer received: the number of records, and whether it was signed. */
   const messagesAt = ({ frames }: Liar): string[] =>
     frames.flatMap((each) => {
@@ -238,7 +238,7 @@ describe('P7.8: batches on links', () => {
       return `${each.pushes.length}${each.signature === undefined ? '' : ' signed'}`;
     });
 
-  it('collect the records that an elector issues in consecutive turns, and a single record is sent alone', async () => {
+  it('a burst of records is sent as one signed batch, and a single record is sent alone', async () => {
     await using a = await startMember('a', { trust: trusting(oldKey), signer: signerOf(oldKey) });
     using peer = new Liar(a.address);
     await peer.welcomed();
@@ -252,7 +252,7 @@ describe('P7.8: batches on links', () => {
     assert.deepEqual(messagesAt(peer), ['30 signed', '1']);
   });
 
-  it('are not lost when their elector stops at once', async () => {
+  it('closing a member sends its open batch', async () => {
     await using a = await startMember('a', { trust: trusting(oldKey), signer: signerOf(oldKey) });
     using peer = new Liar(a.address);
     await peer.welcomed();
@@ -262,7 +262,7 @@ describe('P7.8: batches on links', () => {
     assert.deepEqual(messagesAt(peer), ['3 signed']);
   });
 
-  it('are applied and passed on with their signature', async () => {
+  it('a member applies a batch and forwards it with the original signature', async () => {
     await using b = await startMember('b', { trust: trusting(oldKey) });
     using elector = new Liar(b.address);
     using next = new Liar(b.address, 'next');
@@ -276,7 +276,7 @@ describe('P7.8: batches on links', () => {
     assert.deepEqual([passed.signature, b.elections().length], [signature, 3]);
   });
 
-  it('that are forged end their link, and none of their records is applied', async () => {
+  it('a forged batch closes the link, and none of its records is applied', async () => {
     await using b = await startMember('b', { trust: trusting(oldKey) });
     using liar = new Liar(b.address);
     await liar.welcomed();
@@ -289,8 +289,8 @@ describe('P7.8: batches on links', () => {
   });
 });
 
-describe('P7: a copy of a record that is held', () => {
-  it('is refused if it names another key', async () => {
+describe('P7: duplicates of the stored record', () => {
+  it('a duplicate with an unknown key id is refused', async () => {
     await using b = await startMember('b', { trust: trusting(oldKey) });
     using liar = new Liar(b.address);
     await liar.welcomed();
@@ -309,7 +309,7 @@ describe('P7: a copy of a record that is held', () => {
     content: withItsSignature(leaderRecord(99, { metadata: { forged: 'yes' } })),
   };
   for (const [part, lie] of Object.entries(lies)) {
-    it(`is not checked again, unless its ${part} differs`, async (t) => {
+    it(`an exact duplicate skips verification, but a copy with a different ${part} is refused`, async (t) => {
       const trust = trusting(oldKey);
       const checks = t.mock.method(trust, 'objectionTo');
       await using b = await startMember('b', { trust });

@@ -3,11 +3,13 @@
  *
  * Rule P7.2: A member accepts and passes on only records that a trusted key has signed.
  *
- * Rule P7.3: An unsigned or badly signed record ends the link, because no honest member sends one. Outdated
- * renewals are not checked. A record with an unknown key is only dropped, because members replace their trusted keys one after the other during a rotation.
+ * Rule P7.3: An unsigned or badly signed record closes the link, because a correct member never sends such a record.
+ * Outdated renewals are not checked. A record with an unknown key is only dropped, because members update their trusted
+ * keys at different times during a rotation.
  *
- * Rule P7.8: The records of a batch skip their own checks only if they all name one trusted key, which has signed their
- * exact bytes and signatures (`Batches`). A forged batch ends the link, and none of its records counts.
+ * Rule P7.8: The records of a batch skip individual verification only if they all name the same trusted key, and that
+ * key has signed their exact bytes and signatures (see `Batches`). A forged batch closes the link, and none of its
+ * records is applied.
  */
 import {
   isSameChange,
@@ -98,8 +100,9 @@ export class RecordGate {
 }
 
 /**
- * A copy of the held record needs no second check, because a record is held only while its key is trusted. An older
- * renewal needs none, because it is never accepted. Both are common, and most of all while this member is behind.
+ * Whether the signature check can be skipped. A duplicate of the stored record is already verified, because a record is
+ * stored only while its key is trusted. An older renewal is never applied anyway. Both cases are common, especially
+ * while this member is lagging.
  */
 function isSpent(sealed: SealedRecord, held: SealedRecord | undefined): boolean {
   if (held === undefined) return false;

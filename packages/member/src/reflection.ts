@@ -1,5 +1,5 @@
 /**
- * gRPC server reflection. Indexing the protos is expensive, and few processes are ever asked. So the
+ * gRPC server reflection. Indexing the protos is expensive, and few processes ever receive a reflection call. So the
  * index is created at the first call, and shared by all servers of the process.
  */
 import type {
@@ -17,12 +17,12 @@ type Method = MethodDefinition<unknown, unknown> & {
   readonly handle: handleBidiStreamingCall<unknown, unknown>;
 };
 
-/** The only method of each version. */
+/** The only method of the reflection service, in both v1 and v1alpha. */
 const name = 'ServerReflectionInfo';
 let methods: readonly Method[] | undefined;
 
 export function addReflection(server: Server): void {
-  // Read now, because an upgrade may replace the file.
+  // Load the proto definitions now, because an upgrade may replace their file before the first call.
   const protos = reflectionDefinition();
   for (const version of ['v1', 'v1alpha']) {
     const path = `/grpc.reflection.${version}.ServerReflection/${name}`;

@@ -1,4 +1,4 @@
-/** Errors for callers that a member does not serve now. They can come back later, or ask another member. */
+/** gRPC errors for calls that a member cannot serve right now. The caller can retry later, or try another member. */
 import { status, type ServerErrorResponse } from '@grpc/grpc-js';
 
 export const stoppingError = serverError(status.UNAVAILABLE, 'this member is stopping');

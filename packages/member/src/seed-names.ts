@@ -1,8 +1,7 @@
 /**
- * Resolves seeds that were configured as host names. One name can stand for several members, like
- * that of a headless service, so all its addresses are tried except the member's own. Names are
- * looked up periodically, so that a member finds those that it has missed and drops outdated
- * addresses.
+ * Resolves seeds that were configured as host names. One name can resolve to several members, as a Kubernetes headless
+ * service does, so all its addresses are tried except the member's own. The DNS lookup is repeated periodically, to
+ * find new addresses and drop outdated addresses.
  *
  * Rule K8: If a host name in `--join` has several addresses, all of them are tried. A host is dialled as it is written,
  * even if its name, such as `dns` or `unix`, has a special meaning in gRPC. With keys, members listen on IPv4 and IPv6.
@@ -23,15 +22,15 @@ import {
 import { lookUpWithoutTimeout, ofOwnFamilies } from '@herald/wire/look-up-host';
 import type { Member } from './member.ts';
 
-/** Pause between two look-ups while the member has no link. */
+/** The interval between DNS lookups while the member has no link. */
 const aloneEveryMs = 5_000;
 /**
- * How often the fleet as a whole looks up each name, approximately. The more members are linked,
- * the less often each of them does it.
+ * The approximate interval between DNS lookups of a name across the whole cluster. Each member multiplies it by the
+ * number of live members.
  */
 const fleetEveryMs = 2_000;
 
-/** Whether the host has to be looked up, and may stand for several members. */
+/** Whether the address has a host name that needs a DNS lookup, and so may resolve to several members. */
 export function isName(address: Address): boolean {
   const host = hostOf(address);
   return hostKind(host) === 'other' && isIP(bareHost(host)) === 0;
@@ -80,8 +79,7 @@ export class SeedNames {
       const all = ofOwnFamilies(await lookUpWithoutTimeout(host));
       const four = all.filter((ip) => isIP(ip) === 4);
       const six = all.filter((ip) => isIP(ip) === 6);
-      // A member has at most one address in each IP family, so the longer of the two lists names
-      // the most members.
+      // Use only one IP family, so that dual-stack members are not listed twice. The longer list covers more members.
       const members = six.length > four.length ? six : four;
       const hosts = members.toSorted();
       const others = hosts.filter((ip) => !this.#isOwn(ip, port));

@@ -16,8 +16,8 @@ const isRefusal =
   (error: unknown): boolean =>
     error instanceof MemberError && error.code === code;
 
-describe('a convergence count', () => {
-  it('is shared while it runs and for a second after it, separately with and without details', async (t) => {
+describe('SharedCounts', () => {
+  it('shares one convergence count between identical requests until a second after it ends', async (t) => {
     t.mock.timers.enable({ apis: ['setTimeout'] });
     const started: boolean[] = [];
     const counts = new SharedCounts((_election, details) => started.push(details));
@@ -36,7 +36,7 @@ describe('a convergence count', () => {
     assert.deepEqual(started, [false, true, false]);
   });
 
-  it('is repeated for a newer change, but not for a renewal', async () => {
+  it('starts a new count after a leader change, but not after a renewal', async () => {
     let started = 0;
     const counts = new SharedCounts(() => started++);
     const first = counts.ask(testElection, false, version);
@@ -48,7 +48,7 @@ describe('a convergence count', () => {
     assert.equal(started, 2);
   });
 
-  it('is refused if too many run, and when the member stops', async () => {
+  it('rejects requests when too many counts are running, and after close()', async () => {
     let started = 0;
     const counts = new SharedCounts(() => started++);
     const running = Array.from({ length: 100 }, (_, index) =>

@@ -1,6 +1,6 @@
 /**
- * Counts which members have applied a change. Callers that ask while a count runs, or within a second after it, share
- * its result, so clients cannot keep the whole fleet busy.
+ * Deduplicates convergence counts, which query the whole cluster for the members that have applied a change. Requests
+ * made during a count, or within a second after it, share its result, so clients cannot keep the cluster busy.
  */
 import { isSameChange, type Census, type ElectionName, type Version } from '@herald/core';
 import { MemberError } from './errors.ts';

@@ -1,4 +1,4 @@
-/** Logs a slow name server, because the time-outs that it causes would point to etcd or to other members. */
+/** Warns of slow DNS lookups, because the resulting timeouts would otherwise look like failures of etcd or of peers. */
 import { onSlowLookUp, slowLookUpAdvice, slowLookUpMs } from '@herald/wire/look-up-host';
 import { LogThrottle } from '@herald/wire';
 import { nowMs } from './clock.ts';
@@ -7,7 +7,7 @@ import type { MemberLogger } from './options.ts';
 export function warnOfSlowLookUps(logger: MemberLogger, until: AbortSignal): void {
   const throttle = new LogThrottle(nowMs);
   onSlowLookUp((host) => {
-    // One kind for all names, because they share the name server.
+    // All hosts share one throttle key, because they share the DNS server.
     const suppressed = throttle.admit('slow');
     if (suppressed === undefined) return;
     const fields = { host, waitedMs: slowLookUpMs, suppressed, advice: slowLookUpAdvice };

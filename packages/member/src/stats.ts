@@ -15,7 +15,7 @@ export interface MemberStats extends FrameCounts {
   readonly recordsRefused: RecordsRefused;
   /** Connections and calls refused because of their certificate, by reason. */
   readonly certificateRefusals: GateRefusals;
-  /** Connections refused because there were too many, from their address or in all. */
+  /** Connections refused because of the per-address limit or the total limit. */
   readonly connectionsRefused: number;
   /** Links refused because their host opens too many, and links closed for a flood of frames. */
   readonly peersLimited: number;

@@ -10,7 +10,7 @@ const at = (host: string, generation: number): Contact => ({
   role: 'node',
 });
 
-test('two processes that outbid each other are twins until one of them stops', () => {
+test('a node id that alternates between two addresses is reported as a duplicate for a limited time', () => {
   const twins = new Twins();
   twins.replaced(at('a', 1), at('b', 2), 0);
   twins.replaced(at('b', 2), at('a', 3), 250);
@@ -18,7 +18,7 @@ test('two processes that outbid each other are twins until one of them stops', (
   assert.equal(twins.of(at('a', 3), 20_000), undefined);
 });
 
-test('a member that moves, or is restarted at other addresses, has no twin', () => {
+test('a member that moves or restarts at a new address is not reported as a duplicate', () => {
   const twins = new Twins();
   twins.replaced(at('a', 1), at('b', 2), 0);
   assert.equal(twins.of(at('b', 2), 1), undefined);

@@ -1,7 +1,6 @@
 /**
- * Detects node ids that two running processes use at once. Each process raises its generation above
- * the other's several times a second. So the member table has one entry for both, and the address
- * in that entry keeps changing.
+ * Detects twins: two running processes with the same node id. Each process raises its generation above the other's
+ * several times a second. So the member table has one entry for both, and the address in that entry keeps changing.
  */
 import type { Address, Contact, NodeId } from '@herald/core';
 import { dropOldest } from '@herald/wire';
@@ -13,17 +12,17 @@ import { dropOldest } from '@herald/wire';
  */
 const bidStepMax = 32;
 /**
- * How long a sign of a twin is remembered. This is longer than the pause between two
- * reports of a conflict over this member's own id.
+ * How long evidence of a duplicate id is kept. It must exceed the interval between the engine's `identity-conflict`
+ * effects.
  */
 const rememberedMs = 15_000;
 const idsMax = 1_024;
 
 interface Change {
-  /** The address that the table had before. */
+  /** The address of the other process, usually the previous address in the member table. */
   readonly other: Address;
   readonly atMs: number;
-  /** False after a single change of address, because a member that merely moves also causes one. */
+  /** False after the first address change, because the member may simply have moved. */
   readonly isTwin: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Wakes the engine when it is due, but first lets it read what has already arrived. Otherwise a
- * process that was paused would treat frames that wait in its sockets as lost.
+ * Wakes the engine at its `nextWakeMs`, after pending socket reads have been processed. Otherwise a process that was
+ * paused would treat the frames in its socket buffers as lost.
  */
 import type { Engine } from '@herald/core/engine';
 import { nowMs } from './clock.ts';
@@ -22,7 +22,7 @@ export class WakeTimer {
     });
   }
 
-  /** To be called after each input, because the engine may then be due sooner. */
+  /** Reschedules the timer. Call this after each engine input, which may have made `nextWakeMs` earlier. */
   set(): void {
     const dueMs = this.#engine.nextWakeMs;
     if (this.#closing.aborted || dueMs >= this.#setForMs) return;

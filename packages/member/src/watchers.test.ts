@@ -5,7 +5,7 @@ import type { LeaderAnswer } from '@herald/wire';
 import { testElection } from './test-support/members.ts';
 import { Watchers } from './watchers.ts';
 
-/** Watches of a member whose answers are all different. */
+/** Creates `Watchers` whose responses are numbered 1, 2, 3 and so on, in the field `validForMs`. */
 function setUp() {
   let answers = 0;
   const watchers = new Watchers(() => ({ validForMs: ++answers }) as LeaderAnswer);
@@ -17,7 +17,7 @@ function setUp() {
   return { watchers, open };
 }
 
-test('readers that are ready share one answer, and a busy one gets the newest when it is ready', async () => {
+test('a fast reader gets every update, and a slow reader skips to the newest', async () => {
   const { open, watchers } = setUp();
   const [quick, slow] = [open(), open()];
   quick.ready();
@@ -35,7 +35,7 @@ test('readers that are ready share one answer, and a busy one gets the newest wh
   assert.deepEqual(slow.taken, [1, 4]);
 });
 
-test('a cancelled watch gets nothing, and an open one gets its end when the member stops', async () => {
+test('close() signals the end to open watches, but not to cancelled watches', async () => {
   const { open, watchers } = setUp();
   const [cancelled, ended] = [open(), open()];
   cancelled.ready();

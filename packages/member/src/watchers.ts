@@ -1,7 +1,6 @@
 /**
- * The watches of one member. A watch stores no answers: its reader gets the newest answer when
- * there is news and the reader is ready. So a slow reader skips outdated answers, and costs nothing
- * meanwhile.
+ * The leader watches of one member. A watch buffers nothing: after an update, its reader gets the current state as soon
+ * as the reader is ready. So a slow reader skips outdated states, and costs nothing meanwhile.
  */
 import type { ElectionName } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
@@ -9,15 +8,15 @@ import type { LeaderAnswer } from '@herald/wire';
 export interface WatchOptions {
   /** Default: false. */
   readonly includeRenewals?: boolean;
-  /** Repeats the answer after this many milliseconds without another one. Default: never. */
+  /** Resends the current state after this many milliseconds without an update. Default: never. */
   readonly repeatMs?: number;
 }
 
 /** Controls a watch from the reader's side. */
 export interface Watch {
   /**
-   * Requests one answer. The first call gets the current answer, and each later call gets the next
-   * answer.
+   * Signals that the reader can take one more response. The first call delivers the current state, and each later call
+   * delivers the next update.
    */
   readonly ready: () => void;
   readonly cancel: () => void;
@@ -35,11 +34,11 @@ interface Watcher {
 export class Watchers {
   readonly #read: (election: ElectionName) => LeaderAnswer;
   readonly #byElection = new Map<ElectionName, Set<Watcher>>();
-  /** Watchers whose reader is ready for an answer, and that have a new one. */
+  /** Watchers that have a pending update and a ready reader. */
   #due = new Set<Watcher>();
   #isClosed = false;
 
-  /** @param read Returns what is known of an election now. */
+  /** @param read Returns the current state of an election. */
   constructor(read: (election: ElectionName) => LeaderAnswer) {
     this.#read = read;
   }
@@ -50,10 +49,7 @@ export class Watchers {
     return size;
   }
 
-  /**
-   * Tells the watches of an election that there is a new answer. A renewal reaches only the watches
-   * that asked for renewals.
-   */
+  /** Notifies the watches of an election of an update. Renewals go only to watches with `includeRenewals`. */
   notify(election: ElectionName, isRenewal: boolean): void {
     for (const watcher of this.#byElection.get(election) ?? []) {
       if (!isRenewal || watcher.includeRenewals) this.#addNews(watcher);
@@ -135,8 +131,8 @@ export class Watchers {
   }
 
   /**
-   * Watchers are served in the next turn of the event loop, after the news has been sent to other
-   * members. All watchers of an election share one answer, which is encoded once.
+   * Serves the watcher in the next event loop iteration, so that the update is forwarded to other members first. All
+   * watchers of an election share one response, which is encoded once.
    */
   #serveSoon(watcher: Watcher): void {
     if (this.#due.size === 0) setImmediate(() => this.#serve());

@@ -9,7 +9,7 @@ import { lookUpHost, type Addresses } from '@herald/wire/look-up-host';
 import type { ListenAddress } from './listen-address.ts';
 import type { NetworkOptions } from './reachable.ts';
 
-/** The IP addresses at the two ends of a question. */
+/** The client's and the server's IP address of a request. */
 export interface RequestAddresses {
   readonly remoteAddress?: string | undefined;
   readonly localAddress?: string | undefined;
@@ -39,9 +39,9 @@ export async function warnOfLoopbackNames(
 }
 
 /**
- * The addresses of `host` that the asker can use. If it is this machine's own name, another
- * machine gets the address at which its question arrived. Any other name for loopback may lead to a
- * proxy on each machine, so its addresses stay.
+ * The addresses of `host` that the requesting client can use. If `host` is this machine's own name, a remote client
+ * gets the address at which its request arrived. Any other name for loopback may lead to a proxy on each machine, so
+ * its addresses are returned unchanged.
  *
  * @param addresses What the name means on this machine.
  */

@@ -9,27 +9,26 @@ const clamp = (value: number, min: number, max: number): number =>
 
 export const electorLimits = {
   /**
-   * etcd never grants less than 3/2 of its election timeout, which is 2 s by default. Asking for 1
-   * s is allowed, and yields those 2 s.
+   * A TTL of 1 s may be requested, but etcd raises it to its own minimum: 1.5 times its election timeout, rounded up,
+   * which gives 2 s by default.
    */
   ttlSecondsMin: 1,
   /** A record must not claim to be valid for longer than the protocol allows. */
   ttlSecondsMax: limits.validityMsMax / 1_000,
   /**
-   * How many elections one read requests as separate ranges. etcd allows 128 operations in a
-   * transaction. An elector with more elections reads the whole cluster instead, at a cost that
-   * grows with the number of keys.
+   * The most elections that are read as separate ranges of one etcd transaction (etcd allows 128 operations). An
+   * elector with more elections reads the cluster's whole key prefix instead, at a cost that grows with the number of
+   * keys.
    */
   rangesPerReadMax: 100,
   /**
-   * The largest answer that is accepted from etcd. It has to hold the candidates of all elections,
-   * and foreign candidates can have values of any size.
+   * The largest response that is accepted from etcd. It has to hold the candidate keys of all elections, and keys
+   * written by other tools can have values of any size.
    */
   answerBytesMax: 64 * 2 ** 20,
   /**
-   * The longest value of a candidate's key. The JSON value is longer than the same fields in a
-   * record, so a value of this length fits into `recordBytesMax` together with the election's name,
-   * the issuer and the version.
+   * The size limit of the JSON value in a candidate's etcd key. A leader record encodes the same fields more compactly,
+   * so they fit into `recordBytesMax` together with the election name, the issuer and the version.
    */
   candidateValueBytesMax: limits.recordBytesMax - 512,
   priorityMax: 100,
@@ -39,52 +38,59 @@ export const electorLimits = {
   stopTimeoutMsMax: 600_000,
   /** The stop delay is limited because no elector accepts new work while it lasts. */
   stopDelayMsMax: 300_000,
-  /** A run that takes longer than a day keeps a deployment waiting for too long. */
+  /** The longest wait for a job run to finish. More than a day would hold up a deployment for too long. */
   finishTimeoutMsMax: 86_400_000,
   /** The longest delay that the platform's timers accept. */
   etcdWaitMsMax: 2 ** 32 - 1,
-  /** An elector can take part in as many elections as a member carries records for. */
+  /** The same as the number of elections whose records a gossip member can store. */
   electionsPerElectorMax: limits.electionsMax,
 } as const;
 
 /** The timings of an elector. Most are derived from the TTL that etcd granted. */
 export const pace = {
   /**
-   * Subtracted from the lease's end. Covers clocks that tick at different rates (10 % between two
-   * renewals is far beyond any quartz) and the time between an `isLeader()` and the action that
-   * relies on it. At least 100 ms, since the latter does not shrink with the TTL; at most 1 s.
+   * How long before its lease expires a leader stops leading. The margin covers clock drift (10 % is far more than real
+   * hardware drifts) and the delay between `isLeader()` and the action that relies on it. It is at least 100 ms,
+   * because that delay does not shrink with the TTL, and at most 1 s.
    */
   marginMs: (ttlMs: number): number => clamp(ttlMs / 10, 100, 1_000),
-  /** How often a leader publishes its record. A standby renews its lease as often. */
+  /** How often a leader publishes its record, and how often a standby renews its lease. */
   publishIntervalMs: (ttlMs: number): number => ttlMs / 3,
-  /** How often a leader renews its lease. An outage of etcd then finds 0.73 of the TTL left. */
+  /**
+   * How often a leader renews its lease. If etcd goes down, the leader still has about 73 % of the TTL until its
+   * deadline.
+   */
   renewIntervalMs: (ttlMs: number): number => ttlMs / 6,
   /**
-   * How much later than the last answer a call may be before it also goes to the next endpoint.
-   * Three endpoints are thus asked between two renewals, and within the 2 s of `close()`.
+   * A call is also sent to the next etcd endpoint once it has taken this much longer than the previous call. The delay
+   * is short enough to try three endpoints between two renewals, and within the 2 s timeout of `close()`.
    */
   hedgeMs: (ttlMs: number): number => clamp(ttlMs / 18, 150, 500),
   /**
-   * The default timeout of all calls but renewals. It is 2 s while etcd is fast. A long lease lets
-   * it grow with etcd's answers, and double after a timeout, so that a first slow answer is seen.
+   * The default timeout of all etcd calls except lease renewals. It is 2 s while etcd is fast. Up to half the TTL, it
+   * grows to three times the last latency. It also doubles after a timeout, so that the latency of a slow etcd can be
+   * measured.
    */
   callTimeoutMs: (ttlMs: number, latencyMs: number, hasTimedOut: boolean): number => {
     const usualMs = defaults.etcdCallTimeoutMs;
     const neededMs = Math.max(3 * latencyMs, hasTimedOut ? 2 * usualMs : 0);
     return Math.max(usualMs, Math.min(neededMs, ttlMs / 2));
   },
-  /** How long an elector stays a standby although it cannot read its elections, and so cannot lead. */
+  /** How long a standby's reads from etcd may keep failing before it withdraws. It cannot take over without a read. */
   unreadMsMax: (ttlMs: number): number => 2 * ttlMs,
-  /** How long a former leader waits for the release of its key, before it retracts its record. */
+  /** How long a former leader waits for its etcd key to be deleted before it retracts its leader record. */
   retractAfterMs: 600,
-  /** The pause after a failed pass or a broken watch. */
+  /** The backoff after a failed iteration of the control loop, or a broken etcd watch. */
   retryBackoff: { baseMs: 50, capMs: 3_000 },
-  /** Pause before an election that etcd has refused is tried again. A refused read can cost etcd as much as the largest answer. */
+  /**
+   * The backoff for retrying an election whose requests etcd has refused. It is long, because a refused read can cost
+   * etcd as much as the largest response.
+   */
   probeBackoff: { baseMs: 1_000, capMs: 30_000 },
   /**
-   * How long to wait after etcd has refused a sign-in. Each attempt costs etcd up to 100 ms of CPU,
-   * so a wrong password takes less than 2 % of one of etcd's processors. Once the password is
-   * corrected, the elector signs in within half a minute.
+   * The backoff after etcd has rejected the user name or password. Each attempt costs etcd up to 100 ms of CPU, so
+   * retries with a wrong password use less than 2 % of one core. Once the password is corrected, the elector
+   * authenticates within half a minute.
    */
   signInBackoff: { baseMs: 250, capMs: 30_000 },
   /**
@@ -93,47 +99,47 @@ export const pace = {
    */
   retryMsMax: (ttlMs: number): number => clamp(ttlMs / 12, 100, 2_000),
   /**
-   * How long before a leader's deadline a command gets SIGTERM if no renewal succeeds. Renewals are
-   * retried until then, which is 0.7 of the TTL after the last one.
+   * If lease renewals keep failing, the command of `herald run` gets SIGTERM this long before the leader's deadline.
+   * That is 70 % of the TTL after the last successful renewal, and renewals are retried until then.
    */
   noticeMs: (ttlMs: number): number => ttlMs / 5,
   /**
-   * How long the only candidate stays out after stepping down. It is long enough for a starting
-   * elector to become a candidate, and short compared with a lease.
+   * How long a sole candidate waits after stepping down before it campaigns again. It is long enough for a starting
+   * elector to become a candidate, and short compared with the lease TTL.
    */
   holdBackMs: (ttlMs: number): number => clamp(ttlMs / 3, 200, 2_000),
   /**
-   * How long an elector stays out after it lost or released its lease. It would be the last standby
-   * anyway. Its new lease, its new key and the resulting reads on every elector would compete with
-   * the successor's record, which has to reach the whole fleet just then.
+   * How long an elector waits to campaign again after it lost or released its lease. Rejoining creates a lease and a
+   * key, and makes every elector read etcd, which would slow the spread of the successor's record. The wait costs
+   * nothing, because the elector rejoins as the last standby anyway.
    */
   rejoinMs: 300,
   /**
-   * How long an elector that does not take over lets the successor publish its record, before it
-   * reads the election itself. Gossip's pushes take some tens of milliseconds; if the successor
-   * dies within them, the failover takes this much longer.
+   * After a leader change, how long the other standbys wait for the successor's record before they read etcd
+   * themselves. Gossip delivers the record in tens of milliseconds. If the successor crashes before that, the failover
+   * takes longer by this delay.
    */
   bystanderDelayMs: 150,
-  /** How much longer a successor may need for its first record, if its read shows this many changed elections. */
+  /** The extra time allowed for a successor's first record when this many elections have changed at once. */
   takeoverReadMs: (electionCount: number): number => electionCount / 2,
   /**
-   * The longest pause between two records of a leader that is still working through its elections.
-   * Many records leave in batches, and queue at both ends.
+   * The longest expected gap between two records while a leader is publishing for many elections. It grows with their
+   * number, because records are sent in batches and queue up at both sender and receiver.
    */
   recordPauseMs: (electionCount: number): number => 500 + electionCount,
   /** An elector without a lease reads its elections this often, even if the watch reports nothing. */
   rereadIntervalMs: (ttlMs: number): number => (ttlMs * 2) / 3,
-  /** A warning of trouble that may pass by itself waits this long: thirty times the limit for a write to the state folder. */
+  /** How long a possibly transient error must last before it causes a warning. It is thirty times `stateWaitMs`. */
   warningPatienceMs: 30_000,
   /**
-   * How long a key with this elector's id can be a leftover from before a restart. It lasts until
-   * its lease ends, and etcd extends the lease once if etcd's own leader changes.
+   * How long an etcd key with this elector's id may be a leftover from before a restart. Such a key remains until its
+   * lease expires, and etcd extends the lease once if its Raft leader changes.
    */
   formerLifeMs: (ttlMs: number): number => 2 * ttlMs,
   /**
-   * How often a service is checked. It loses the leadership after three timeouts in a row, or at
-   * once after an explicit failure. It then has to pass three checks in a row. `startMs` is the
-   * time that a service may usually take to pass its first check.
+   * The timing of health checks. An elector gives up the leadership after three check timeouts in a row, or at once
+   * after an explicit failure. It campaigns again after three successful checks in a row. `startMs` is the time that a
+   * starting service may usually take to pass its first check.
    */
   health: {
     startMs: 45_000,
@@ -143,23 +149,24 @@ export const pace = {
     answersToReturn: 3,
   },
   /**
-   * The fraction of a record's validity after which other electors vouch for a silent leader
-   * (publish a record on its behalf). Each adds a random part of the second fraction, so that
-   * usually only one vouches. A leader publishes every third of its lease, and etcd rounds the
-   * remaining time down to whole seconds. So with a fraction of one half, electors would vouch for
-   * leaders that are on time.
+   * If a leader has not renewed its record after this fraction of the record's validity, other electors vouch for it
+   * (publish a record on its behalf). Each elector adds random jitter of up to `vouchSpreadShare`, so that usually only
+   * one vouches. A fraction of 0.5 would also trigger for healthy leaders, because a leader publishes every third of
+   * its TTL, and etcd rounds the remaining TTL down to whole seconds.
    */
   vouchAfterShare: 0.65,
   vouchSpreadShare: 0.2,
-  /** The pause before asking etcd again, if it is not yet certain that a silent leader is alive. */
+  /** The delay before etcd is queried again, while it is unclear whether a leader that stopped publishing is alive. */
   vouchRetryMs: 500,
   /**
-   * The pause before the guardian of a last will is restarted. A guardian that ran for a while is
-   * not crash-looping but was killed, so the back-off starts over.
+   * The backoff for restarting the guardian, the helper process that revokes a crashed elector's leases. It is reset
+   * once a guardian has run for `guardianProvenMs`, because that guardian was not crash-looping.
    */
   guardianBackoff: { baseMs: 50, capMs: 60_000 },
   guardianProvenMs: 5_000,
-  /** If failures leave a process without a guardian for longer than this, it is more than a restart. */
+  /**
+   * If failed restarts leave the elector without a guardian process for longer than this, it is reported as missing.
+   */
   guardianGapMsMax: 5_000,
   /**
    * How often a leader checks for a candidate with a higher priority. This needs no call, because
@@ -178,7 +185,7 @@ export const pace = {
    */
   leftLoopMs: 500,
   /**
-   * How often a leader checks the time of day for its job. If the clock was set or the machine was
+   * How often a leader reads the wall clock to see whether its job is due. If the clock was set or the machine was
    * suspended, a run can be late by this much.
    */
   dayClockStepMs: 10_000,
@@ -188,16 +195,14 @@ export const pace = {
    */
   jobGraceMs: 30_000,
   /**
-   * How long the check of a job's command may make no progress, before the leader leaves the run to
-   * a standby. A step of it makes up to three calls, and a busy disk can take 6 s for each.
+   * Before a run, the leader checks that the job's command can be started. If that check makes no progress for this
+   * long, the run is left to a standby. One step makes up to three file system calls, which can take 6 s each on a busy
+   * disk.
    */
   workCheckMsMax: 25_000,
-  /**
-   * How often an elector with jobs reads whether an operator has given an order for a job. One read
-   * covers all its jobs.
-   */
+  /** How often an elector polls etcd for operators' commands for its jobs. One read covers all its jobs. */
   ordersLookMs: 2_000,
-  /** How often `herald once` checks whether another machine has begun its run, while it waits for its turn. */
+  /** How often `herald once`, while on standby, checks whether another machine has already started the run. */
   onceLookMs: 1_000,
   /**
    * How long a candidate waits for a write to the state folder, so that it can lead even if its
@@ -215,8 +220,9 @@ export const defaults = {
   ttlSeconds: 3,
   priority: 0,
   /**
-   * Like keepalived's `preempt_delay`. It is much longer than a failing start, and much shorter
-   * than a working day.
+   * How long a leader waits before it hands over to a candidate with a higher priority, like keepalived's
+   * `preempt_delay`. A candidate that crashes at startup fails long before then, yet the wait is far shorter than a
+   * working day.
    */
   preemptDelayMs: 300_000,
   prefix: 'herald',
@@ -237,9 +243,8 @@ export const defaults = {
   linkWaitMs: 1_000,
   linkSyncMs: 100,
   /**
-   * An elector that joins a cluster and finds an etcd without a mark waits this long for records
-   * before it writes the mark, because a wiped etcd looks like a new one. This delays only the
-   * first start of a cluster.
+   * If etcd has no `.lineage` key, a joining elector waits this long for gossip records before it creates the key. Only
+   * those records distinguish a wiped etcd from a new one. This delays only the first start of a cluster.
    */
   foundingDelayMs: 500,
   closeTimeoutMs: 2_000,

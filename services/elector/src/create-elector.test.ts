@@ -26,7 +26,7 @@ const leadingProgram = fileURLToPath(
 );
 const elections = { payments: '10.0.0.7:8080' };
 
-test('a state folder that cannot be used is reported at the start, also without a logger', async () => {
+test('an unusable state folder causes a warning at startup, even without a logger', async () => {
   const warnings: string[] = [];
   const options = { insecure: true, elections, state: join(leadingProgram, 'state') };
   const warn = (field: string, text: string): void => {
@@ -46,7 +46,7 @@ test('a state folder that cannot be used is reported at the start, also without 
   assert.match(warnings.join('\n'), /^state: \S+leading-program\.js is not a folder/m);
 });
 
-test('a failure at the default address says that the library does not read HERALD_ETCD', async (t) => {
+test('the error for an unreachable default endpoint explains that the library ignores HERALD_ETCD', async (t) => {
   const { env } = process;
   t.after(() => (process.env = env));
   const error = new ElectorError('ETCD_UNREACHABLE', 'no etcd');
@@ -70,7 +70,7 @@ test('a failure at the default address says that the library does not read HERAL
   });
 });
 
-test('an invalid option is refused by its name', async () => {
+test('the error for an invalid option names the option', async () => {
   const plain = { insecure: true, elections };
   const refused: readonly (readonly [ElectorOptions, RegExp])[] = [
     [{ elections }, /^keys: must be given/],
@@ -103,7 +103,7 @@ test('an invalid option is refused by its name', async () => {
   }
 });
 
-test('an elector needs an advertised address if others are on other machines, unless it listens on one', async () => {
+test('an elector on a wildcard or loopback address requires "advertise" if etcd or a seed is remote', async () => {
   for (const listen of ['0.0.0.0:7400', '127.0.0.1:7400']) {
     const message = new RegExp(`^advertise: is required, since others cannot .* at ${listen};`);
     for (const others of [{ join: ['10.0.0.8:7400'] }, { etcd: 'http://10.0.0.2:2379' }]) {
@@ -133,7 +133,7 @@ describe('with etcd', () => {
       ...more,
     });
 
-  test("a leadership's token passes a fence, and nothing is left after close", async () => {
+  test('an elector yields a valid fencing token, and removes its SIGTERM listener on close', async () => {
     const listeners = process.listenerCount('SIGTERM');
     {
       await using elector = await start('a');
@@ -150,7 +150,7 @@ describe('with etcd', () => {
     assert.equal(process.listenerCount('SIGTERM'), listeners);
   });
 
-  test('P12: a graceful close ends only when callers can have heard of the successor', async () => {
+  test('P12: a graceful close waits long enough for clients to learn of the successor', async () => {
     await using a = await start('a', { cluster: 'graceful', ttlSeconds: 60 });
     await eventually('a leads', () => a.election('payments').isLeader());
     await using b = await start('b', { cluster: 'graceful', ttlSeconds: 60 });
@@ -160,7 +160,7 @@ describe('with etcd', () => {
     assert.ok(monotonicNowMs() - sinceMs >= newsMs - 5);
   });
 
-  test('a hand-over of many elections does not make Node warn of a leak', async (t) => {
+  test('handing over many elections causes no MaxListenersExceededWarning', async (t) => {
     const emitWarning = t.mock.method(process, 'emitWarning');
     const elections = Array.from({ length: 30 }, (_, index) => `shard-${index}`);
     const options = { cluster: 'many', elections, ttlSeconds: 60 };
@@ -190,7 +190,7 @@ describe('with etcd', () => {
     }
     assert.equal((await etcd.keys('herald/prod/payments/')).length, 1);
 
-    // `etcdctl elect` is a candidate in one of them, and only there.
+    // `etcdctl elect` can observe and join the election of `prod` without affecting `dev`.
     await using listener = startProgram([
       'etcdctl',
       '--endpoints',
@@ -211,12 +211,12 @@ describe('with etcd', () => {
     await eventually('etcdctl leads', () => other.stdout.includes('10.9.9.9:80'));
     assert.ok(dev.election('payments').isLeader());
     const marks = await etcdctl(etcd.endpoint, 'get', '--keys-only', '--prefix', 'herald/dev/.');
-    // The history is written a moment after the election.
+    // Ignore the `.history` keys, which are written shortly after the election and may not exist yet.
     const others = marks.split(/\s+/).filter((key) => key !== '' && !key.includes('/.history'));
     assert.deepEqual(others, ['herald/dev/.lineage']);
   });
 
-  test('a leader that is told to end hands over, and then the signal ends it', async (context) => {
+  test('on SIGTERM, a leader hands over before its process exits', async (context) => {
     const run = (id: string, ...more: string[]): Program =>
       startProgram([
         ...[process.execPath, leadingProgram, '--etcd', etcd.endpoint],

@@ -71,9 +71,9 @@ export async function createElector(options: ElectorOptions): Promise<Elector> {
 }
 
 /**
- * All other times of the library are in milliseconds, so `ttlSeconds: 5000` probably means 5 s. A
- * lease that is meant to be long, such as 600 or 3600, is rarely such a number. The commands need
- * no warning, because `--ttl` requires a unit.
+ * Warns if `ttlSeconds` looks like milliseconds. All other durations in the library are in milliseconds, so 5000
+ * probably means 5 s. Intentionally long TTLs, such as 600 or 3600, are rarely multiples of 500. The CLI needs no
+ * warning, because `--ttl` requires a unit.
  */
 function warnOfMilliseconds(ttlSeconds: number, warn: Warn): void {
   const looksLikeMs = ttlSeconds >= 1_000 && ttlSeconds % 500 === 0;
@@ -135,7 +135,7 @@ export async function startElector(
       refresh: extras.refreshUser,
     };
     const meter = registry && new ElectorMeter();
-    // A command's function only returns what its files hold.
+    // The CLI, which sets `keyFiles`, needs no cached copy: its TLS callback only returns the contents of those files.
     const watchedEtcdTls = extras.keyFiles ? undefined : etcdTls?.known;
     const allExtras = { ...extras, conditions, warn, watchedEtcdTls, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {
@@ -151,7 +151,8 @@ export async function startElector(
     const { keyFiles } = extras;
     watchKeyFiles(conditions, keyFiles ?? credentials);
     if (usesTls || user !== undefined) {
-      // Files are followed as they change, and a program's functions only when they are called anyway.
+      // Key files give their current contents. For an application's callbacks, reuse the last result to avoid extra
+      // calls.
       const latest = (): EtcdCredentials => ({
         tls: usesTls ? (keyFiles || !etcdTls ? tls : etcdTls.last)() : undefined,
         user: lastUser && { ...lastUser, password: keyFiles?.etcd.password ?? lastUser.password },
@@ -201,8 +202,8 @@ function asMovable({ elections, member }: Elector): MovableMember {
 }
 
 /**
- * An unusable state folder is only a warning, because an elector leads even if its disk fails. If
- * there is a logger, the first write logs the problem instead.
+ * Warns of an unwritable state folder. It is not an error, because an elector can lead even if its disk fails. Only
+ * needed without a logger: with a logger, the first failed write is logged.
  */
 function warnOfStateFolder({ state }: GivenOptions, conditions: Conditions): void {
   const problem = state === undefined ? undefined : whyNotWritable(state, true);
@@ -243,7 +244,7 @@ async function joinGossip(
     facts: { zone: '', build: heraldVersion, metadata: {} },
     addServices: (server, answering) => {
       services.addTo(server);
-      // An elector gets updates first, so nodes with outdated records redirect their callers to it.
+      // Electors serve the `Node` service too: they get updates first, so lagging nodes redirect clients to them.
       addNodeService(server, nodeServiceHandlers(answering));
     },
     ...(advertise && { advertise }),
@@ -281,7 +282,7 @@ async function waitForRecords(member: Member, { join, signal }: ElectorSettings)
   await processClock.sleep(defaults.linkSyncMs, either);
 }
 
-/** The commands read `HERALD_ETCD`, so a user may expect the library to read it too. */
+/** Adds a hint to an etcd error if `HERALD_ETCD` is set. The CLI reads that variable, but the library does not. */
 export function withVariableHint(error: unknown): unknown {
   if (!isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_REFUSED')) return error;
   // Deno may deny access to the environment.

@@ -46,8 +46,7 @@ export class Elector implements AsyncDisposable {
     services: Pick<ElectorServices, 'stop'>,
     onClosed: () => void = () => undefined,
   ) {
-    // Programs expect a full `Member` here, although the stand-in from `herald/testing` only knows
-    // the leaders.
+    // The public type is the full `Member`, although `herald/testing` passes a fake that only stores leader records.
     this.member = member as Member;
     this.#member = member;
     this.#runtime = runtime;
@@ -67,7 +66,10 @@ export class Elector implements AsyncDisposable {
     return this.#member.address;
   }
 
-  /** The lineage of etcd's history and, if this elector refuses that history, the reason. */
+  /**
+   * `lineage` increases when etcd's data was restored or wiped. `refusal` is the reason why this elector rejects etcd's
+   * current data, if it does.
+   */
   get history(): Pick<EtcdHistory, 'lineage' | 'refusal'> {
     return this.#runtime.lineageTracker;
   }
@@ -142,19 +144,17 @@ export class Elector implements AsyncDisposable {
     return this.#close(ownMode(graceful === true), ms);
   }
 
-  /**
-   * @internal Leaves all elections in a planned change, and keeps answering calls until `close`.
-   */
+  /** @internal Leaves all elections gracefully, and keeps serving gRPC calls until `close`. */
   leave(): Promise<void> {
     return this.#runtime.leave(planned);
   }
 
-  /** @internal Closes the elector in a planned change. Called on SIGTERM and SIGINT. */
+  /** @internal Closes the elector gracefully. Called on SIGTERM and SIGINT. */
   stop(): Promise<void> {
     return this.#close(planned);
   }
 
-  /** @internal Cuts short the waits of planned changes. Called on a second signal. */
+  /** @internal Makes graceful hand-overs stop waiting for work in progress. Called on a second SIGTERM or SIGINT. */
   hurry(): void {
     this.#runtime.hurry();
   }
@@ -164,8 +164,8 @@ export class Elector implements AsyncDisposable {
   }
 
   #close(mode: HandOverMode, timeoutMs?: number): Promise<void> {
-    // Apply a repeated call too, because the first `close` may be waiting for the very job run that
-    // makes this call.
+    // A second call must still apply its `mode`. It may come from the job run that the first `close` is waiting for,
+    // which would otherwise deadlock.
     if (this.#closing !== undefined) void this.#runtime.leave(mode);
     return (this.#closing ??= this.#runtime.close(timeoutMs, mode, this.#listener));
   }

@@ -5,7 +5,9 @@ export interface Gossip extends Pick<
   Member,
   'nowMs' | 'publish' | 'leader' | 'answer' | 'introduce' | 'members' | 'signingKeyId'
 > {
-  /** @internal See `Member.held`. An elector's own reads use this, so that they publish nothing. */
+  /**
+   * @internal See `Member.held`. The elector uses this internally, because `leader` can trigger publishing a record.
+   */
   held: Member['held'];
   /** @internal See `Member.standing`. */
   standing: Member['standing'];

@@ -1,4 +1,7 @@
-/** A protection that gives up warns a program without a logger once. Passing trouble does not. */
+/**
+ * Tests the warnings of an elector that has no logger. A lasting failure of a safeguard, such as the state folder or
+ * the health check, causes one process warning. A transient failure causes none.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readdir, rm, writeFile } from 'node:fs/promises';
@@ -42,7 +45,10 @@ beforeEach(() => {
   cluster = `c${++clusterCount}`;
 });
 
-/** A list whose patience ends when the test calls `lookAgain`. */
+/**
+ * Creates `Conditions` with a manual clock. `skipWarningDelay` advances it by 30 s, so that delayed warnings are
+ * emitted.
+ */
 function stepped(): { readonly conditions: Conditions; readonly lookAgain: () => void } {
   let nowMs = 0;
   const warn = (field: string, text: string) => warnings.push(`${field}: ${text}`);
@@ -82,7 +88,7 @@ async function assertWarned(pattern?: RegExp): Promise<void> {
   if (pattern) assert.match(warnings.join(), pattern);
 }
 
-test('a lease time that looks like milliseconds works, with one warning of its cost', async () => {
+test('a ttlSeconds value that looks like milliseconds is accepted with one warning', async () => {
   const base = {
     cluster,
     insecure: true,
@@ -92,7 +98,7 @@ test('a lease time that looks like milliseconds works, with one warning of its c
   for (const ttlSeconds of [500, 3_600]) {
     await (await createElector({ ...base, elections: ['a'], ttlSeconds })).close();
   }
-  // The commands start their elector like this, and their --ttl has a unit.
+  // The CLI calls `startElector` directly, which does not warn because --ttl requires a unit.
   await (await start({ ttlSeconds: 5_000 })).close();
   await assertWarned();
   await using elector = await createElector({ ...base, elections: ['a', 'b'], ttlSeconds: 5_000 });
@@ -101,7 +107,7 @@ test('a lease time that looks like milliseconds works, with one warning of its c
   await assertWarned(/^ttlSeconds: 5000 counts as seconds, .* 83 minutes\. Did you mean 5\?$/);
 });
 
-test('an elector whose protections work prints nothing', async () => {
+test('a healthy elector emits no warnings', async () => {
   const folder = await temporaryFolder('herald-state');
   const { conditions, lookAgain } = stepped();
   await using elector = await start({ state: folder.path, health: () => true }, { conditions });
@@ -112,7 +118,7 @@ test('an elector whose protections work prints nothing', async () => {
   await assertWarned();
 });
 
-test('a state folder that is unusable from the start is reported once, or logged once', async () => {
+test('an unusable state folder causes one process warning, or one log line if there is a logger', async () => {
   const state = join(process.execPath, 'state');
   {
     await using elector = await start({ state });
@@ -129,12 +135,12 @@ test('a state folder that is unusable from the start is reported once, or logged
   await assertWarned();
 });
 
-test('a state folder that fails later is reported once', async () => {
+test('a state folder that becomes unusable after startup causes one warning', async () => {
   const folder = await temporaryFolder('herald-state');
   const state = join(folder.path, 'state');
   await using elector = await start({ state });
   await leads(elector);
-  // A write in progress can make the folder again.
+  // Retried, because a write in progress can recreate the folder.
   await eventually('a file in its place', (note) =>
     rm(state, { recursive: true, force: true })
       .then(() => writeFile(state, ''))
@@ -159,7 +165,7 @@ test('a damaged state file is reported', async () => {
 });
 
 for (const recovers of [true, false]) {
-  test(`a disk that ${recovers ? 'is slow once is not' : 'hangs is'} reported`, async () => {
+  test(`a disk that ${recovers ? 'is slow once causes no' : 'hangs causes a'} warning`, async () => {
     const folder = await temporaryFolder('herald-state');
     const disk = new EventTarget();
     const awake = once(disk, 'awake');
@@ -182,7 +188,7 @@ for (const recovers of [true, false]) {
   });
 }
 
-test('a write that fails after the elector has closed is not reported', async () => {
+test('a state file write that fails after close() causes no warning', async () => {
   const folder = await temporaryFolder('herald-state');
   const disk = new EventTarget();
   const replace = (): Promise<never> => once(disk, 'gone').then(() => assert.fail('it is gone'));
@@ -192,7 +198,7 @@ test('a write that fails after the elector has closed is not reported', async ()
   await assertWarned();
 });
 
-test('a health check that never answers is reported once for all elections', async () => {
+test('a health check that returns undefined causes one warning for all elections', async () => {
   const { conditions, lookAgain } = stepped();
   await using elector = await start({ health: (() => undefined) as never }, { conditions });
   await eventually('trouble', () => elector.elections.every(({ trouble }) => trouble !== ''));
@@ -200,7 +206,7 @@ test('a health check that never answers is reported once for all elections', asy
   await assertWarned(/^health: .* does not lead in a: the health check returned nothing$/);
 });
 
-test('a health check that throws during the start, and then returns false, is not reported', async () => {
+test('a health check that throws at startup and later returns false causes no warning', async () => {
   const { conditions, lookAgain } = stepped();
   let isStarted = false;
   const health = (): boolean => (isStarted ? false : assert.fail('starting'));
@@ -229,7 +235,7 @@ for (const [error, isReported] of [
   });
 }
 
-test('a history that cannot be continued is reported', async () => {
+test('an invalid value in the etcd key of the leadership history causes a warning', async () => {
   await etcd.ctl('put', historyKey(`herald/${cluster}`, 'a' as never), 'something else');
   await using elector = await start({});
   await leadAgain(elector);
@@ -238,7 +244,7 @@ test('a history that cannot be continued is reported', async () => {
   await assertWarned(/^history: the history of leaderships is not written/);
 });
 
-test('a history that the user may not write is reported', async () => {
+test('a missing etcd permission to write the leadership history causes a warning', async () => {
   await using own = await startEtcd();
   const user = { username: 'herald', password: 'secret' };
   const path = `herald/${cluster}/`;
@@ -253,12 +259,12 @@ test('a history that the user may not write is reported', async () => {
   await leadAgain(elector);
   await eventually('the warning', () => warnings.some((each) => each.startsWith('history')));
   await elector.close();
-  // Some releases of etcd also hide their status from this user.
+  // Some etcd releases also deny this user the `Status` call, which causes an unrelated warning.
   warnings = warnings.filter((each) => !each.includes('refuses Status'));
   await assertWarned(/^history: .*permission denied/);
 });
 
-test('a user that etcd does not ask for is reported', async () => {
+test('configuring an etcd user causes a warning if etcd has authentication disabled', async () => {
   const user = { username: 'herald', password: 'secret' };
   await using elector = await start({
     etcd: { endpoints: [etcd.endpoint], user, waitMs: patienceMs },
@@ -267,7 +273,7 @@ test('a user that etcd does not ask for is reported', async () => {
   await assertWarned(/^etcd\.user: etcd has authentication switched off/);
 });
 
-test('a hand-over that stops waiting for work is reported once', async () => {
+test('a hand-over that exceeds stopTimeoutMs causes one warning', async () => {
   await using elector = await start({ stopTimeoutMs: 100 });
   // The bodies of these loops never end.
   for (const each of elector.elections) await each.leadership()[Symbol.asyncIterator]().next();
@@ -275,7 +281,7 @@ test('a hand-over that stops waiting for work is reported once', async () => {
   await assertWarned(/^stopTimeoutMs: handing over although work is still in progress/);
 });
 
-test('work that outlasts a hand-over is a condition until it ends', async () => {
+test("WORK_OVERRUNS is reported while the leader's work continues after a hand-over", async () => {
   await using elector = await start({ stopTimeoutMs: 100 });
   const candidacy = elector.election('a');
   const codes = () => candidacy.conditions.list().map(({ code }) => code);
@@ -290,7 +296,7 @@ test('work that outlasts a hand-over is a condition until it ends', async () => 
   assert.deepEqual(codes(), []);
 });
 
-test('a full etcd is a condition while it stops a job', async () => {
+test("ETCD_FULL is reported while etcd's NOSPACE alarm blocks a job", async () => {
   await using own = await startEtcd({ flags: ['--quota-backend-bytes=200000'] });
   await using elector = await start({
     etcd: { endpoints: own.endpoint, waitMs: patienceMs },
@@ -321,7 +327,7 @@ test('a full etcd is a condition while it stops a job', async () => {
   await eventually('its end', () => full().length === 0);
 });
 
-test('invalid certificates for etcd are reported only if they stay', async () => {
+test('an invalid etcd certificate causes a warning only if it stays invalid', async () => {
   const { conditions, lookAgain } = stepped();
   const half = { cert: 'half a file', key: generateKeyPair().signingKey };
   let given: EtcdTls = {};
@@ -339,7 +345,7 @@ test('invalid certificates for etcd are reported only if they stay', async () =>
 });
 
 for (const handleSignals of [true, false]) {
-  test(`a worker thread ${handleSignals ? 'warns once' : 'is quiet'} with handleSignals: ${handleSignals}, and hands over at a message`, async () => {
+  test(`an elector in a worker thread with handleSignals: ${handleSignals} ${handleSignals ? 'warns once' : 'does not warn'}, and hands over on close()`, async () => {
     const options = {
       cluster,
       insecure: true,

@@ -1,4 +1,4 @@
-/** The metrics of an elector, the same for `herald elector` and for a program's own registry. */
+/** The metrics of an elector. The `herald elector` command and the library expose the same metrics. */
 import type { ElectionName, HeldRecord } from '@herald/core';
 import { exposeKeys, exposeMember, LeaderMeter, Metrics, samplesOf } from '@herald/member/metrics';
 import type { Credentials, EtcdMaterial } from '@herald/wire';
@@ -9,10 +9,7 @@ import type { Meter } from './report/meter.ts';
 /** The buckets range from a loopback round trip to the timeout of a renewal. */
 const durationBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
 
-/**
- * Counts events, including those during the elector's start. Everything else is read at each
- * scrape.
- */
+/** Counts an elector's events, starting before the `Elector` exists. All other metrics are read at scrape time. */
 export class ElectorMeter implements Meter {
   readonly #metrics = new Metrics();
   readonly #leaders = new LeaderMeter(this.#metrics);

@@ -1,6 +1,6 @@
 /**
- * An elector without its member: connects to etcd, and campaigns in all its elections until it is closed. `herald once` needs
- * no more than this, and `elector.ts` adds the member.
+ * The etcd side of an elector: it connects to etcd, and campaigns in all elections until it is closed. `herald once`
+ * uses it on its own, and `elector.ts` combines it with a gossip member.
  */
 import { setMaxListeners } from 'node:events';
 import type { Address, ElectionName } from '@herald/core';
@@ -56,7 +56,7 @@ export class ElectorRuntime implements AsyncDisposable {
     this.lastWill = parts.lastWill;
     this.#parts = parts;
     this.#context = context;
-    // A shutdown waits for the successors of all elections at once.
+    // A shutdown adds one abort listener per election, which can exceed Node's default limit.
     setMaxListeners(0, this.#hurry.signal);
   }
 
@@ -77,7 +77,7 @@ export class ElectorRuntime implements AsyncDisposable {
     return this.#context.pauseKey.isSet;
   }
 
-  /** See `Elector.pause`. Here and below, `by` is the operator, for the log. */
+  /** See `Elector.pause`. In all methods, `by` identifies the requesting operator in the log. */
   async pause(by?: string, mode: HandOverMode = planned): Promise<void> {
     await this.#context.pauseKey.write(true, by);
     const stated: HandOverMode = { ...mode, cause: { code: 'pause', by } };
@@ -91,7 +91,8 @@ export class ElectorRuntime implements AsyncDisposable {
   }
 
   /**
-   * Reports what is wrong with etcd's history, and raises the lineage if that is needed and requested.
+   * Reports whether etcd has lost data, as after a restore or a wipe. If needed and requested, raises the lineage
+   * number so that elections can continue.
    *
    * @throws ElectorError when etcd does not answer
    */
@@ -99,7 +100,7 @@ export class ElectorRuntime implements AsyncDisposable {
     return this.#parts.raise(request, by);
   }
 
-  /** The last leaderships of any election of the cluster. */
+  /** Reads the recent leaderships of an election, even if this elector does not campaign in it. */
   leaderships(election: ElectionName): Promise<History> {
     return this.#parts.readers.read(election);
   }
@@ -122,14 +123,14 @@ export class ElectorRuntime implements AsyncDisposable {
   }
 
   /**
-   * Leaves all elections permanently, each as soon as its own work has ended. If a planned change
-   * is under way, the call waits for that change, even if `mode` says not to wait.
+   * Leaves all elections permanently, each as soon as its own work has ended. If a graceful hand-over is in progress,
+   * the call waits for it, regardless of `mode`.
    */
   async leave(mode: HandOverMode): Promise<void> {
     await Promise.all(this.#campaigns.map((each) => leave(each, mode)));
   }
 
-  /** Makes planned changes stop waiting for work in progress. */
+  /** Makes graceful hand-overs stop waiting for work in progress. */
   hurry(): void {
     this.#hurry.abort();
     for (const { term } of this.#campaigns) {
@@ -167,8 +168,8 @@ export class ElectorRuntime implements AsyncDisposable {
 /**
  * Waits for etcd, and starts to campaign.
  *
- * @param gossip If there are members to join, an etcd without Herald's history mark counts as new
- *   only after a delay, because the records of those members may show that etcd was wiped.
+ * @param gossip Receives the cluster's records, which may show that etcd was wiped. So if there are members to join, an
+ *   etcd without the `.lineage` key counts as new only after a delay.
  */
 export async function startRuntime(
   settings: RuntimeSettings,
@@ -214,7 +215,7 @@ export async function startRuntime(
     },
   });
   const clusterPath = formatClusterPath(prefix, cluster);
-  // Only a cluster in plain text has no signatures.
+  // An empty signing key id means that the cluster runs with --insecure.
   const ownRaiseFlags = (): string =>
     `--elector ${electorAddress} ${gossip.signingKeyId === '' ? '--insecure' : '--keys keys/operator'}`;
   const lineageTracker: LineageTracker = new LineageTracker({
@@ -244,7 +245,8 @@ export async function startRuntime(
     throw error;
   }
   const { changeLevel, isMember } = extras;
-  // A look-up cannot be cancelled, so it could outlast `herald once`. A simulated etcd has no addresses.
+  // Resolve the other etcd endpoints in advance. Skipped for `herald once`, because a DNS lookup cannot be cancelled
+  // and could delay its exit, and for a simulated etcd, which has no addresses.
   if (isMember !== false && extras.openChannel === undefined) void etcd.lookUpSpares();
   const renewal = (): Promise<unknown> | undefined => loop.renewal;
   const shared = {
@@ -267,7 +269,8 @@ export async function startRuntime(
     leaseObserver: extras.leaseObserver ?? lastWill,
     pauseKey,
     preemptDelayMs: settings.preemptDelayMs,
-    // Each run of `herald once` is a leadership, and the job's record already lists those.
+    // `herald once` writes no leadership history: each leadership is one run, and the job's record already lists the
+    // runs.
     recorder:
       isMember === false
         ? undefined

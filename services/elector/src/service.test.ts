@@ -82,7 +82,7 @@ const stepDown = (address: string, reason: string): Promise<StepDownResponse> =>
 const statusOf = (address: string): Promise<StatusResponse> =>
   ask(address, (client, done) => client.status({ election: undefined }, done));
 
-test('Confirm: the leader confirms unless the caller knows a newer leadership, and the others name the leader', async () => {
+test('Confirm returns leading: true only from the leader, and only if the caller knows no newer epoch', async () => {
   const prefix = newPrefix();
   await using a = await start('a', prefix);
   await eventually('a leads', () => a.election(election).isLeader());
@@ -117,7 +117,7 @@ test('Confirm: the leader confirms unless the caller knows a newer leadership, a
   assert.equal(carried.sealed.record.leader.id, 'a');
 });
 
-test("operators' orders are logged with the operator's name", async () => {
+test("administrative calls are logged with the caller's identity", async () => {
   const lines: Record<string, unknown>[] = [];
   const destination = {
     write: (line: string) => void lines.push(JSON.parse(line) as Record<string, unknown>),
@@ -163,7 +163,7 @@ const unplannedChanges: Readonly<Record<string, Change>> = {
   'close()': (elector) => elector.close(),
 };
 
-/** Makes the change while a job runs, and reports whether the run may go on undisturbed. */
+/** Calls `change` during a job run, and returns whether the elector keeps leading until the run ends. */
 async function letsRunFinish(change: Change): Promise<boolean> {
   await using a = await start('a', newPrefix(), { stopTimeoutMs: 10 * patienceMs });
   const term = await eventually('a leads', () => a.election(election).term);
@@ -180,21 +180,20 @@ async function letsRunFinish(change: Change): Promise<boolean> {
 }
 
 for (const [name, change] of Object.entries(plannedChanges)) {
-  test(`P12.1: ${name} lets a run finish`, async () => {
+  test(`P12.1: ${name} waits for the running job to finish`, async () => {
     assert.equal(await letsRunFinish(change), true);
   });
 }
 
 for (const [name, change] of Object.entries(unplannedChanges)) {
-  test(`P12.5: a plain ${name} does not wait for a run`, async () => {
+  test(`P12.5: ${name} without the graceful option does not wait for the running job`, async () => {
     assert.equal(await letsRunFinish(change), false);
   });
 }
 
-test('Status reports another elector with the same id, but not a key left from before a restart', async () => {
+test('Status reports a duplicate elector id only once its key cannot be a leftover from a restart', async () => {
   const prefix = newPrefix();
-  // The test waits for a lease to expire. A call to etcd may take a fifth of it before it times
-  // out.
+  // The TTL is short because the test waits for it to pass, but still five times the timeout of an etcd call.
   const short = { ttlSeconds: 10 };
   await using first = await start('a', prefix, short);
   await eventually('it leads', () => first.election(election).isLeader());
@@ -216,7 +215,7 @@ test('Status reports another elector with the same id, but not a key left from b
     );
     assert.equal(asked.election(election).trouble, '', 'it is as ready as without');
   }
-  // Twins cannot link, so either may also count as isolated.
+  // Electors with the same id cannot connect to each other, so either may also report ISOLATED.
   const listed = async () =>
     (await statusOf(first.address)).conditions
       ?.map(({ code }) => code)
@@ -256,7 +255,7 @@ test('StepDown hands over, and Status reports it', async () => {
   assert.equal((await statusOf(a.address)).elections[0]?.ledForMs, 0);
 });
 
-test('a vacancy is reported with a retry delay', async () => {
+test('Confirm returns a retry delay while the election has no leader', async () => {
   const prefix = newPrefix();
   await using a = await start('a', prefix);
   await eventually('a leads', () => a.election(election).isLeader());
@@ -266,7 +265,7 @@ test('a vacancy is reported with a retry delay', async () => {
   assert.equal(answer.retryAfterMs, 100);
 });
 
-test('an unknown election is NOT_FOUND, a bad name INVALID_ARGUMENT', async () => {
+test('Confirm fails with NOT_FOUND for an unknown election, and INVALID_ARGUMENT for an invalid name', async () => {
   await using a = await start('a', newPrefix());
   const other = parseElectionName('reports');
   await assert.rejects(confirm(a.address, { election: other, version: undefined }), {
@@ -279,7 +278,7 @@ test('an unknown election is NOT_FOUND, a bad name INVALID_ARGUMENT', async () =
   assert.throws(() => a.election('reports'), { code: 'UNKNOWN_ELECTION' });
 });
 
-test('health and reflection are served on the same port', async () => {
+test("the gRPC health service reports SERVING on the elector's port", async () => {
   await using a = await start('a', newPrefix());
   const Health = makeClientConstructor(healthService, 'Health');
   const client = new Health(a.address, credentials.createInsecure()) as unknown as Client & {
@@ -329,7 +328,7 @@ test('electors of one election find each other through etcd alone', async () => 
   });
 });
 
-test('P8: the guard of a real elector follows its leadership, and names the successor', async () => {
+test('P8: leaderGuard admits calls while its elector leads, and names the successor after a step-down', async () => {
   const prefix = newPrefix();
   await using a = await start('a', prefix);
   const guard = leaderGuard(a, 'payments');

@@ -37,7 +37,7 @@ export class StandaloneGossip implements Gossip {
   /** The id of the signing key that this member's records carry. */
   signingKeyId = '';
   peers: readonly Peer[] = [];
-  /** The addresses that the elector has introduced to this member and has not withdrawn. */
+  /** The addresses that were passed to `introduce` and have not since been listed in `gone`. */
   introduced: readonly Address[] = [];
   readonly observers = new Set<MemberObserver>();
   readonly #clock: LeaseClock;

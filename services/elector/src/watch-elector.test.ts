@@ -16,7 +16,7 @@ for (const [what, hosts, address, owner] of [
   ['the host that both share', ['10.0.0.1', '10.0.0.1'], '10.0.0.1:8080', undefined],
   ['loopback', ['127.0.0.1', '10.0.0.2'], '127.0.0.1:8080', undefined],
 ] as const) {
-  test(`a standby that publishes ${what} is ${owner ? '' : 'not '}reported`, () => {
+  test(`a standby that publishes ${what} is ${owner ? '' : 'not '}reported as using another elector's service`, () => {
     const candidates = [
       candidate('first', hosts[0], address),
       candidate('second', hosts[1], address),
@@ -26,7 +26,7 @@ for (const [what, hosts, address, owner] of [
   });
 }
 
-test('a copied address stays reported while both electors fail their check of that service', () => {
+test("a service address on another elector's host stays reported while neither elector is a candidate", () => {
   const former = candidate('first', '10.0.0.1', '10.0.0.1:8080');
   const profile = candidate('second', '10.0.0.2', '10.0.0.1:8080');
   assert.equal(ownerOfService({ candidates: [], epoch: 0n, profile }, former), former);

@@ -1,4 +1,7 @@
-/** The conditions that follow from an elector's state. They are read from that state, so none outlasts its cause. */
+/**
+ * Derives conditions (warnings and problems) from an elector's state. They are recomputed at each check, so a condition
+ * clears when its cause is gone.
+ */
 import { hostOf, type Leader, type Warn } from '@herald/core';
 import { isLoopback } from '@herald/program/embedding';
 import {
@@ -21,7 +24,7 @@ interface Watching {
 }
 
 const portOnly = 'a service that hangs keeps the leadership, since only its port is checked';
-// A successor would have to start the same program.
+// The advice is to wait rather than step down, because a successor would have to start the same command.
 const awaitStart =
   'wait, or find the cause in the log of the command. It is killed after --start-timeout, and then a standby leads';
 const ownAddress = 'start one of the two with an --advertise of its own (advertise in the library)';
@@ -39,7 +42,7 @@ export function watchElector(elector: Elector, conditions: Conditions, watching:
   const owners = new Map<Candidacy, Leader>();
   let hasWarnedOfTwin = false;
   conditions.watch(() => {
-    // Only the first sentence says what happened.
+    // The condition shows only the first sentence of `history.refusal`, which states the cause, and adds this remedy.
     const remedy = conditionKinds.HISTORY_LOST.remedy.replace('ADDRESS', member.address);
     show('HISTORY_LOST', history.refusal?.split('. ', 1)[0], { remedy });
     for (const candidacy of elections) {
@@ -59,7 +62,7 @@ export function watchElector(elector: Elector, conditions: Conditions, watching:
         idleBecause && `it leads, but might not be working: ${idleBecause}`,
         idleBecause === notStarted ? { election, remedy: awaitStart } : about,
       );
-      // Without a service address, the elector's own address stands in, and no port is checked.
+      // If no service address was configured, `address` defaults to the elector's address, and no port is checked.
       const isLax = watching.checksPortOnly && profile.address !== profile.electorAddress;
       show('CHECKS_PORT_ONLY', isLax ? portOnly : undefined, about);
       const owner = ownerOfService(candidacy, owners.get(candidacy));
@@ -75,11 +78,11 @@ export function watchElector(elector: Elector, conditions: Conditions, watching:
 }
 
 /**
- * The other elector on whose host this candidate's service is, as after a copied configuration. A virtual address
- * that all replicas share is no elector's host.
+ * Returns the other elector whose host appears in this candidate's service address, which suggests a copied
+ * configuration. A virtual IP address that all replicas share matches no elector.
  *
- * @param former The last result. It stands while this elector is no candidate, because the two fail their checks of that
- *   one service together.
+ * @param former The previous result. It is kept while this elector is not a candidate: both electors check the same
+ *   service, so both leave the candidate list when that service fails.
  */
 export function ownerOfService(
   candidacy: Pick<Candidacy, 'candidates' | 'epoch' | 'profile'>,
@@ -104,8 +107,9 @@ function describeTwin({ double: twin, profile }: Candidacy): string | undefined 
 }
 
 /**
- * A twin causes no other visible failure, so it is reported like a wrong option. Gossip notices it at once if the two
- * electors are connected. etcd reveals every twin, but only after two lease times.
+ * Warns if another elector has the same id or address (a twin), because this misconfiguration causes no other visible
+ * failure. Gossip detects a twin at once if the two electors are connected. etcd reveals every twin, but only after
+ * twice the lease TTL.
  *
  * @returns whether there is a twin
  */

@@ -1,4 +1,4 @@
-/** Gossip nodes on loopback, asked over gRPC by the standard clients. */
+/** Tests gossip nodes on loopback with standard gRPC clients. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -107,7 +107,7 @@ test('a node answers with a record that another node has published', async () =>
   client.close();
 });
 
-test('a node without seeds logs once that it is alone, and one with seeds does not', async () => {
+test('only a node without seeds logs that it is alone', async () => {
   const alone: string[] = [];
   const note = (_fields: object, message: string): void => {
     if (message.startsWith('alone')) alone.push(message);
@@ -120,7 +120,7 @@ test('a node without seeds logs once that it is alone, and one with seeds does n
   assert.equal(alone.length, 1);
 });
 
-test('health: the process is SERVING, and the answers are NOT_SERVING while the node is isolated', async () => {
+test('an isolated node reports NOT_SERVING for herald.v1.Node, but SERVING for the process', async () => {
   const first = await start('node-a');
   await using second = await start('node-b', { seeds: [first.address] });
   using probe = new HealthProbe(second.address);
@@ -137,7 +137,7 @@ test('health: the process is SERVING, and the answers are NOT_SERVING while the 
   await assert.rejects(probe.status('herald.v1.Nonsense'), { code: status.NOT_FOUND });
 });
 
-test('health: watchers are told before the node stops', async () => {
+test('health watchers receive NOT_SERVING before the node stops', async () => {
   const node = await start('node-a');
   using probe = new HealthProbe(node.address);
   const watch = probe.watch('');
@@ -160,7 +160,7 @@ test('reflection lists the services of every node in the process', async () => {
   }
 });
 
-/** Asks as grpcurl does. Request and answer stay bytes: field 7 is `list_services`. */
+/** Lists services through reflection, as grpcurl does. It uses raw protobuf bytes, where field 7 is `list_services`. */
 function listServices(address: string): Promise<string> {
   const client = new Client(address, insecure, options);
   const path = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
@@ -178,13 +178,13 @@ function listServices(address: string): Promise<string> {
   });
 }
 
-test('health and reflection can be left out', async () => {
+test('a node with health and reflection disabled answers health checks with UNIMPLEMENTED', async () => {
   await using node = await start('node-a', { health: false, reflection: false });
   using probe = new HealthProbe(node.address);
   await assert.rejects(probe.status(''), { code: status.UNIMPLEMENTED });
 });
 
-test('a port in use is a clear error', async () => {
+test('starting a node on a port in use fails with ADDRESS_IN_USE', async () => {
   await using node = await start('node-a');
   const port = Number(node.address.split(':').at(-1));
   await assert.rejects(start('node-b', { listen: { host: '127.0.0.1', port } }), (error) => {
@@ -194,7 +194,7 @@ test('a port in use is a clear error', async () => {
   });
 });
 
-test('200 nodes with health and reflection fit in one process', async () => {
+test('200 nodes in one process use less than 256 KiB of heap each', async () => {
   await start('warm-up').then((node) => node.close());
   const before = process.memoryUsage().heapUsed;
   const nodes = await Promise.all(Array.from({ length: 200 }, (_, index) => start(`n-${index}`)));

@@ -33,7 +33,8 @@ export interface GossipNode extends AsyncDisposable {
   readonly address: Address;
   readonly member: Member;
   /**
-   * Sets the health status to NOT_SERVING, and ends watches with UNAVAILABLE, then links and the server. Idempotent.
+   * Sets the health status to NOT_SERVING, ends watches with UNAVAILABLE, and then closes the gossip links and the
+   * server. Idempotent.
    */
   close(): Promise<void>;
 }

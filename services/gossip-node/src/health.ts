@@ -1,10 +1,10 @@
 /**
- * The standard health service of a node, with two names:
+ * The standard gRPC health service of a node. It reports on two service names:
  *
- * - `''`, the process: SERVING until the node stops. A restart would not help against any other problem.
- * - `herald.v1.Node`, the answers: NOT_SERVING also while the node is isolated, which means that it knows other
- * members but has had no link for a while. Its answers are still correct (*expired*), but those of other nodes are
- * better, so balancers should send clients there.
+ * - `''` (liveness): SERVING until the node stops, because a restart would not fix any other problem.
+ * - `herald.v1.Node` (readiness): also NOT_SERVING while the node is isolated, which means that it knows other members
+ *   but has had no link for a while. An isolated node correctly reports its records as expired, but load balancers
+ *   should prefer nodes with current records.
  */
 import type { Server } from '@grpc/grpc-js';
 import { HealthImplementation, type ServingStatus } from 'grpc-health-check';

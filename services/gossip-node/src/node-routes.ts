@@ -1,4 +1,4 @@
-/** All HTTP routes of a node: `/v1/…` and the page. */
+/** All HTTP routes of a node: the `/v1/…` API and the web UI. */
 import type { AnsweringMember } from '@herald/member';
 import { EventStreams, type HttpRoutes } from '@herald/program/http';
 import { addLeaderRoutes, addMemberRoutes, addWatchRoute } from './http/index.ts';
@@ -7,7 +7,8 @@ import { addPageRoutes, type PageMember, type PageOptions } from './page/index.t
 export type HttpMember = AnsweringMember & PageMember;
 
 /**
- * `streams` limits the number of event streams. By default it has the usual limit for one process.
+ * Registers the routes. `streams` limits the open server-sent event streams, and defaults to the standard per-process
+ * limit.
  */
 export function addNodeRoutes(
   routes: HttpRoutes,

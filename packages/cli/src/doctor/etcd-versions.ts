@@ -1,16 +1,15 @@
 /**
- * The known faults of etcd releases that harm an elector. They come from etcd's change logs (github.com/etcd-io/etcd,
+ * The known bugs of etcd releases that harm an elector. They come from etcd's change logs (github.com/etcd-io/etcd,
  * CHANGELOG/CHANGELOG-3.*.md). docs/ETCD.md shows the same table.
  */
 
 /**
- * A fault of etcd. If `fixedIn` lists no release of a minor version (3.4 or later), that minor
- * version never had the fault.
+ * A bug in etcd. If `fixedIn` lists no release of a minor version (3.4 or later), that minor version never had the bug.
  */
 interface EtcdBug {
-  /** What the fault does, as the end of a sentence that begins "it can …". */
+  /** The bug's effect, as the end of a sentence that begins "it can …". */
   readonly does: string;
-  /** The release that fixed the fault, for each minor version. */
+  /** The release that fixed the bug, for each minor version. */
   readonly fixedIn: readonly string[];
   /** The numbers of etcd's issues and pull requests, or a CVE id. */
   readonly source: string;
@@ -19,7 +18,7 @@ interface EtcdBug {
 export const etcdBugs: readonly EtcdBug[] = [
   {
     does: 'revoke renewed leases after its Raft leader was paused',
-    // The releases in `fixedIn` make this fault rare, but do not rule it out.
+    // The releases in `fixedIn` make this bug rare, but do not rule it out.
     fixedIn: ['3.4.31', '3.5.13'],
     source: '#12528, #15247',
   },

@@ -1,4 +1,4 @@
-/** The metrics of any member. Libraries import this, so it does not load prom-client. */
+/** Metrics shared by electors and nodes. This module avoids loading prom-client, because library code imports it. */
 export { exposeKeys } from './key-metrics.ts';
 export { LeaderMeter } from './leader-metrics.ts';
 export { LeaderSilence } from './leader-silence.ts';

@@ -1,8 +1,8 @@
-/** Metrics of a member's certificate and keys, which show how far a rotation has come. */
+/** Metrics of a member's certificates and keys, for monitoring their rotation. */
 import { expiriesOf, type Credentials, type EtcdMaterial } from '@herald/wire';
 import { samplesOf, type Metrics } from './metrics.ts';
 
-/** @param etcdTls The certificates for etcd, if they are not those of `keys`. */
+/** @param etcdTls Returns the certificates for etcd. Default: `keys.etcd`. */
 export function exposeKeys(
   metrics: Metrics,
   keys: Credentials,

@@ -7,7 +7,7 @@ import { LeaderMeter } from './leader-metrics.ts';
 import { Metrics } from './metrics.ts';
 import { register } from './registry.ts';
 
-test('changes of leader and the time without one are counted, however short, but renewals are not', async () => {
+test('the metrics count leader changes and even brief leaderless periods, but not renewals', async () => {
   const registry = new Registry();
   const metrics = new Metrics();
   const meter = new LeaderMeter(metrics);

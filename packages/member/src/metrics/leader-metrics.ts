@@ -1,4 +1,4 @@
-/** Metrics of the leaders that this member knows, and of the news from which it learnt of them. */
+/** Metrics of each election's leader, and of the hop count and age of incoming leader records. */
 import { ageMs, limits, validForMs, type ElectionName, type HeldRecord } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 import type { Member } from '../member.ts';
@@ -15,7 +15,7 @@ const ageBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0
 
 /** The history of an election, as this member has seen it. */
 interface ElectionHistory {
-  /** Lineage and epoch. */
+  /** Identifies the last leadership, as `<lineage>.<epoch>`. */
   lastLeadership: string;
   leaderships: number;
   /** The total time without a leader, counted up to the arrival of the last record. */

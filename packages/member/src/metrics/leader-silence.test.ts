@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LeaderSilence } from './leader-silence.ts';
 import { claim, vacancy } from '../test-support/held-records.ts';
 
-test('a gap counts from the last own record, although another elector has vouched since', () => {
+test("an outage is measured from the leader's last record, ignoring records published on its behalf", () => {
   const silence = new LeaderSilence();
   silence.applied(claim(1_000, 'a', 1n));
   silence.applied(claim(3_000, 'a', 1n, { issuer: 'b' }));
@@ -16,7 +16,7 @@ test('a gap counts from the last own record, although another elector has vouche
   assert.equal(silence.totalMs(9_000), 7_000);
 });
 
-test('a graceful hand-over counts from the retraction, but a late retraction does not shorten a gap', () => {
+test("a leader's retraction marks the start of the outage only if its record was still valid", () => {
   const silence = new LeaderSilence();
   silence.applied(claim(1_000, 'a', 1n));
   silence.applied(claim(1_900, 'a', 1n, { validityMs: 0 }));
@@ -27,7 +27,7 @@ test('a graceful hand-over counts from the retraction, but a late retraction doe
   assert.equal(silence.totalMs(11_920), 10_020);
 });
 
-test('the total does not fall if the same leader returns, and counts no time twice', () => {
+test('the total outage time neither drops nor counts time twice when an expired record is renewed', () => {
   const silence = new LeaderSilence();
   silence.applied(claim(1_000, 'a', 1n));
   assert.equal(silence.totalMs(5_000), 4_000);
@@ -37,7 +37,7 @@ test('the total does not fall if the same leader returns, and counts no time twi
   assert.equal(silence.totalMs(6_000), 5_000);
 });
 
-test('the term of a leader that is only ever vouched for is no gap', () => {
+test('a leader that never publishes records itself has no outage while another elector publishes them', () => {
   const silence = new LeaderSilence();
   for (const atMs of [1_000, 3_000, 5_000]) silence.applied(claim(atMs, 'x', 1n, { issuer: 'b' }));
   assert.equal(silence.unheardMs(8_500), undefined);

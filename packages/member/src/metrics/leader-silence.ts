@@ -1,36 +1,37 @@
 /**
- * For how long the leader of one election has gone unheard. A lost leader stops working at once, but its record stays
- * valid until its lease ends, so the time without a valid record understates an outage.
+ * Measures the outages of one election, starting from the last record that the leader itself published. A crashed
+ * leader's record stays valid until its lease expires, so counting only the time without a valid record would
+ * understate the outage.
  */
 import type { HeldRecord, NodeId, Version } from '@herald/core';
 
 /** Times are on the member's clock. */
 export class LeaderSilence {
   #leader: { readonly id: NodeId; readonly version: Version } | undefined;
-  /** When the last leader issued its last own record. Undefined if this member has seen none. */
+  /** When the most recent leader last published a record itself. Undefined if this member has seen no such record. */
   #heardMs: number | undefined;
-  /** From when that leader counts as silent. Infinite if it has retracted its record in time. */
+  /** When `isSilent` becomes true. Infinity if the leader retracted its record before it expired. */
   #silentFromMs = -Infinity;
   #isVouchedFor = false;
-  /** When the last record expires. Undefined before the first one. */
+  /** When the latest record expires. Undefined until a record arrives. */
   #validUntilMs: number | undefined;
   #totalMs = 0;
-  /** `#totalMs` includes the time up to here. */
+  /** The time up to which outages have been added to `#totalMs`. */
   #countedUntilMs = -Infinity;
 
-  /** The time since the last leader's last own record. Undefined if this member has seen none. */
+  /** The time since the most recent leader last published a record itself. Undefined if no such record was seen. */
   unheardMs(nowMs: number): number | undefined {
     return this.#heardMs === undefined ? undefined : Math.round(nowMs - this.#heardMs);
   }
 
-  /** Whether the last leader's own record has expired, or another elector had to vouch for it. */
+  /** Whether the leader's own record has expired, or another elector had to publish a record on its behalf. */
   isSilent(nowMs: number): boolean {
     return nowMs >= this.#silentFromMs;
   }
 
   /**
-   * The sum of all gaps. It never falls, because a silence is added only when the record has expired or a successor has
-   * appeared. It then stays in the sum, even if the same leader returns.
+   * The total duration of all outages. It never decreases: an outage is added only once the record has expired or a
+   * successor has appeared, and it is kept even if the same leader returns.
    */
   totalMs(nowMs: number): number {
     return this.#totalMs + (this.#hasExpired(nowMs) ? this.#uncountedMs(nowMs) : 0);
@@ -55,7 +56,8 @@ export class LeaderSilence {
     const validityMs = record.kind === 'leader' ? record.validityMs : 0;
     // A record that another elector has issued only shows that the lease has not run out.
     const isOwn = record.issuer === this.#leader?.id;
-    // A leader that retracts its record in time has led until then. One that does so late was blocked or has restarted.
+    // A retraction before the record's expiry shows that the leader worked until then. A later retraction comes from a
+    // leader that was blocked or has restarted.
     const isTimely = isSame && !hasExpired && !this.#isVouchedFor;
     if (isOwn && (validityMs > 0 || isTimely)) {
       this.#heardMs = issuedMs;
@@ -71,7 +73,10 @@ export class LeaderSilence {
     return nowMs >= (this.#validUntilMs ?? Infinity);
   }
 
-  /** A candidate that is not Herald's issues no records, so its gap begins when the last record expires. */
+  /**
+   * The outage time that is not yet in `#totalMs`. A leader that is not a Herald elector publishes no records itself,
+   * so its outage begins when the last record expires.
+   */
   #uncountedMs(nowMs: number): number {
     const fromMs = this.#heardMs ?? this.#validUntilMs ?? nowMs;
     return Math.max(0, nowMs - Math.max(fromMs, this.#countedUntilMs));

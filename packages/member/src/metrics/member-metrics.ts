@@ -1,12 +1,12 @@
 /**
- * Metrics of any member, elector or node: known members, cost of links, refusals. The member does the counting, and a
- * scrape copies the values.
+ * Metrics shared by electors and nodes: known members, link traffic and refusals. The member keeps the counters, and
+ * each scrape reads them.
  */
 import type { Member } from '../member.ts';
 import type { MemberStats } from '../stats.ts';
 import { samplesOf, type Metrics } from './metrics.ts';
 
-/** The methods of a member that answer from its own state. A scrape never asks other members. */
+/** These methods read only local state, so a scrape never sends requests to other members. */
 type MeasuredMember = Pick<Member, 'conditions' | 'isIsolated' | 'memberCounts' | 'stats'>;
 
 /** Adds the metrics. Their values are read at each scrape. */

@@ -1,4 +1,4 @@
-/** The metrics of one member. Most are read when they are scraped; the others are counted as things happen. */
+/** The metrics of one member. Most are read at scrape time. Event counters and histograms are updated at each event. */
 
 export type Labels = Readonly<Record<string, string>>;
 

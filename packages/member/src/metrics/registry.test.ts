@@ -15,7 +15,7 @@ async function seriesOf(registry: Registry): Promise<readonly string[]> {
 }
 
 for (const type of [Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TYPE]) {
-  test(`counters and histograms read like those of prom-client, as ${type}`, async () => {
+  test(`counters and histograms produce the same output as prom-client's in the format ${type}`, async () => {
     const [ours, theirs] = [new Registry(), new Registry()];
     for (const registry of [ours, theirs]) registry.setContentType(type as never);
     const metrics = new Metrics();
@@ -43,7 +43,7 @@ for (const type of [Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTE
   });
 }
 
-test('electors share a registry, also with one id, and each removes only its own series', async () => {
+test('two electors with the same id register and remove separate series in one registry', async () => {
   const registry = new Registry();
   const removeFirst = register(registry, showing(1), { elector: 'a' });
   register(registry, showing(2), { elector: 'a' });
@@ -52,7 +52,7 @@ test('electors share a registry, also with one id, and each removes only its own
   assert.deepEqual(await seriesOf(registry), ['level{elector="a#2"} 2']);
 });
 
-test("a metric of the program's own is neither replaced nor removed", async () => {
+test("an application's metric with the same name is neither replaced nor removed", async () => {
   const registry = new Registry();
   const removeFirst = register(registry, showing(1));
   registry.clear();

@@ -1,7 +1,7 @@
 /**
- * Shows metrics in a registry of prom-client. A registry only asks a metric for `name`, `get()` and
- * `reset()`, so this file needs no class of prom-client, and works with any installed copy. A
- * registry rejects duplicate names, so the members of one process share a collector for each name.
+ * Adds metrics to a prom-client registry. A registry only uses a metric's `name`, `get()` and `reset()`, so this file
+ * does not import prom-client, and works with any installed copy. A registry rejects duplicate names, so the members of
+ * one process share a collector for each name.
  */
 import type { Warn } from '@herald/core';
 import type { Labels, Metric, Metrics } from './metrics.ts';
@@ -98,7 +98,10 @@ function isCollector(metric: object): metric is Collector {
   return sources in metric;
 }
 
-/** Electors of different clusters can have one id, and Prometheus drops a series that comes twice. */
+/**
+ * Adds a suffix if `id` is taken. Electors of different clusters can share an id, and Prometheus drops duplicate
+ * series.
+ */
 function uniqueAmong(others: readonly Source[], id: string): string {
   const taken = new Set(others.map(({ labels }) => labels['elector']));
   let unique = id;

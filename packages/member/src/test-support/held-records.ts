@@ -1,4 +1,4 @@
-/** Records of the election `payments`, as a member holds them at the moment that they are issued. */
+/** Builds `HeldRecord` fixtures for the election `payments`, each with an age of 0. */
 import { parseElectionName, parseNodeId, type HeldRecord, type LeaderRecord } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 

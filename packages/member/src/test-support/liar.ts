@@ -1,4 +1,4 @@
-/** A fake member. It greets like a real one, and then sends whatever the test gives it. */
+/** A fake member. It sends a valid `hello` frame, and then any frames that the test gives it. */
 import { credentials } from '@grpc/grpc-js';
 import {
   parseAddress,
@@ -27,14 +27,17 @@ export function pushOf(sealed: SealedRecord): PushFrame {
 }
 
 export class Liar implements Disposable {
-  /** All that it has received. */
+  /** All messages received so far. */
   readonly frames: ReceivedMessage[] = [];
-  /** Why its link was ended. Frames are read in order, so all earlier ones have been read by then. */
+  /** The error message that ended the link. Once it is set, all earlier frames have been read. */
   ended: string | undefined;
   readonly #client: GossipClient;
   readonly #stream;
 
-  /** @param tls Its certificate. Without one, it is an elector of the test cluster. */
+  /**
+   * @param tls The certificate to present. Without it, the fake uses plain text and poses as an elector of the test
+   *   cluster.
+   */
   constructor(address: string, name = 'liar', tls?: TlsKeeper) {
     const channel = tls?.memberChannel(() => undefined) ?? credentials.createInsecure();
     this.#client = new GossipClient(address, channel, channelOptions.link);
@@ -54,7 +57,7 @@ export class Liar implements Disposable {
     });
   }
 
-  /** Resolves when the member has accepted its greeting. */
+  /** Resolves when the real member has replied with a `welcome` frame. */
   async welcomed(): Promise<void> {
     await eventually('a welcome', () => this.frames.some(({ kind }) => kind === 'welcome'));
   }

@@ -1,4 +1,4 @@
-/** What tests of this package share: members on loopback, and records. */
+/** Shared test helpers that start members on loopback and build leader records. */
 import {
   parseClusterName,
   parseElectionName,
@@ -13,7 +13,7 @@ import type { Member } from '../member.ts';
 export const testCluster = parseClusterName('member-tests');
 export const testElection = parseElectionName('payments');
 
-/** Quick enough for tests, and still the real protocol. */
+/** Shorter protocol intervals, to speed up tests. */
 export const quickTuning: Partial<EngineTuning> = {
   roundMs: 100,
   redialMsMax: 200,

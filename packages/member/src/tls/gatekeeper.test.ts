@@ -4,7 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { silentLogger } from '../options.ts';
 import { Gatekeeper } from './gatekeeper.ts';
 
-test('P13.5: operators and members do not count as clients, whose questions may be refused', () => {
+test('P13.5: isClient() is true only for certificates with the client role', () => {
   const gate = new Gatekeeper({} as never, silentLogger, () => 0);
   const clients = ['client', 'operator', 'node', 'elector'].filter((role) => {
     const certificate = { raw: Buffer.alloc(0), subjectaltname: `URI:herald://trial/${role}` };

@@ -1,6 +1,6 @@
 /**
- * Admits connections and calls by their certificates. A caller whose role may not call a method is told which role may.
- * Refusals are counted by reason, and logged at a limited rate.
+ * Authorizes connections and calls by their client certificates. If a call is denied, the error names the required
+ * role. Refusals are counted by reason, and logged at a limited rate.
  *
  * Rule P10.2: A connection without a valid certificate is closed before HTTP/2. No TLS session is resumed.
  */
@@ -58,7 +58,7 @@ export const noGateRefusals: GateRefusals = {
   'wrong-role': 0,
 };
 
-/** What grpc-js knows of the connection of a call. */
+/** The part of a grpc-js call that gives access to the peer's certificate. */
 interface Authenticated {
   getAuthContext(): { readonly sslPeerCertificate?: object } | null;
 }

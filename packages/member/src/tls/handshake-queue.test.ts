@@ -1,4 +1,4 @@
-/** The order in which handshakes begin, over real sockets. */
+/** Tests the order in which queued TLS handshakes start, using real sockets. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
@@ -11,16 +11,13 @@ import {
   type HandshakeQueueOptions,
 } from './handshake-queue.ts';
 
-/**
- * A connection whose handshake began: the bytes that it sent, and the function that ends its
- * handshake.
- */
+/** A started handshake: the bytes that the client sent, and a function that finishes the handshake. */
 interface Turn {
   readonly hello: string;
   readonly done: () => void;
 }
 
-/** A listener whose connections pass through a queue. It records the outcome of each, in order. */
+/** A TCP server with a `HandshakeQueue`. It records which handshakes started and which connections were dropped. */
 class Door implements AsyncDisposable {
   readonly turns: Turn[] = [];
   readonly givenUp: GiveUpReason[] = [];
@@ -76,16 +73,16 @@ class Door implements AsyncDisposable {
 const until = (condition: () => boolean): Promise<boolean> =>
   eventually(String(condition), condition);
 
-/** Resolves when the socket closes, even after a reset, for which `once` would throw. */
+/** Resolves when the socket closes. `events.once` is not used, because it rejects on ECONNRESET. */
 function closed(socket: Socket): Promise<unknown> {
   return new Promise((resolve) => socket.once('close', resolve));
 }
 
-describe('handshakes', () => {
+describe('HandshakeQueue', () => {
   let door: Door;
   afterEach(() => door[Symbol.asyncDispose]());
 
-  it('begin at once while there are free slots, with all bytes that were received', async () => {
+  it('starts a handshake immediately if a slot is free, and preserves the received bytes', async () => {
     door = await Door.open({ inProgressMax: 2 });
     await door.knock('a');
     await until(() => door.order === 'a');
@@ -94,7 +91,7 @@ describe('handshakes', () => {
     assert.equal(door.queue.inProgress, 2);
   });
 
-  it('otherwise wait for a slot, which the newest gets first', async () => {
+  it('gives a freed slot to the newest waiting connection', async () => {
     door = await Door.open({ inProgressMax: 1 });
     for (const [index, who] of ['a', 'b', 'c', 'd'].entries()) {
       await door.knock(who);
@@ -110,7 +107,7 @@ describe('handshakes', () => {
     assert.equal(door.queue.waiting, 0);
   });
 
-  it('P13.6: begin two in each turn of the event loop, although more slots are free', async () => {
+  it('P13.6: starts at most two handshakes per event loop iteration', async () => {
     door = await Door.open({ inProgressMax: 8 });
     for (let count = 0; count < 13; count++) await door.knock('x');
     await until(() => door.turns.length === 8 && door.queue.waiting === 5);
@@ -124,7 +121,7 @@ describe('handshakes', () => {
     assert.deepEqual(begun, [10, 12, 13]);
   });
 
-  it('do not begin for connections that were closed or are silent', async () => {
+  it('starts no handshake for a connection that has closed or has sent nothing', async () => {
     door = await Door.open({ inProgressMax: 1 });
     await door.knock('a');
     await until(() => door.order === 'a');
@@ -140,7 +137,7 @@ describe('handshakes', () => {
     await until(() => door.order === 'a c');
   });
 
-  it('keep others waiting only for a limited time', async () => {
+  it('frees the slot of a slow handshake after slotMs', async () => {
     door = await Door.open({ inProgressMax: 1, slotMs: 20 });
     await door.knock('a');
     await door.knock('b');
@@ -150,7 +147,7 @@ describe('handshakes', () => {
     await until(() => door.queue.inProgress === 0);
   });
 
-  it('are given up if they wait too long or are silent, and the oldest also if too many wait', async () => {
+  it('drops the oldest waiting connection when the queue is full', async () => {
     door = await Door.open({ inProgressMax: 1, waitingMax: 1 });
     await door.knock('a');
     await until(() => door.order === 'a');
@@ -164,14 +161,14 @@ describe('handshakes', () => {
     await until(() => door.order === 'a c');
   });
 
-  it('are given up if nothing arrives in time', async () => {
+  it('drops a connection that sends nothing before the timeout', async () => {
     door = await Door.open({ timeoutMs: 20 });
     const silent = await door.knock('');
     await closed(silent);
     assert.deepEqual(door.givenUp, ['was silent, or waited, too long']);
   });
 
-  it('are given up if far more than a hello arrives', async () => {
+  it('drops a waiting connection that sends far more data than a TLS ClientHello', async () => {
     door = await Door.open({ inProgressMax: 1 });
     await door.knock('a');
     await until(() => door.order === 'a');

@@ -1,23 +1,24 @@
 /**
- * Bounds the TLS handshakes in progress. If a fleet starts together and all handshakes begin at once, each takes as
- * long as all of them: callers time out and dial again, and none succeeds. The newest connection is served first,
- * because its caller is most likely still waiting (adaptive LIFO: Maurer, "Fail at Scale", ACM Queue 2015).
+ * Limits concurrent TLS handshakes. Without a limit, a cluster that starts all at once slows every handshake so much
+ * that callers time out and redial, and no handshake succeeds. The newest connection is served first, because its
+ * caller is most likely still waiting (adaptive LIFO: Maurer, "Fail at Scale", ACM Queue 2015).
  *
- * Rule P13.6: A process begins at most two handshakes in one turn of its event loop, so they slow down while the loop
- * is busy. They never stop, because members and operators cannot be told from clients before their handshake.
+ * Rule P13.6: A process starts at most two handshakes per event loop iteration, so the rate drops while the loop is
+ * busy. It never drops to zero, because members and operators cannot be distinguished from clients before the
+ * handshake.
  */
 import type { Socket } from 'node:net';
 
 export interface HandshakeQueueOptions {
-  /** Handshakes in progress. Each may block the event loop for some milliseconds. */
+  /** The maximum number of concurrent handshakes. Each may block the event loop for some milliseconds. */
   readonly inProgressMax: number;
-  /** Handshakes that begin in one turn of the event loop. */
+  /** The maximum number of handshakes that start in one event loop iteration. */
   readonly perTurnMax: number;
-  /** Connections that wait. Beyond this number the oldest is closed. */
+  /** The maximum number of waiting connections. Beyond it, the oldest is closed. */
   readonly waitingMax: number;
   /**
-   * How long a handshake keeps its slot, in milliseconds. A shorter time lets slow and silent peers delay fewer
-   * others. A longer time protects slow machines from more work than they can do.
+   * How long a handshake may keep its slot, in milliseconds. A shorter time reduces the delay that slow peers cause for
+   * other connections. A longer time protects slow machines from overload.
    */
   readonly slotMs: number;
   /** How long a connection may wait for its handshake to begin, in milliseconds. */
@@ -37,8 +38,8 @@ const defaults: HandshakeQueueOptions = {
 };
 
 /**
- * The most bytes that a connection may send before its handshake begins. A TLS hello has a few
- * hundred bytes, so a peer that sends this much is not waiting for an answer as TLS requires.
+ * The most bytes that a connection may send before its handshake begins. A TLS client sends a ClientHello of a few
+ * hundred bytes and then waits, so a peer that exceeds this limit is not following TLS.
  */
 const helloBytesMax = 16_384;
 

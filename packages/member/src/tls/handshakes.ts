@@ -25,7 +25,7 @@ const backlogLogged = 256;
 const plainText = /WRONG_VERSION|HTTP_REQUEST|UNSUPPORTED_PROTOCOL|PACKET_LENGTH|NO_SHARED|ALPN/i;
 
 /**
- * @param listener New certificates are used until it closes.
+ * @param listener The TCP server. Rotated certificates are picked up until it closes.
  * @returns a function that takes new connections
  */
 export function secured(
@@ -50,7 +50,7 @@ export function secured(
   const inProgress = new Map<string, () => void>();
   handshakes.on('secureConnection', (socket) => {
     inProgress.get(peerOf(socket))?.();
-    // An error event without a listener would end the process. The streams of the connection notice that it broke.
+    // An unhandled 'error' event would crash the process. It can be ignored here, because the gRPC streams fail too.
     socket.on('error', () => undefined);
     if (gate.admits(socket)) admitted(socket);
     else socket.destroy();

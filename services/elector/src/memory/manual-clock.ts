@@ -1,6 +1,6 @@
 /**
- * Time that stands still, so that no lease expires and no job becomes due unless the test says so. It starts no timer that
- * repeats, because that would keep the process alive, and `jest.runAllTimers()` would never end.
+ * A clock that only the test advances, so that no lease expires and no job becomes due by itself. It starts no
+ * repeating timer, because that would keep the process alive, and `jest.runAllTimers()` would never end.
  */
 import { MessageChannel } from 'node:worker_threads';
 import type { Timeout } from '@herald/program/clock';

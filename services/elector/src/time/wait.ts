@@ -62,7 +62,7 @@ export class Changes {
   }
 }
 
-/** Lets calls that share state take turns, in the order in which they were made. */
+/** Runs async functions that share state one at a time, in the order in which they were queued. */
 export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
 
