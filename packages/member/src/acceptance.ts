@@ -27,9 +27,9 @@ export class Acceptance {
 
   /** Records that another member of this cluster runs at this address. */
   met(address: Address): void {
-    const isNews = this.#strangers.delete(address) || !this.#isAccepted;
+    const hasChanged = this.#strangers.delete(address) || !this.#isAccepted;
     this.#isAccepted = true;
-    if (isNews) this.#notify();
+    if (hasChanged) this.#notify();
   }
 
   rejected(address: Address, cause: string): void {

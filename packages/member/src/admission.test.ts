@@ -37,9 +37,9 @@ class FakeSocket extends EventEmitter {
 }
 
 /** Opens a connection from that address; undefined when it was refused. */
-function opened(gate: Admission, address: string): FakeSocket | undefined {
+function tryConnect(admission: Admission, address: string): FakeSocket | undefined {
   const socket = new FakeSocket(address);
-  const isAdmitted = gate.admitConnection(socket.asSocket());
+  const isAdmitted = admission.admitConnection(socket.asSocket());
   assert.equal(socket.isDestroyed, !isAdmitted);
   return isAdmitted ? socket : undefined;
 }
@@ -55,7 +55,7 @@ test('P6: a connection is refused only when the per-address limit or the total l
   });
   fc.assert(
     fc.property(bounds, steps, ({ perAddressMax, max }, all) => {
-      const gate = new Admission({ perAddressMax, max }, silentLogger, () => 0);
+      const admission = new Admission({ perAddressMax, max }, silentLogger, () => 0);
       const held: FakeSocket[] = [];
       let refused = 0;
       for (const { address, closes } of all) {
@@ -66,41 +66,41 @@ test('P6: a connection is refused only when the per-address limit or the total l
           held.splice(held.indexOf(oldest), 1);
           continue;
         }
-        const socket = opened(gate, address);
+        const socket = tryConnect(admission, address);
         const hasRoom = ours.length < perAddressMax && held.length < max;
         assert.equal(socket !== undefined, hasRoom);
         if (socket === undefined) refused++;
         else held.push(socket);
       }
-      assert.equal(gate.refused, refused);
-      gate.destroyAll();
+      assert.equal(admission.refused, refused);
+      admission.destroyAll();
       assert.ok(held.every(({ isDestroyed }) => isDestroyed));
     }),
   );
 });
 
 test('a connection that was reset before it could be checked is not counted', () => {
-  const gate = new Admission({ perAddressMax: 1 }, silentLogger, () => 0);
-  assert.equal(gate.admitConnection(new FakeSocket(undefined).asSocket()), false);
-  assert.equal(gate.refused, 0);
-  assert.notEqual(opened(gate, 'a'), undefined);
+  const admission = new Admission({ perAddressMax: 1 }, silentLogger, () => 0);
+  assert.equal(admission.admitConnection(new FakeSocket(undefined).asSocket()), false);
+  assert.equal(admission.refused, 0);
+  assert.notEqual(tryConnect(admission, 'a'), undefined);
 });
 
 test('a flood of connections is logged at a limited rate, with the number of suppressed events', () => {
   const warnings: object[] = [];
   const logger: MemberLogger = { ...silentLogger, warn: (fields) => warnings.push(fields) };
   let nowMs = 0;
-  const gate = new Admission({ perAddressMax: 1 }, logger, () => nowMs);
-  opened(gate, 'a');
-  for (let count = 0; count < 1_000; count++) opened(gate, 'a');
+  const admission = new Admission({ perAddressMax: 1 }, logger, () => nowMs);
+  tryConnect(admission, 'a');
+  for (let count = 0; count < 1_000; count++) tryConnect(admission, 'a');
   nowMs += 60_000;
-  opened(gate, 'a');
+  tryConnect(admission, 'a');
   const line = { peer: 'a', bound: 'per-address', max: 1 };
   assert.deepEqual(warnings, [
     { ...line, suppressed: 0 },
     { ...line, suppressed: 999 },
   ]);
-  assert.equal(gate.refused, 1_001);
+  assert.equal(admission.refused, 1_001);
 });
 
 test('connections beyond the per-address limit are refused until existing connections close', async () => {
@@ -108,9 +108,9 @@ test('connections beyond the per-address limit are refused until existing connec
   const port = listenPortOf(member);
   const silent = Array.from({ length: 4 }, () => connect(port, '127.0.0.1'));
   await Promise.all(silent.map((socket) => once(socket, 'connect')));
-  const beyond = connect(port, '127.0.0.1').resume();
-  beyond.on('error', () => undefined); // it may be reset or ended
-  await eventually('the fifth to be closed', () => beyond.closed);
+  const extraSocket = connect(port, '127.0.0.1').resume();
+  extraSocket.on('error', () => undefined); // it may be reset or ended
+  await eventually('the fifth to be closed', () => extraSocket.closed);
   assert.equal(member.stats().connectionsRefused, 1);
   const other = await startMember('other', { seeds: [member.address] });
   await eventually('the other to be refused', () => member.stats().connectionsRefused > 1);
@@ -134,57 +134,58 @@ test('closing a member also closes connections that never sent data', async () =
  * Creates an `Admission` with a manual clock. `tryLink` opens a link from an address, completes its handshake at once,
  * and returns 'welcome' or the reason for the refusal.
  */
-function linkGate() {
+function setUpAdmission() {
   const time = { nowMs: 0 };
-  const gate = new Admission({}, silentLogger, () => time.nowMs);
-  const judge = (address: string): string => {
+  const admission = new Admission({}, silentLogger, () => time.nowMs);
+  const tryLink = (address: string): string => {
     const link = 100_000 as LinkId;
-    const refusal = gate.admitLink(link, address);
-    gate.releaseLink(link);
+    const refusal = admission.admitLink(link, address);
+    admission.releaseLink(link);
     return refusal ?? 'welcome';
   };
-  return { gate, judge, time };
+  return { admission, tryLink, time };
 }
 
 test('new links are rate-limited separately for each address', () => {
-  const { judge, time } = linkGate();
+  const { tryLink, time } = setUpAdmission();
   const { burst, perSecond } = peerLimits.linksOpened;
-  for (let count = 0; count < burst; count++) assert.equal(judge('a'), 'welcome');
-  assert.equal(judge('a'), 'too-often');
-  assert.equal(judge('b'), 'welcome');
+  for (let count = 0; count < burst; count++) assert.equal(tryLink('a'), 'welcome');
+  assert.equal(tryLink('a'), 'too-often');
+  assert.equal(tryLink('b'), 'welcome');
   time.nowMs = 1_000 / perSecond;
-  assert.equal(judge('a'), 'welcome');
+  assert.equal(tryLink('a'), 'welcome');
 });
 
 test('links that have not sent a hello count towards the per-address limit until they are released', () => {
-  const { gate, judge } = linkGate();
-  for (let id = 0; id < peerLimits.greetingsMax; id++) gate.admitLink(id as LinkId, 'a');
-  assert.equal(judge('a'), 'too-many-greetings');
-  assert.equal(judge('b'), 'welcome');
-  gate.releaseLink(0 as LinkId);
-  gate.releaseLink(0 as LinkId);
-  gate.releaseLink(99_999 as LinkId);
-  assert.equal(judge('a'), 'welcome');
-  gate.admitLink(0 as LinkId, 'a');
-  assert.equal(judge('a'), 'too-many-greetings');
+  const { admission, tryLink } = setUpAdmission();
+  for (let id = 0; id < peerLimits.pendingHandshakesMax; id++)
+    admission.admitLink(id as LinkId, 'a');
+  assert.equal(tryLink('a'), 'too-many-greetings');
+  assert.equal(tryLink('b'), 'welcome');
+  admission.releaseLink(0 as LinkId);
+  admission.releaseLink(0 as LinkId);
+  admission.releaseLink(99_999 as LinkId);
+  assert.equal(tryLink('a'), 'welcome');
+  admission.admitLink(0 as LinkId, 'a');
+  assert.equal(tryLink('a'), 'too-many-greetings');
 });
 
 test('the number of remembered addresses is bounded', () => {
-  const { judge } = linkGate();
+  const { tryLink } = setUpAdmission();
   const { burst } = peerLimits.linksOpened;
-  for (let count = 0; count <= burst; count++) judge('a');
-  assert.equal(judge('a'), 'too-often');
-  for (let index = 0; index < peerLimits.addressesMax; index++) judge(`10.0.0.${index}`);
-  assert.equal(judge('a'), 'welcome', 'it was forgotten for those that came since');
+  for (let count = 0; count <= burst; count++) tryLink('a');
+  assert.equal(tryLink('a'), 'too-often');
+  for (let index = 0; index < peerLimits.addressesMax; index++) tryLink(`10.0.0.${index}`);
+  assert.equal(tryLink('a'), 'welcome', 'it was forgotten for those that came since');
 });
 
 test('an address with an open connection is not forgotten', () => {
-  const gate = new Admission({ perAddressMax: 1 }, silentLogger, () => 0);
-  opened(gate, 'a');
+  const admission = new Admission({ perAddressMax: 1 }, silentLogger, () => 0);
+  tryConnect(admission, 'a');
   for (let index = 0; index <= peerLimits.addressesMax; index++) {
-    opened(gate, `10.0.0.${index}`)?.destroy();
+    tryConnect(admission, `10.0.0.${index}`)?.destroy();
   }
-  assert.equal(opened(gate, 'a'), undefined);
+  assert.equal(tryConnect(admission, 'a'), undefined);
 });
 
 test('hostOf removes the port', () => {
@@ -230,7 +231,7 @@ test('a flood of unfinished handshakes from one address does not block links fro
     member.linkStreams.accept(stream, '10.0.0.1');
     refused.push(...peer.aborted);
   }
-  assert.equal(refused.length, limits.greetingLinksMax + 50 - peerLimits.greetingsMax);
+  assert.equal(refused.length, limits.greetingLinksMax + 50 - peerLimits.pendingHandshakesMax);
   assert.equal(refused[0], '10.0.0.1 opens too many links: too-many-greetings');
   const other = await startMember('other', { seeds: [member.address] });
   await eventually('the other is linked', () => other.links().length === 1);

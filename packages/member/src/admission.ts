@@ -23,7 +23,7 @@ export const peerLimits = {
    * How many links from one address may be waiting for their `hello` frame. The rest of `limits.greetingLinksMax` is
    * reserved for other addresses.
    */
-  greetingsMax: (limits.greetingLinksMax * 3) / 4,
+  pendingHandshakesMax: (limits.greetingLinksMax * 3) / 4,
   /**
    * The rate of frames that one link may carry. Idle links carry one or two frames a second. A
    * member that learns of 20 000 others receives some 400 pages of members at once. A link that
@@ -42,10 +42,10 @@ export interface ConnectionBounds {
 }
 
 /** The open connections, unfinished link handshakes and link rate limiter of one address. */
-interface Account {
+interface AddressUsage {
   connections: number;
 
-  linksWithoutGreeting: number;
+  pendingHandshakes: number;
   readonly links: TokenBucket;
 }
 
@@ -54,9 +54,9 @@ export class Admission {
   readonly #logger: MemberLogger;
   readonly #nowMs: () => number;
   readonly #throttle: LogThrottle;
-  readonly #accounts = new Map<string, Account>();
+  readonly #usageByAddress = new Map<string, AddressUsage>();
   readonly #sockets = new Set<Socket>();
-  readonly #accountsOfLinks = new Map<LinkId, Account>();
+  readonly #usageByLink = new Map<LinkId, AddressUsage>();
   #refused = 0;
 
   constructor(bounds: ConnectionBounds, logger: MemberLogger, nowMs: () => number) {
@@ -76,15 +76,15 @@ export class Admission {
   admitConnection(socket: Socket): boolean {
     // A connection without an address has been reset already.
     const address = socket.remoteAddress && plainPeer(socket.remoteAddress);
-    const account = address && this.#accountOf(address);
-    if (!account || this.#isFull(address, account)) {
+    const usage = address && this.#usageOf(address);
+    if (!usage || this.#isFull(address, usage)) {
       socket.destroy();
       return false;
     }
-    account.connections++;
+    usage.connections++;
     this.#sockets.add(socket);
     socket.once('close', () => {
-      account.connections--;
+      usage.connections--;
       this.#sockets.delete(socket);
     });
     return true;
@@ -94,19 +94,19 @@ export class Admission {
    * Admits the link and counts it as an unfinished handshake until `releaseLink`. Returns the reason if it is refused.
    */
   admitLink(link: LinkId, address: string): 'too-often' | 'too-many-greetings' | undefined {
-    const account = this.#accountOf(address);
-    if (!account.links.take(this.#nowMs())) return 'too-often';
-    if (account.linksWithoutGreeting >= peerLimits.greetingsMax) return 'too-many-greetings';
-    account.linksWithoutGreeting++;
-    this.#accountsOfLinks.set(link, account);
+    const usage = this.#usageOf(address);
+    if (!usage.links.take(this.#nowMs())) return 'too-often';
+    if (usage.pendingHandshakes >= peerLimits.pendingHandshakesMax) return 'too-many-greetings';
+    usage.pendingHandshakes++;
+    this.#usageByLink.set(link, usage);
     return undefined;
   }
 
   /** Call this when a link has finished its handshake or has closed. Does nothing for outbound links. */
   releaseLink(link: LinkId): void {
-    const account = this.#accountsOfLinks.get(link);
-    if (account !== undefined) account.linksWithoutGreeting--;
-    this.#accountsOfLinks.delete(link);
+    const usage = this.#usageByLink.get(link);
+    if (usage !== undefined) usage.pendingHandshakes--;
+    this.#usageByLink.delete(link);
   }
 
   /** @param peer `host:port`, as returned by grpc-js's `getPeer()` */
@@ -120,7 +120,7 @@ export class Admission {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #isFull(peer: string, { connections }: Account): boolean {
+  #isFull(peer: string, { connections }: AddressUsage): boolean {
     const bound = connections >= this.#max['per-address'] ? 'per-address' : 'in-all';
     const max = this.#max[bound];
     if (bound === 'in-all' && this.#sockets.size < max) return false;
@@ -135,21 +135,21 @@ export class Admission {
     return true;
   }
 
-  #accountOf(address: string): Account {
-    const known = this.#accounts.get(address);
+  #usageOf(address: string): AddressUsage {
+    const known = this.#usageByAddress.get(address);
     if (known !== undefined) return known;
-    if (this.#accounts.size >= peerLimits.addressesMax) this.#forgetOldest();
+    if (this.#usageByAddress.size >= peerLimits.addressesMax) this.#forgetOldest();
     const links = new TokenBucket(peerLimits.linksOpened, this.#nowMs());
-    const account: Account = { connections: 0, linksWithoutGreeting: 0, links };
-    this.#accounts.set(address, account);
-    return account;
+    const usage: AddressUsage = { connections: 0, pendingHandshakes: 0, links };
+    this.#usageByAddress.set(address, usage);
+    return usage;
   }
 
   /** Forgets the oldest address that has neither connections nor links. */
   #forgetOldest(): void {
-    for (const [address, { connections, linksWithoutGreeting }] of this.#accounts) {
-      if (connections + linksWithoutGreeting > 0) continue;
-      this.#accounts.delete(address);
+    for (const [address, { connections, pendingHandshakes }] of this.#usageByAddress) {
+      if (connections + pendingHandshakes > 0) continue;
+      this.#usageByAddress.delete(address);
       return;
     }
   }

@@ -40,15 +40,15 @@ export class BatchTimer {
   expectMore(): void {
     if (this.#count++ > 0) return;
     queueMicrotask(() => {
-      this.#closeIfStill(1);
+      this.#closeWhenIdle(1);
     });
   }
 
-  #closeIfStill(countBefore: number): void {
+  #closeWhenIdle(countBefore: number): void {
     const count = this.#count;
     if (count > countBefore) {
       setImmediate(() => {
-        this.#closeIfStill(count);
+        this.#closeWhenIdle(count);
       });
       return;
     }

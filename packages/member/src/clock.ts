@@ -44,7 +44,7 @@ export interface SuspendedTime {
  * slews by at most 0.05 %, so readings a minute apart differ by 30 ms. A suspension that matters to a lease of
  * seconds is longer than 100 ms.
  */
-const hintToleranceMs = 100;
+const wallDriftToleranceMs = 100;
 /**
  * A gap that is shorter than this comes from the rounding of the boot clock, not from a suspension.
  */
@@ -96,7 +96,7 @@ export class SuspendAwareClock implements LeaseClock {
    * @param since The clock offsets at the moment from which suspended time is counted. Default: the
    *   current offsets.
    */
-  constructor(sources: ClockSources = machine, since: SuspendedTime = leadsOf(sources)) {
+  constructor(sources: ClockSources = machine, since: SuspendedTime = clockOffsetsOf(sources)) {
     this.#sources = sources;
     this.#bootAheadAtStartMs = since.bootMs;
     this.#wallAheadMs = since.wallMs;
@@ -105,10 +105,10 @@ export class SuspendAwareClock implements LeaseClock {
   nowMs(): number {
     const monotonicMs = this.#sources.monotonicMs();
     const wallAheadMs = this.#sources.wallMs() - monotonicMs;
-    if (Math.abs(wallAheadMs - this.#wallAheadMs) > hintToleranceMs) {
+    if (Math.abs(wallAheadMs - this.#wallAheadMs) > wallDriftToleranceMs) {
       const movedMs = wallAheadMs - this.#wallAheadMs;
       this.#wallAheadMs = wallAheadMs;
-      this.#askBootClock(monotonicMs, movedMs);
+      this.#measureSuspension(monotonicMs, movedMs);
     }
     return monotonicMs + this.#suspendedMs;
   }
@@ -131,20 +131,20 @@ export class SuspendAwareClock implements LeaseClock {
    * @param movedMs How far the wall clock has jumped, because of a suspension or because an
    * operator set it.
    */
-  #askBootClock(monotonicMs: number, movedMs: number): void {
+  #measureSuspension(monotonicMs: number, movedMs: number): void {
     const { bootMs, bootStepMs = fineStepMs } = this.#sources;
-    const byBootMs = bootMs() - monotonicMs - this.#bootAheadAtStartMs - this.#suspendedMs;
+    const bootClockGapMs = bootMs() - monotonicMs - this.#bootAheadAtStartMs - this.#suspendedMs;
     // A boot clock with whole seconds is too coarse for a lease, but it can confirm the jump of the
     // wall clock, which is more exact.
-    const isConfirmed = Math.abs(byBootMs - movedMs) <= bootStepMs;
-    const suspendedMs = isConfirmed ? movedMs : byBootMs;
-    const leastMs = isConfirmed ? bootToleranceMs : Math.max(bootToleranceMs, bootStepMs);
+    const isConfirmed = Math.abs(bootClockGapMs - movedMs) <= bootStepMs;
+    const suspendedMs = isConfirmed ? movedMs : bootClockGapMs;
+    const thresholdMs = isConfirmed ? bootToleranceMs : Math.max(bootToleranceMs, bootStepMs);
     // This clock never goes back.
-    if (suspendedMs > leastMs) this.#suspendedMs += suspendedMs;
+    if (suspendedMs > thresholdMs) this.#suspendedMs += suspendedMs;
   }
 }
 
-function leadsOf(sources: ClockSources): SuspendedTime {
+function clockOffsetsOf(sources: ClockSources): SuspendedTime {
   const monotonicMs = sources.monotonicMs();
   return { wallMs: sources.wallMs() - monotonicMs, bootMs: sources.bootMs() - monotonicMs };
 }

@@ -4,15 +4,15 @@ import { ServerCredentials, type Server } from '@grpc/grpc-js';
 import { ownHost, parseAddress } from '@herald/core';
 import { channelOptions, safeLogger } from '@herald/wire';
 import { Admission } from './admission.ts';
-import { AnsweringServer } from './answering-server.ts';
+import { ResponseLimitingServer } from './response-limiting-server.ts';
 import { nowMs } from './clock.ts';
 import { listenOn } from './listen.ts';
 import { Member } from './member.ts';
 import { silentLogger, type MemberSettings } from './options.ts';
-import { QuestionQueue } from './question-queue.ts';
-import { isName, SeedNames } from './seed-names.ts';
+import { RequestQueue } from './request-queue.ts';
+import { hasHostName, SeedNames } from './seed-names.ts';
 import { warnOfSlowLookUps } from './slow-look-ups.ts';
-import { checkOwnIdentity, Gatekeeper, secured } from './tls/index.ts';
+import { checkOwnIdentity, Gatekeeper, createTlsAcceptor } from './tls/index.ts';
 
 export interface MemberOptions extends MemberSettings {
   /**
@@ -35,13 +35,17 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);
   const admission = new Admission({ perAddressMax }, logger, nowMs);
   // Without TLS, callers have no role, so all of them count as clients.
-  const questions = new QuestionQueue((call) => gatekeeper?.isClient(call) ?? true, logger, nowMs);
+  const requestQueue = new RequestQueue(
+    (call) => gatekeeper?.isClient(call) ?? true,
+    logger,
+    nowMs,
+  );
   const interceptors = gatekeeper ? [gatekeeper.interceptor] : (options.server?.interceptors ?? []);
-  const server = new AnsweringServer(
+  const server = new ResponseLimitingServer(
     {
       ...channelOptions.server,
       ...options.server,
-      interceptors: [...interceptors, questions.interceptor],
+      interceptors: [...interceptors, requestQueue.interceptor],
     },
     (peer) => {
       admission.disconnect(peer);
@@ -49,12 +53,12 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   );
   const listening = listener.address() as AddressInfo;
   const address = options.advertise ?? parseAddress(`${ownHost(listen.host)}:${listening.port}`);
-  const seeds = options.seeds.filter((seed) => !isName(seed));
+  const seeds = options.seeds.filter((seed) => !hasHostName(seed));
   const parts = { server, listener, admission, gatekeeper };
   const member = new Member({ ...options, logger, seeds }, parts, address);
   warnOfSlowLookUps(logger, member.closing);
   const names = new SeedNames(member, listening, seeds);
-  for (const seed of options.seeds) if (isName(seed)) void names.follow(seed);
+  for (const seed of options.seeds) if (hasHostName(seed)) void names.keepResolving(seed);
   if (options.observer) member.observers.add(options.observer);
   options.addServices?.(server, member);
 
@@ -64,7 +68,7 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const inject = (socket: Socket): void => {
     injector.injectConnection(socket);
   };
-  const receive = gatekeeper ? secured(listener, gatekeeper, inject) : inject;
+  const receive = gatekeeper ? createTlsAcceptor(listener, gatekeeper, inject) : inject;
   listener.on('connection', (socket) => {
     if (admission.admitConnection(socket)) receive(socket);
   });

@@ -7,7 +7,7 @@ import { describe, it } from 'node:test';
 import { linkId, parseAddress, type CloseCause } from '@herald/core';
 import { eventually, listenOnLoopback } from '@herald/testbed';
 import { lateLookUpOf } from '@herald/wire/look-up-host';
-import { causeIn, Dialer } from './dialer.ts';
+import { closeCauseOf, Dialer } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 
 describe('Dialer', () => {
@@ -75,6 +75,6 @@ describe('Dialer', () => {
       'No connection established. Last error: connect EADDRNOTAVAIL 10.0.0.1:7400': 'ended',
       'connect EPERM 10.0.0.1:7400': 'ended',
     };
-    for (const [reason, cause] of Object.entries(causes)) assert.equal(causeIn(reason), cause);
+    for (const [reason, cause] of Object.entries(causes)) assert.equal(closeCauseOf(reason), cause);
   });
 });

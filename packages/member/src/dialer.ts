@@ -36,12 +36,12 @@ export type DialFailure = TlsFailureCode | 'slow-name';
 interface DialerListener {
   /** @param certified With TLS: the identity in the peer's certificate. */
   dialed(link: LinkId, stream: FrameStream, certified: CertifiedIdentity | undefined): void;
-  failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void;
+  failed(link: LinkId, reason: string, cause: CloseCause, failure?: DialFailure): void;
 }
 
 /** How long a dial waits for the first DNS lookup of a host. Must be shorter than the engine's dial timeout. */
 const firstLookUpMs = 500;
-const unknownHostsMax = 1_024;
+const unresolvableHostsMax = 1_024;
 
 export class Dialer {
   readonly #gate: Gatekeeper | undefined;
@@ -50,7 +50,7 @@ export class Dialer {
   /** The cancel function of each dial in progress. */
   readonly #pending = new Map<LinkId, () => void>();
   /** Host names whose DNS lookup was slow and then failed. */
-  readonly #unknownHosts = new Set<string>();
+  readonly #unresolvableHosts = new Set<string>();
 
   constructor(gate: Gatekeeper | undefined, frames: FrameCounter, listener: DialerListener) {
     this.#frames = frames;
@@ -66,7 +66,7 @@ export class Dialer {
    */
   dial({ link, address, how }: Extract<Effect, { kind: 'dial' }>): void {
     const { host } = splitAddress(address);
-    if (isIP(host) === 0) this.#endIfNameIsSlow(link, host);
+    if (isIP(host) === 0) this.#endIfDnsIsSlow(link, host);
     if (how === 'link') this.#openChannel(link, address);
     else {
       this.#connect(link, address, () => {
@@ -87,10 +87,10 @@ export class Dialer {
     for (const link of this.#pending.keys()) this.cancel(link);
   }
 
-  #fail(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void {
+  #fail(link: LinkId, reason: string, cause: CloseCause, failure?: DialFailure): void {
     if (!this.#pending.has(link)) return; // cancelled
     this.cancel(link);
-    this.#listener.failed(link, reason, cause, trouble);
+    this.#listener.failed(link, reason, cause, failure);
   }
 
   /**
@@ -99,13 +99,13 @@ export class Dialer {
    * the lookup fails, later dials to this host are allowed to time out, because the lookup of a stopped container's
    * name can also be slow.
    */
-  #endIfNameIsSlow(link: LinkId, host: string): void {
+  #endIfDnsIsSlow(link: LinkId, host: string): void {
     setTimeout(() => {
       const cause = whyNoAddress(host);
-      if (cause === undefined || this.#unknownHosts.has(host)) return;
+      if (cause === undefined || this.#unresolvableHosts.has(host)) return;
       lookUpWithoutTimeout(host).catch(() => {
-        this.#unknownHosts.add(host);
-        dropOldest(this.#unknownHosts, unknownHostsMax);
+        this.#unresolvableHosts.add(host);
+        dropOldest(this.#unresolvableHosts, unresolvableHostsMax);
       });
       this.#fail(link, cause, 'ended', 'slow-name');
     }, firstLookUpMs).unref();
@@ -121,7 +121,7 @@ export class Dialer {
     socket.once('error', ({ code, message }: NodeJS.ErrnoException) => {
       // If a name has several addresses, Node's error for all of them has a code and no message.
       const reason = message || String(code);
-      this.#fail(link, reason, causeIn(reason));
+      this.#fail(link, reason, closeCauseOf(reason));
     });
   }
 
@@ -138,7 +138,7 @@ export class Dialer {
     const close = (): void => {
       client.close();
     };
-    const follow = (): void => {
+    const checkState = (): void => {
       if (!this.#pending.has(link)) return; // cancelled
       const state = channel.getConnectivityState(true);
       if (state === connectivityState.READY) {
@@ -147,11 +147,11 @@ export class Dialer {
       } else if (state === connectivityState.TRANSIENT_FAILURE) {
         this.#findCause(link, client);
       } else {
-        channel.watchConnectivityState(state, Infinity, follow);
+        channel.watchConnectivityState(state, Infinity, checkState);
       }
     };
     this.#pending.set(link, close);
-    follow();
+    checkState();
   }
 
   #open(client: GossipClient): ClientDuplexStream<SentMessage, ReceivedMessage> {
@@ -165,11 +165,11 @@ export class Dialer {
    */
   #findCause(link: LinkId, client: GossipClient): void {
     this.#open(client).on('error', ({ message }: Error) => {
-      const cause = causeIn(message);
-      const trouble = cause === 'lost' ? this.#gate && tlsFailureOf(message) : undefined;
-      if (trouble === undefined) this.#fail(link, message, cause);
+      const cause = closeCauseOf(message);
+      const failure = cause === 'lost' ? this.#gate && tlsFailureOf(message) : undefined;
+      if (failure === undefined) this.#fail(link, message, cause);
       else
-        this.#fail(link, trouble.explanation, trouble.isAnswered ? 'ended' : 'lost', trouble.code);
+        this.#fail(link, failure.explanation, failure.isAnswered ? 'ended' : 'lost', failure.code);
     });
   }
 }
@@ -184,7 +184,7 @@ export const localFailure = /\b(?:EMFILE|ENFILE|ENOBUFS|EADDRNOTAVAIL|ENOMEM|EAC
  * Classifies a connection error. ECONNREFUSED proves that the process is gone. A timeout does not, because the machine
  * or the network may only be slow.
  */
-export function causeIn(reason: string): CloseCause {
+export function closeCauseOf(reason: string): CloseCause {
   if (reason.includes('ECONNREFUSED')) return 'refused';
   return localFailure.test(reason) ? 'ended' : 'lost';
 }

@@ -12,7 +12,7 @@ import { silentLogger } from './options.ts';
 import { startMember } from './test-support/members.ts';
 
 /** Collects the log lines about joining. */
-function keptLog() {
+function captureLog() {
   const causes: string[] = [];
   const joined: object[] = [];
   const logger = {
@@ -39,7 +39,7 @@ it('a member logs each new cause of a failed join once, and then logs the succes
     socket.on('error', () => undefined).destroy();
   });
   const port = await listen(closing);
-  const { causes, joined, logger } = keptLog();
+  const { causes, joined, logger } = captureLog();
   const address = parseAddress(`127.0.0.1:${port}`);
   await using member = await startMember('newcomer', { seeds: [address], logger });
   const refusal = (): string | undefined => member.refusal;
@@ -119,7 +119,7 @@ it('the log gives different causes for an unknown host, an HTTP server and an un
     [`127.0.0.1:${webPort}`, /not the gRPC port of a member: use .* --listen/, 60_000],
     [`127.0.0.1:${silentPort}`, /timed out/, 200],
   ] as const) {
-    const { causes, logger } = keptLog();
+    const { causes, logger } = captureLog();
     const tuning = { handshakeMs };
     const member = await startMember('a', { seeds: [parseAddress(seed)], logger, tuning });
     await eventually(`the cause for ${seed}`, () => causes.length > 0);

@@ -28,12 +28,12 @@ import { localFailure, type DialFailure } from './dialer.ts';
 import type { MemberLogger } from './options.ts';
 
 /** Delays the "joined the cluster" log line until the new member has received the member list and can count it. */
-const countAfterMs = 1000;
+const joinLogDelayMs = 1000;
 
 /** Matches errors that mean that no process listens at the dialled address, or none does yet. */
 const notRunning = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
 
-const slowName = `the name server is slow: ${slowLookUpAdvice}`;
+const slowDnsExplanation = `the name server is slow: ${slowLookUpAdvice}`;
 
 /**
  * The explanation for a connection that the peer closed immediately. The peer probably uses TLS while this member does
@@ -76,7 +76,7 @@ interface JoinRefusal {
   readonly cause: string;
   readonly atMs: number;
   /** True if the peer closed the connection without a reply, so it may not be a Herald member at all. */
-  readonly mayBeAnother: boolean;
+  readonly mayNotBeMember: boolean;
 }
 
 export class JoinLog {
@@ -209,21 +209,21 @@ export class JoinLog {
    * Records a failed dial. If the peer replied, the cause is always logged as a warning. Otherwise the warning is
    * logged only for a join address, and only while this member has no link.
    */
-  failed(link: LinkId, reason: string, cause: CloseCause, trouble?: DialFailure): void {
+  failed(link: LinkId, reason: string, cause: CloseCause, failure?: DialFailure): void {
     const address = this.#dials.get(link);
     if (address === undefined) return;
     this.#dials.delete(link);
     // An expired certificate is not recorded as a rejection, because its owner may belong to this cluster.
-    if (trouble === 'foreign-ca' || trouble === 'wrong-identity')
+    if (failure === 'foreign-ca' || failure === 'wrong-identity')
       this.acceptance.rejected(address, reason);
     const explanation =
-      trouble === 'slow-name'
-        ? slowName
+      failure === 'slow-name'
+        ? slowDnsExplanation
         : explanations.find(([pattern]) => pattern.test(reason))?.[1];
     const isAnswered = cause === 'ended' && explanation === undefined;
     const text = explanation ?? readableReason(reason);
     if (isAnswered || explanation === endedAtOnce)
-      this.#addRefusal(address, text, trouble === 'ended' || explanation === endedAtOnce);
+      this.#addRefusal(address, text, failure === 'ended' || explanation === endedAtOnce);
     else this.#expireRefusal(address);
     const isExpected = this.#joinAddresses.has(address) && !this.#vacatedAddresses.has(address);
     if (isAnswered || (!this.#isLinked && isExpected)) {
@@ -241,15 +241,15 @@ export class JoinLog {
     return this.#engine.links().length > 0;
   }
 
-  #addRefusal(address: Address, cause: string, mayBeAnother = false): void {
+  #addRefusal(address: Address, cause: string, mayNotBeMember = false): void {
     if (!this.#configuredAddresses.has(address)) return;
-    this.#refusals.set(address, { cause, atMs: nowMs(), mayBeAnother });
+    this.#refusals.set(address, { cause, atMs: nowMs(), mayNotBeMember });
     dropOldest(this.#refusals, limits.addressesMax);
   }
 
   #expireRefusal(address: Address): void {
-    const { atMs = 0, mayBeAnother = false } = this.#refusals.get(address) ?? {};
-    if (mayBeAnother || nowMs() - atMs > refusalKeptMs) this.#refusals.delete(address);
+    const { atMs = 0, mayNotBeMember = false } = this.#refusals.get(address) ?? {};
+    if (mayNotBeMember || nowMs() - atMs > refusalKeptMs) this.#refusals.delete(address);
   }
 
   #logFirstJoin(address: Address): void {
@@ -257,7 +257,7 @@ export class JoinLog {
       if (this.#closing.aborted) return;
       const members = this.#engine.memberCounts.live;
       this.#logger.info({ address, members }, 'joined the cluster');
-    }, countAfterMs);
+    }, joinLogDelayMs);
     timer.unref();
   }
 

@@ -70,7 +70,7 @@ function push(epoch: number, renewal = 0, election = 'e', padding = 0): PushFram
 }
 
 /** Waits for the microtask in which `LinkStream` writes its queued frames. */
-const endOfTurn = (): Promise<void> => Promise.resolve();
+const nextMicrotask = (): Promise<void> => Promise.resolve();
 
 async function blockedLink(): Promise<{ stream: BlockableStream; link: LinkStream }> {
   const stream = new BlockableStream();
@@ -80,7 +80,7 @@ async function blockedLink(): Promise<{ stream: BlockableStream; link: LinkStrea
   });
   stream.blocked = true;
   assert.ok(link.send({ kind: 'graft' }));
-  await endOfTurn();
+  await nextMicrotask();
   return { stream, link };
 }
 
@@ -119,7 +119,7 @@ describe('LinkStream', () => {
       ['graft', 'round-reply', 'push', 'round-reply'],
     );
     assert.ok(link.send({ kind: 'prune' }));
-    await endOfTurn();
+    await nextMicrotask();
     assert.equal(stream.written.at(-1)?.kind, 'prune');
   });
 
@@ -137,9 +137,9 @@ describe('LinkStream', () => {
         sentAtMs: 0,
         member: { ...member, role: 'node' },
       });
-      await endOfTurn();
+      await nextMicrotask();
       for (const name of ['a', 'b', 'c']) link.send(push(1, 0, name));
-      await endOfTurn();
+      await nextMicrotask();
       const kinds = stream.written.map(({ kind }) => kind);
       const together = protocol >= pushesProtocol;
       assert.deepEqual(kinds, ['welcome', ...(together ? ['pushes'] : ['push', 'push', 'push'])]);
@@ -164,7 +164,7 @@ describe('LinkStream', () => {
       // Every seventh record is close to the maximum size.
       link.send(push(1, 0, `e${index}`, index % 7 === 0 ? 3_500 : 0));
     }
-    await endOfTurn();
+    await nextMicrotask();
     let count = 0;
     for (const message of stream.written) {
       const bytes = gossipService.link.requestSerialize(message);

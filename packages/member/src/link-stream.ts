@@ -47,7 +47,7 @@ export class LinkStream {
   readonly #stream: FrameStream;
   readonly #pushes: PushQueue;
   #controlFrames: Frame[] = [];
-  #sharesMessages = false;
+  #canCombinePushes = false;
   #isFlushScheduled = false;
   #isBlocked = false;
   #isEnded = false;
@@ -143,10 +143,10 @@ export class LinkStream {
 
   /** Reads the negotiated protocol version from a `welcome` frame, whether sent or received. */
   #learnProtocol(frame: IncomingFrame): void {
-    if (frame.kind === 'welcome') this.#sharesMessages = frame.protocol >= pushesProtocol;
+    if (frame.kind === 'welcome') this.#canCombinePushes = frame.protocol >= pushesProtocol;
   }
 
   #takePushes(): SentMessage | undefined {
-    return this.#sharesMessages ? this.#pushes.take() : this.#pushes.takeOne();
+    return this.#canCombinePushes ? this.#pushes.take() : this.#pushes.takeOne();
   }
 }

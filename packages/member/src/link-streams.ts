@@ -55,8 +55,8 @@ export class LinkStreams {
         this.#add(link, stream);
         feed({ kind: 'link-dialed', link, certified });
       },
-      failed: (link, reason, cause, trouble) => {
-        this.#remove(link, reason, cause, trouble);
+      failed: (link, reason, cause, failure) => {
+        this.#remove(link, reason, cause, failure);
       },
     });
     const { encode, decode } = this.frames;
@@ -140,7 +140,7 @@ export class LinkStreams {
     const { batches, records } = this.#options;
     const added = new LinkStream(stream, batches, {
       pushes: (message) => {
-        const verdict = records.judgeBatch(message, link);
+        const verdict = records.verifyBatch(message, link);
         if (verdict.kind === 'close') this.#abort(link, verdict.reason);
       },
       frame: (frame) => {
@@ -167,7 +167,7 @@ export class LinkStreams {
         this.#abort(link, `malformed frame: ${frame.error.message}`);
         return;
       case 'push': {
-        const verdict = records.judge(frame.sealed, link);
+        const verdict = records.verify(frame.sealed, link);
         if (verdict.kind === 'pass') feed({ kind: 'frame', link, frame });
         else if (verdict.kind === 'close') this.#abort(link, verdict.reason);
         return;
@@ -185,12 +185,12 @@ export class LinkStreams {
     this.#remove(link, reason);
   }
 
-  #remove(link: LinkId, reason: string, cause: CloseCause = 'ended', trouble?: DialFailure): void {
+  #remove(link: LinkId, reason: string, cause: CloseCause = 'ended', failure?: DialFailure): void {
     const { admission, feed, joinLog } = this.#options;
     this.#streams.delete(link);
     admission.releaseLink(link);
     this.#dialer.cancel(link);
-    joinLog.failed(link, reason, cause, trouble);
+    joinLog.failed(link, reason, cause, failure);
     feed({ kind: 'link-closed', link, reason, cause });
   }
 }

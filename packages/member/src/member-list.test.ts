@@ -27,7 +27,7 @@ class KnownMembers {
   readonly lists = new MemberLists(testCluster, this, seededRandom(1));
   readonly views = new Map<NodeId, MemberView>();
   membersRevision = 0;
-  looks = 0;
+  readCount = 0;
 
   constructor(size: number, electors = 0) {
     for (let index = size - 1; index >= 0; index--) {
@@ -52,7 +52,7 @@ class KnownMembers {
 
   liveMembers(): MemberView[] {
     const live = [...this.views.values()].filter((view) => view.reachability === 'reachable');
-    this.looks += live.length;
+    this.readCount += live.length;
     return live;
   }
 
@@ -72,12 +72,12 @@ class KnownMembers {
   }
 
   member(nodeId: NodeId): MemberView | undefined {
-    this.looks++;
+    this.readCount++;
     return this.views.get(nodeId);
   }
 
   members(): MemberView[] {
-    this.looks += this.views.size;
+    this.readCount += this.views.size;
     return [...this.views.values()];
   }
 }
@@ -109,12 +109,12 @@ test('the last page has no nextPageToken, even if it is full', () => {
 test('P13.7: building a page or a sample does not scan the whole member table', () => {
   const fleet = new KnownMembers(5_000, 3);
   fleet.lists.answer({}, 0);
-  fleet.looks = 0;
+  fleet.readCount = 0;
   fleet.lists.answer({ pageToken: 'm-2000' }, 0);
-  assert.equal(fleet.looks, 501);
-  fleet.looks = 0;
+  assert.equal(fleet.readCount, 501);
+  fleet.readCount = 0;
   const { members } = fleet.lists.answer({ sampleSize: 32 }, 0);
-  assert.equal(fleet.looks, members.length);
+  assert.equal(fleet.readCount, members.length);
 });
 
 test('P13.7: a sample from 5,000 members takes no more bytes than a full list of 50 members', () => {
@@ -161,5 +161,5 @@ test('P13: building a sample does not scan unreachable members', () => {
   const fleet = new KnownMembers(10);
   for (let index = 10; index < 2000; index++) fleet.set(contactOf(index), 'unreachable');
   fleet.lists.answer({ sampleSize: 8 }, 0);
-  assert.ok(fleet.looks < 30, `${fleet.looks} members were looked at`);
+  assert.ok(fleet.readCount < 30, `${fleet.readCount} members were looked at`);
 });

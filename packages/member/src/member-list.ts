@@ -28,7 +28,7 @@ const membersPerPageMax = 500;
 const sampleBounds = { nodesMax: 64, electorsMax: 16 } as const;
 
 /** How long a member stays in the list after it has left. */
-const leftShownMs = 3_600_000;
+const listedAfterLeavingMs = 3_600_000;
 
 type MemberSource = Pick<
   Engine,
@@ -169,7 +169,7 @@ function idOf({ state }: MemberView): NodeId {
 }
 
 function isListed({ state, unreachableSinceMs }: MemberView, nowMs: number): boolean {
-  return state.status !== 'left' || nowMs - (unreachableSinceMs ?? nowMs) <= leftShownMs;
+  return state.status !== 'left' || nowMs - (unreachableSinceMs ?? nowMs) <= listedAfterLeavingMs;
 }
 
 function standingOf(view: MemberView, nowMs: number): MemberStanding {

@@ -28,7 +28,7 @@ function epochOf(member: Member): bigint | undefined {
   return member.leader(testElection)?.sealed.record.version.epoch;
 }
 
-async function closing<T>(members: Member[], body: () => Promise<T>): Promise<T> {
+async function closeAfter<T>(members: Member[], body: () => Promise<T>): Promise<T> {
   try {
     return await body();
   } finally {
@@ -74,7 +74,7 @@ describe('a member over gRPC', () => {
   it("receives a record from its seed, and reports the record's age and hop count", async () => {
     const a = await startMember('a');
     const b = await startMember('b', { seeds: [a.address] });
-    await closing([a, b], async () => {
+    await closeAfter([a, b], async () => {
       await eventually('linked', () => a.links().length === 1 && b.links().length === 1);
       assert.equal(a.publish(leaderRecord(5, { validityMs: 60_000 }), 100), true);
       await eventually('spread', () => epochOf(b) === 5n);
@@ -105,7 +105,7 @@ describe('a member over gRPC', () => {
 
   it('P2: returns false from publish() for a record that is not newer than the stored record', async () => {
     const a = await startMember('a');
-    await closing([a], async () => {
+    await closeAfter([a], async () => {
       assert.equal(a.publish(leaderRecord(5)), true);
       assert.equal(a.publish(leaderRecord(5)), false);
       assert.equal(a.publish(leaderRecord(4)), false);
@@ -119,7 +119,7 @@ describe('a member over gRPC', () => {
     const a = await startMember('a');
     a.publish(leaderRecord(9));
     const b = await startMember('b', { seeds: [a.address] });
-    await closing([a, b], () => eventually('learnt', () => epochOf(b) === 9n));
+    await closeAfter([a, b], () => eventually('learnt', () => epochOf(b) === 9n));
   });
 
   it('P2, P3: 24 members converge on every leader change, and never apply an older version', async () => {
@@ -133,7 +133,7 @@ describe('a member over gRPC', () => {
       seen.set(name, version);
     };
     const members: Member[] = [];
-    await closing(members, async () => {
+    await closeAfter(members, async () => {
       for (let index = 0; index < count; index++) {
         const name = `m${index}`;
         const seeds = members.slice(0, 3).map((member) => member.address);
@@ -170,7 +170,7 @@ describe('a member over gRPC', () => {
     const a = await startMember('a');
     const b = await startMember('b', { seeds: [a.address] });
     const c = await startMember('c', { seeds: [a.address] });
-    await closing([a, b, c], async () => {
+    await closeAfter([a, b, c], async () => {
       await eventually(
         'b and c know each other',
         () => b.links().length === 2 && c.links().length === 2,
@@ -183,7 +183,7 @@ describe('a member over gRPC', () => {
       await c.close();
       await eventually('b is isolated', () => b.isIsolated());
       const a2 = await startMember('a2', { listen: { host: '127.0.0.1', port: listenPortOf(a) } });
-      await closing([a2], () =>
+      await closeAfter([a2], () =>
         eventually('b is back', () => !b.isIsolated() && b.links().length === 1),
       );
     });
@@ -197,7 +197,7 @@ describe('a member over gRPC', () => {
       for await (const answer of a.watch(testElection, { signal: abort.signal }))
         answers.push(answer);
     })();
-    await closing([a], async () => {
+    await closeAfter([a], async () => {
       await eventually('the first answer', () => answers.length === 1);
       assert.equal(answers[0]?.status, 'unknown');
       a.publish(leaderRecord(5, { validityMs: 500 }));
@@ -226,7 +226,7 @@ describe('a member over gRPC', () => {
     const slow = { roundMs: 3_600_000, lazyDelayMs: 3_600_000 };
     const a = await startMember('a', { tuning: slow });
     const b = await startMember('b', { seeds: [a.address], tuning: slow });
-    await closing([a, b], async () => {
+    await closeAfter([a, b], async () => {
       await eventually('linked', () => a.links().length === 1 && b.links().length === 1);
       const minVersion = leaderRecord(7).version;
       const answer = b.answer(testElection, minVersion);
@@ -241,7 +241,7 @@ describe('a member over gRPC', () => {
   it('closes a link that violates the protocol, and keeps running', async () => {
     const a = await startMember('a');
     const client = new GossipClient(a.address, credentials.createInsecure(), channelOptions.link);
-    await closing([a], async () => {
+    await closeAfter([a], async () => {
       const frames: IncomingFrame[] = [];
       const stream = client.link();
       let ended = false;
@@ -266,7 +266,7 @@ describe('a member over gRPC', () => {
       const a = await startMember('a', {
         logger: { debug: note, info: quiet, warn: quiet, error: quiet },
       });
-      await closing([a], async () => {
+      await closeAfter([a], async () => {
         const { port, sockets, close } = await relayTo(listenPortOf(a));
         const client = new GossipClient(
           parseAddress(`127.0.0.1:${port}`),
@@ -298,7 +298,7 @@ describe('a member over gRPC', () => {
     const a = await startMember('a', { facts: { zone: 'north', build: '1.0.0' } });
     const b = await startMember('b', { seeds: [a.address], facts: { zone: 'south' } });
     const c = await startMember('c', { seeds: [a.address] });
-    await closing([a, b, c], async () => {
+    await closeAfter([a, b, c], async () => {
       const all = [a, b, c];
       await eventually('all know all', () =>
         all.every((member) => member.memberCounts().live === 3),
@@ -327,7 +327,7 @@ describe('a member over gRPC', () => {
   it('receives the whole member list on joining, even if members have large metadata', async () => {
     const a = await startMember('a');
     const client = new GossipClient(a.address, credentials.createInsecure(), channelOptions.link);
-    await closing([a], async () => {
+    await closeAfter([a], async () => {
       const stream = client.link().on('error', () => undefined);
       stream.resume();
       stream.write(helloFrom('peer'));
@@ -342,7 +342,7 @@ describe('a member over gRPC', () => {
       }
       await eventually('a knows them', () => a.members().members.length === 201);
       const b = await startMember('b', { seeds: [a.address] });
-      await closing([b], async () => {
+      await closeAfter([b], async () => {
         await eventually('b knows them', () => b.members().members.length === 202);
       });
     });
@@ -363,7 +363,7 @@ describe('a member over gRPC', () => {
     });
     const b = await startMember('b', { seeds: [a.address] });
     const c = await startMember('c', { seeds: [a.address] });
-    await closing([a, c], async () => {
+    await closeAfter([a, c], async () => {
       await eventually(
         'all know all',
         () => a.memberCounts().live === 3 && c.memberCounts().live === 3,
@@ -403,7 +403,7 @@ describe('a member over gRPC', () => {
   it('joins the cluster even if one of its seeds is unreachable', async () => {
     const a = await startMember('a', { listen: { host: '127.0.0.1', port: 0 } });
     const again = await startMember('b', { seeds: [a.address, parseAddress('127.0.0.1:9')] });
-    await closing([a, again], () => eventually('linked', () => again.links().length === 1));
+    await closeAfter([a, again], () => eventually('linked', () => again.links().length === 1));
     assert.equal(again.cluster, testCluster);
   });
 });

@@ -34,16 +34,16 @@ import {
 
 const anyAddress = parseAddress('127.0.0.1:1');
 
-interface AskedMember extends AsyncDisposable {
+interface TestNode extends AsyncDisposable {
   readonly member: Member;
   readonly client: NodeClient;
 }
 
-async function startAsked(
+async function startNode(
   name: string,
   options: NodeServiceOptions &
     Pick<MemberOptions, 'server'> & { readonly seeds?: readonly Member[] } = {},
-): Promise<AskedMember> {
+): Promise<TestNode> {
   const started = await startMember(name, {
     ...(options.server === undefined ? {} : { server: options.server }),
     seeds: (options.seeds ?? []).map(({ address }) => address),
@@ -93,10 +93,10 @@ function collect(stream: ClientReadableStream<LeaderAnswer>): {
 const watchRequest = { election: testElection, minVersion: undefined, includeRenewals: false };
 
 test('GetLeader returns the stored record with its age and remaining validity', async () => {
-  await using asked = await startAsked('node-a');
-  assert.equal((await getLeader(asked.client, {})).status, 'unknown');
-  asked.member.publish(leaderRecord(7, { validityMs: 60_000 }), 1_000);
-  const answer = await getLeader(asked.client, {});
+  await using node = await startNode('node-a');
+  assert.equal((await getLeader(node.client, {})).status, 'unknown');
+  node.member.publish(leaderRecord(7, { validityMs: 60_000 }), 1_000);
+  const answer = await getLeader(node.client, {});
   assert.equal(answer.status, 'current');
   assert.equal(answer.carried?.sealed.record.version.epoch, 7n);
   assert.ok(answer.carried.ageMs >= 1_000);
@@ -106,8 +106,8 @@ test('GetLeader returns the stored record with its age and remaining validity', 
 });
 
 test('GetLeader sets "behind" and suggests other members if the caller knows a newer version', async () => {
-  await using first = await startAsked('node-a');
-  await using second = await startAsked('node-b', { seeds: [first.member] });
+  await using first = await startNode('node-a');
+  await using second = await startNode('node-b', { seeds: [first.member] });
   await eventually('both are linked', () => second.member.links().length === 1);
   second.member.publish(leaderRecord(7));
   const { version } = leaderRecord(9);
@@ -120,11 +120,11 @@ test('GetLeader sets "behind" and suggests other members if the caller knows a n
 });
 
 test('P13.5: a member serves a burst of GetLeader requests over several event loop iterations', async (t) => {
-  await using asked = await startAsked('node-a');
-  const answer = asked.member.answer.bind(asked.member);
+  await using node = await startNode('node-a');
+  const answer = node.member.answer.bind(node.member);
   const answersByTurn: number[] = [];
   let inTurn = 0;
-  t.mock.method(asked.member, 'answer', (...given: Parameters<Member['answer']>) => {
+  t.mock.method(node.member, 'answer', (...given: Parameters<Member['answer']>) => {
     if (inTurn++ === 0) {
       setImmediate(() => {
         answersByTurn.push(inTurn);
@@ -133,7 +133,7 @@ test('P13.5: a member serves a burst of GetLeader requests over several event lo
     }
     return answer(...given);
   });
-  await Promise.all(Array.from({ length: 400 }, () => getLeader(asked.client, {})));
+  await Promise.all(Array.from({ length: 400 }, () => getLeader(node.client, {})));
   // The limit is generous, because one iteration as measured here can span two batches of the request queue.
   assert.ok(Math.max(...answersByTurn) <= 200, String(answersByTurn));
 });
@@ -148,8 +148,8 @@ function listMembers(client: NodeClient, request: ListMembersRequest = {}): Prom
 }
 
 test('ListMembers returns the member itself and its known peers', async () => {
-  await using first = await startAsked('node-a');
-  await using second = await startAsked('node-b', { seeds: [first.member] });
+  await using first = await startNode('node-a');
+  await using second = await startNode('node-b', { seeds: [first.member] });
   await eventually('both are linked', () => second.member.links().length === 1);
   const list = await listMembers(second.client);
   assert.equal(list.cluster, testCluster);
@@ -168,8 +168,8 @@ test('ListMembers returns the member itself and its known peers', async () => {
 });
 
 test('ListMembers accepts up to 64 long addresses in a request for a sample', async () => {
-  await using first = await startAsked('node-a');
-  await using second = await startAsked('node-b', { seeds: [first.member] });
+  await using first = await startNode('node-a');
+  await using second = await startNode('node-b', { seeds: [first.member] });
   await eventually('both are known', () => second.member.members().members.length === 2);
   const addresses = Array.from({ length: 64 }, (_, index) =>
     parseAddress(`${`${'a'.repeat(60)}.`.repeat(4)}example:${index + 1}`),
@@ -184,19 +184,19 @@ test('ListMembers accepts up to 64 long addresses in a request for a sample', as
 });
 
 test('WatchLeader streams the current state and each change, and includes renewals only if requested', async () => {
-  await using asked = await startAsked('node-a');
-  const plain = collect(asked.client.watchLeader(watchRequest));
-  const all = collect(asked.client.watchLeader({ ...watchRequest, includeRenewals: true }));
+  await using node = await startNode('node-a');
+  const plain = collect(node.client.watchLeader(watchRequest));
+  const all = collect(node.client.watchLeader({ ...watchRequest, includeRenewals: true }));
   // A set, because the watch repeats its last response as a heartbeat.
   const renewals = (): Set<number | undefined> =>
     new Set(all.answers.map(({ carried }) => renewalOf(carried)));
   await eventually('the first answers', () => plain.answers.length === 1 && renewals().size === 1);
   assert.equal(plain.answers[0]?.status, 'unknown');
-  asked.member.publish(leaderRecord(7));
+  node.member.publish(leaderRecord(7));
   await eventually('the leader', () => renewals().size === 2);
-  asked.member.publish(leaderRecord(7, { renewal: 1 }));
+  node.member.publish(leaderRecord(7, { renewal: 1 }));
   await eventually('the renewal', () => renewals().size === 3);
-  asked.member.publish(leaderRecord(9));
+  node.member.publish(leaderRecord(9));
   await eventually('the successor', () => plain.answers.length === 3 && renewals().size === 4);
   assert.deepEqual(
     plain.answers.slice(1).map(({ carried }) => carried?.sealed.record.version.epoch),
@@ -211,10 +211,10 @@ function renewalOf(carried: LeaderAnswer['carried']): number | undefined {
 }
 
 test('P4: a watch that includes renewals repeats its response about once a second', async () => {
-  await using asked = await startAsked('node-a');
-  asked.member.publish(leaderRecord(7, { validityMs: 60_000 }));
-  const plain = collect(asked.client.watchLeader(watchRequest));
-  const all = collect(asked.client.watchLeader({ ...watchRequest, includeRenewals: true }));
+  await using node = await startNode('node-a');
+  node.member.publish(leaderRecord(7, { validityMs: 60_000 }));
+  const plain = collect(node.client.watchLeader(watchRequest));
+  const all = collect(node.client.watchLeader({ ...watchRequest, includeRenewals: true }));
   const startedMs = performance.now();
   await eventually('two repetitions', () => all.answers.length === 3);
   assert.ok(performance.now() - startedMs >= 2 * watchSilenceMs - 50);
@@ -227,14 +227,14 @@ test('P4: a watch that includes renewals repeats its response about once a secon
 });
 
 test('P2: WatchLeader sets "behind" until the member has reached the requested minVersion', async () => {
-  await using asked = await startAsked('node-a');
-  asked.member.publish(leaderRecord(7));
+  await using node = await startNode('node-a');
+  node.member.publish(leaderRecord(7));
   const { version } = leaderRecord(9);
-  const { answers } = collect(asked.client.watchLeader({ ...watchRequest, minVersion: version }));
+  const { answers } = collect(node.client.watchLeader({ ...watchRequest, minVersion: version }));
   await eventually('the first answer', () => answers.length === 1);
-  asked.member.publish(leaderRecord(8));
+  node.member.publish(leaderRecord(8));
   await eventually('the second answer', () => answers.length === 2);
-  asked.member.publish(leaderRecord(9));
+  node.member.publish(leaderRecord(9));
   await eventually('the third answer', () => answers.length === 3);
   assert.deepEqual(
     answers.map(({ behind }) => behind),
@@ -243,8 +243,8 @@ test('P2: WatchLeader sets "behind" until the member has reached the requested m
 });
 
 test('a paused watch stream skips outdated responses and gets the newest response when it resumes', async () => {
-  await using asked = await startAsked('node-a');
-  const stream = asked.client.watchLeader({ ...watchRequest, includeRenewals: true });
+  await using node = await startNode('node-a');
+  const stream = node.client.watchLeader({ ...watchRequest, includeRenewals: true });
   stream.on('error', () => undefined);
   const first = await new Promise<LeaderAnswer>((resolve) => stream.once('data', resolve));
   assert.equal(first.status, 'unknown');
@@ -253,7 +253,7 @@ test('a paused watch stream skips outdated responses and gets the newest respons
   // Makes the records so large that a thousand of them far exceed the HTTP/2 flow control window of any Node version.
   const metadata = Object.fromEntries(['a', 'b', 'c'].map((key) => [key, key.repeat(1_000)]));
   for (let renewal = 0; renewal <= last; renewal++) {
-    asked.member.publish(leaderRecord(7, { renewal, metadata }));
+    node.member.publish(leaderRecord(7, { renewal, metadata }));
     // Lets the stream write as much as it can.
     if (renewal % 20 === 0) await new Promise((resolve) => setImmediate(resolve));
   }
@@ -272,25 +272,25 @@ test('a paused watch stream skips outdated responses and gets the newest respons
 });
 
 test('watches beyond the limit are refused until an open watch ends', async () => {
-  await using asked = await startAsked('node-a', { watchesMax: 2 });
-  const open = [0, 1].map(() => asked.client.watchLeader(watchRequest));
+  await using node = await startNode('node-a', { watchesMax: 2 });
+  const open = [0, 1].map(() => node.client.watchLeader(watchRequest));
   const collected = open.map(collect);
   await eventually('both watches', () => collected.every(({ answers }) => answers.length === 1));
-  const refused = await collect(asked.client.watchLeader(watchRequest)).ended;
+  const refused = await collect(node.client.watchLeader(watchRequest)).ended;
   assert.equal(refused?.code, status.RESOURCE_EXHAUSTED);
   assert.match(refused.details, /serves 2 watches already; ask another one/);
   open[0]?.cancel();
-  await eventually('the place', () => asked.member.stats().watchers === 1);
-  const again = collect(asked.client.watchLeader(watchRequest));
+  await eventually('the place', () => node.member.stats().watchers === 1);
+  const again = collect(node.client.watchLeader(watchRequest));
   await eventually('the third watch', () => again.answers.length === 1);
   open[1]?.cancel();
 });
 
 test('a connection with the maximum number of watches can still make a GetLeader call', async (t) => {
-  await using asked = await startAsked('node-a');
+  await using node = await startNode('node-a');
   // Use raw HTTP/2 streams, which are far cheaper than grpc-js calls. Client and server share this event loop, and
   // thousands of grpc-js calls could block it until a keepalive ping times out and drops the connection.
-  const session = connectHttp2(`http://${asked.member.address}`);
+  const session = connectHttp2(`http://${node.member.address}`);
   t.after(() => session.destroy());
   const errors: unknown[] = [];
   session.on('error', (error) => errors.push(error));
@@ -314,7 +314,7 @@ test('a connection with the maximum number of watches can still make a GetLeader
     send(watch.path, watch.requestSerialize(watchRequest));
     if (count % 128 === 0) await untilAnswered(count);
   }
-  assert.equal(asked.member.stats().watchers, nodeWatchesMax);
+  assert.equal(node.member.stats().watchers, nodeWatchesMax);
   send(get.path, get.requestSerialize({ election: testElection, minVersion: undefined }));
   await untilAnswered(nodeWatchesMax + 1);
 });
@@ -322,11 +322,11 @@ test('a connection with the maximum number of watches can still make a GetLeader
 test('the server ends a watch when the client stops answering keepalive pings', async () => {
   // The timeout is long enough for a healthy client to answer a ping on a busy machine.
   const pings = { 'grpc.keepalive_time_ms': 50, 'grpc.keepalive_timeout_ms': 1_500 };
-  await using asked = await startAsked('node-a', { server: pings });
+  await using node = await startNode('node-a', { server: pings });
   // A TCP proxy between client and server. Pausing it keeps the connections open but stops all traffic.
   const sockets: Socket[] = [];
   const relay = createServer((inbound) => {
-    const outbound = connect(listenPortOf(asked.member), '127.0.0.1');
+    const outbound = connect(listenPortOf(node.member), '127.0.0.1');
     inbound.pipe(outbound).pipe(inbound);
     for (const socket of [inbound, outbound]) sockets.push(socket.on('error', () => undefined));
   });
@@ -339,26 +339,26 @@ test('the server ends a watch when the client stops answering keepalive pings', 
   const { answers } = collect(client.watchLeader(watchRequest));
   await eventually('the watch', () => answers.length === 1);
   for (const socket of sockets) socket.unpipe().pause();
-  await eventually('the end of the watch', () => asked.member.stats().watchers === 0);
+  await eventually('the end of the watch', () => node.member.stats().watchers === 0);
   client.close();
   relay.close();
   for (const socket of sockets) socket.destroy();
 });
 
 test('a member that stops ends its watches with UNAVAILABLE', async () => {
-  await using asked = await startAsked('node-a');
-  const watch = collect(asked.client.watchLeader(watchRequest));
+  await using node = await startNode('node-a');
+  const watch = collect(node.client.watchLeader(watchRequest));
   await eventually('the watch', () => watch.answers.length === 1);
-  await asked.member.close();
+  await node.member.close();
   const error = await watch.ended;
   assert.equal(error?.code, status.UNAVAILABLE);
   assert.match(error.details, /stopping/);
 });
 
 test('GetLeader rejects an invalid election name with an error that names the field', async () => {
-  await using asked = await startAsked('node-a');
+  await using node = await startNode('node-a');
   const bad = 'no spaces' as ReturnType<typeof parseElectionName>;
-  await assert.rejects(getLeader(asked.client, { election: bad }), (thrown: ServiceError) => {
+  await assert.rejects(getLeader(node.client, { election: bad }), (thrown: ServiceError) => {
     // Either the client's serialiser or the server rejects it.
     assert.ok(
       [status.INVALID_ARGUMENT, status.INTERNAL].includes(thrown.code),

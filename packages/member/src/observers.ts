@@ -3,7 +3,7 @@ import type { ElectionName, HeldRecord, MemberView } from '@herald/core';
 import { safeHook } from '@herald/wire';
 import type { MemberObserver } from './options.ts';
 
-const tell = safeHook('observer', (call: () => unknown) => call());
+const callSafely = safeHook('observer', (call: () => unknown) => call());
 
 export class Observers implements Required<MemberObserver> {
   readonly #all = new Set<MemberObserver>();
@@ -13,14 +13,14 @@ export class Observers implements Required<MemberObserver> {
   }
 
   applied(held: HeldRecord, isChange: boolean): void {
-    for (const observer of this.#all) tell(() => observer.applied?.(held, isChange));
+    for (const observer of this.#all) callSafely(() => observer.applied?.(held, isChange));
   }
 
   memberChanged(view: MemberView | undefined, previous: MemberView | undefined): void {
-    for (const observer of this.#all) tell(() => observer.memberChanged?.(view, previous));
+    for (const observer of this.#all) callSafely(() => observer.memberChanged?.(view, previous));
   }
 
   asked(election: ElectionName): void {
-    for (const observer of this.#all) tell(() => observer.asked?.(election));
+    for (const observer of this.#all) callSafely(() => observer.asked?.(election));
   }
 }

@@ -23,7 +23,7 @@ import type { Member } from './member.ts';
 import { Liar, pushOf } from './test-support/liar.ts';
 import { leaderRecord, startMember, testCluster, testElection } from './test-support/members.ts';
 
-const [oldKey, newKey, strange] = [generateKeyPair(), generateKeyPair(), generateKeyPair()];
+const [oldKey, newKey, foreignKey] = [generateKeyPair(), generateKeyPair(), generateKeyPair()];
 
 function trusting(...keys: readonly { readonly trustedKey: string }[]): TrustSet {
   const trustedKeys = keys.map(({ trustedKey }) => trustedKey).join('');
@@ -66,7 +66,7 @@ const forgeries: readonly (readonly [RecordObjection, string, SealedRecord])[] =
     decodeRecord(
       encodeRecord(leaderRecord(99)).bytes,
       oldKey.keyId,
-      encodeRecord(leaderRecord(99), signerOf(strange)).signature,
+      encodeRecord(leaderRecord(99), signerOf(foreignKey)).signature,
     ),
   ],
 ];
@@ -178,7 +178,7 @@ describe('P7: signature checks of incoming records', () => {
   });
 
   it('removing a trusted key discards the records that it signed', async () => {
-    const sets = [trusting(oldKey, strange), trusting(oldKey, strange)] as const;
+    const sets = [trusting(oldKey, foreignKey), trusting(oldKey, foreignKey)] as const;
     await using a = await startMember('a', { trust: sets[0], signer: signerOf(oldKey) });
     await using b = await startMember('b', { trust: sets[1], seeds: [a.address] });
     await eventually('linked', () => b.links().length === 1);
@@ -193,7 +193,7 @@ describe('P7: signature checks of incoming records', () => {
     })();
     using thief = new Liar(b.address);
     await thief.welcomed();
-    thief.push(encodeRecord(leaderRecord(2 ** 50), signerOf(strange)));
+    thief.push(encodeRecord(leaderRecord(2 ** 50), signerOf(foreignKey)));
     await eventually('the stolen key is believed', () => epochOf(a) === 2n ** 50n);
     assert.equal(a.publish(leaderRecord(6)), false, 'nothing true is newer');
 
@@ -221,12 +221,12 @@ describe('P7: signature checks of incoming records', () => {
     using liar = new Liar(b.address);
     await liar.welcomed();
     for (let epoch = 1; epoch <= 20; epoch++) {
-      liar.push(encodeRecord(leaderRecord(epoch), signerOf(strange)));
+      liar.push(encodeRecord(leaderRecord(epoch), signerOf(foreignKey)));
     }
     await eventually('all counted', () => b.stats().recordsRefused['unknown-key'] === 20);
     const refusals = lines.filter((line) => line.startsWith('record refused'));
     assert.equal(refusals.length, 1);
-    assert.match(refusals[0] ?? '', new RegExp(`"unknown-key","keyId":"${strange.keyId}"`));
+    assert.match(refusals[0] ?? '', new RegExp(`"unknown-key","keyId":"${foreignKey.keyId}"`));
   });
 });
 
@@ -281,7 +281,7 @@ describe('P7.8: signed batches of records', () => {
     using liar = new Liar(b.address);
     await liar.welcomed();
     const records = [1, 2, 3].map((index) => encodeRecord(shard(index), signerOf(oldKey)));
-    const signature = signerOf(strange).signBatch(records);
+    const signature = signerOf(foreignKey).signBatch(records);
     liar.say({ kind: 'pushes', pushes: records.map(pushOf), signature });
     await eventually('the end of its link', () => liar.ended !== undefined);
     assert.match(liar.ended ?? '', /ABORTED: record refused: bad-signature$/);
@@ -295,7 +295,7 @@ describe('P7: duplicates of the stored record', () => {
     using liar = new Liar(b.address);
     await liar.welcomed();
     liar.push(signed);
-    liar.push({ ...signed, keyId: strange.keyId });
+    liar.push({ ...signed, keyId: foreignKey.keyId });
     liar.push(encodeRecord(leaderRecord(100), signerOf(oldKey)));
     await eventually('the last record', () => epochOf(b) === 100n);
     assert.equal(b.stats().recordsRefused['unknown-key'], 1);
@@ -303,12 +303,12 @@ describe('P7: duplicates of the stored record', () => {
 
   const withItsSignature = (record: LeaderRecord): SealedRecord =>
     decodeRecord(encodeRecord(record).bytes, signed.keyId, signed.signature);
-  const lies = {
+  const tamperedCopies = {
     signature: decodeRecord(signed.bytes, signed.keyId, Buffer.from(signed.signature).reverse()),
     version: withItsSignature(leaderRecord(100)),
     content: withItsSignature(leaderRecord(99, { metadata: { forged: 'yes' } })),
   };
-  for (const [part, lie] of Object.entries(lies)) {
+  for (const [part, tampered] of Object.entries(tamperedCopies)) {
     it(`an exact duplicate skips verification, but a copy with a different ${part} is refused`, async (t) => {
       const trust = trusting(oldKey);
       const checks = t.mock.method(trust, 'objectionTo');
@@ -317,7 +317,7 @@ describe('P7: duplicates of the stored record', () => {
       await liar.welcomed();
       liar.push(signed);
       liar.push(signed);
-      liar.push(lie);
+      liar.push(tampered);
       await eventually('the end of its link', () => liar.ended !== undefined);
       assert.deepEqual(
         checks.mock.calls.map(({ result }) => result),

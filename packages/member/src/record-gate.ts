@@ -69,18 +69,19 @@ export class RecordGate {
     return held !== undefined && this.#options.trust?.objectionTo(held.sealed) !== undefined;
   }
 
-  judge(sealed: SealedRecord, link: LinkId): GateVerdict {
+  verify(sealed: SealedRecord, link: LinkId): GateVerdict {
     const { held, trust } = this.#options;
-    if (trust === undefined || isSpent(sealed, held(sealed.record.election)?.sealed)) return pass;
+    if (trust === undefined || isDuplicateOrOutdated(sealed, held(sealed.record.election)?.sealed))
+      return pass;
     const objection = trust.objectionTo(sealed);
     return objection === undefined ? pass : this.#refuse(objection, sealed, link);
   }
 
   /**
-   * Verifies the signature of a whole batch. Call this before `judge`, which then need not verify
+   * Verifies the signature of a whole batch. Call this before `verify`, which then need not verify
    * the records of the batch one by one.
    */
-  judgeBatch(message: PushesFrame, link: LinkId): GateVerdict {
+  verifyBatch(message: PushesFrame, link: LinkId): GateVerdict {
     const [first] = message.pushes;
     if (first === undefined || this.#options.batches.verify(message)) return pass;
     return this.#refuse('bad-signature', first.sealed, link);
@@ -104,7 +105,7 @@ export class RecordGate {
  * stored only while its key is trusted. An older renewal is never applied anyway. Both cases are common, especially
  * while this member is lagging.
  */
-function isSpent(sealed: SealedRecord, held: SealedRecord | undefined): boolean {
+function isDuplicateOrOutdated(sealed: SealedRecord, held: SealedRecord | undefined): boolean {
   if (held === undefined) return false;
   const [{ version }, known] = [sealed.record, held.record.version];
   return isSameChange(version, known) && (version.renewal < known.renewal || isCopy(sealed, held));

@@ -23,15 +23,15 @@ import { lookUpWithoutTimeout, ofOwnFamilies } from '@herald/wire/look-up-host';
 import type { Member } from './member.ts';
 
 /** The interval between DNS lookups while the member has no link. */
-const aloneEveryMs = 5_000;
+const unlinkedLookUpIntervalMs = 5_000;
 /**
  * The approximate interval between DNS lookups of a name across the whole cluster. Each member multiplies it by the
  * number of live members.
  */
-const fleetEveryMs = 2_000;
+const clusterLookUpIntervalMs = 2_000;
 
 /** Whether the address has a host name that needs a DNS lookup, and so may resolve to several members. */
-export function isName(address: Address): boolean {
+export function hasHostName(address: Address): boolean {
   const host = hostOf(address);
   return hostKind(host) === 'other' && isIP(bareHost(host)) === 0;
 }
@@ -61,7 +61,7 @@ export class SeedNames {
     this.#fixedSeeds = given;
   }
 
-  async follow(name: Address): Promise<void> {
+  async keepResolving(name: Address): Promise<void> {
     do {
       this.#replace(name, await this.#lookUp(name));
       await this.#waitUntilDue();
@@ -77,15 +77,15 @@ export class SeedNames {
     const { port } = splitAddress(name);
     try {
       const all = ofOwnFamilies(await lookUpWithoutTimeout(host));
-      const four = all.filter((ip) => isIP(ip) === 4);
-      const six = all.filter((ip) => isIP(ip) === 6);
+      const ipv4 = all.filter((ip) => isIP(ip) === 4);
+      const ipv6 = all.filter((ip) => isIP(ip) === 6);
       // Use only one IP family, so that dual-stack members are not listed twice. The longer list covers more members.
-      const members = six.length > four.length ? six : four;
+      const members = ipv6.length > ipv4.length ? ipv6 : ipv4;
       const hosts = members.toSorted();
       const others = hosts.filter((ip) => !this.#isOwn(ip, port));
-      const isOne = hosts.length === 1 && others.length === 1;
+      const isSinglePeer = hosts.length === 1 && others.length === 1;
       const seeds = others.map((ip) => parseAddress(joinAddress({ host: ip, port })));
-      return { hosts: hosts.join(), seeds: isOne ? [name] : seeds };
+      return { hosts: hosts.join(), seeds: isSinglePeer ? [name] : seeds };
     } catch {
       return this.#resolvedNames.get(name) ?? { hosts: '', seeds: [name] };
     }
@@ -117,9 +117,9 @@ export class SeedNames {
     const member = this.#member;
     const sinceMs = member.nowMs();
     const everyMs = () =>
-      member.links().length === 0 ? 0 : fleetEveryMs * member.memberCounts().live;
+      member.links().length === 0 ? 0 : clusterLookUpIntervalMs * member.memberCounts().live;
     do {
-      const waitMs = jittered(aloneEveryMs, 0.5, Math.random);
+      const waitMs = jittered(unlinkedLookUpIntervalMs, 0.5, Math.random);
       await pause(waitMs, undefined, { ref: false, signal: member.closing }).catch(() => undefined);
     } while (!member.closing.aborted && member.nowMs() - sinceMs < everyMs());
   }

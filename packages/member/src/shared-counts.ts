@@ -43,7 +43,7 @@ export class SharedCounts {
     if (this.#isClosed) throw closedError();
     const key = keyOf(election, details);
     const known = this.#counts.get(key);
-    if (known !== undefined && (!known.result || isAbout(newest, known.result)))
+    if (known !== undefined && (!known.result || matchesVersion(newest, known.result)))
       return known.census;
     if (known === undefined && this.#counts.size >= countsMax) {
       const message = `${countsMax} elections are being counted already; ask again in a second`;
@@ -72,7 +72,7 @@ export class SharedCounts {
   }
 }
 
-function isAbout(newest: Version | undefined, { version }: Census): boolean {
+function matchesVersion(newest: Version | undefined, { version }: Census): boolean {
   if (newest === undefined || version === undefined) return newest === version;
   return isSameChange(newest, version);
 }

@@ -10,7 +10,7 @@ import { dropOldest } from '@herald/wire';
  * a few missed updates. A restart causes a far larger rise, because a new process takes its
  * generation from the clock.
  */
-const bidStepMax = 32;
+const generationStepMax = 32;
 /**
  * How long evidence of a duplicate id is kept. It must exceed the interval between the engine's `identity-conflict`
  * effects.
@@ -18,7 +18,7 @@ const bidStepMax = 32;
 const rememberedMs = 15_000;
 const idsMax = 1_024;
 
-interface Change {
+interface AddressChange {
   /** The address of the other process, usually the previous address in the member table. */
   readonly other: Address;
   readonly atMs: number;
@@ -27,11 +27,11 @@ interface Change {
 }
 
 export class Twins {
-  readonly #changes = new Map<NodeId, Change>();
+  readonly #changes = new Map<NodeId, AddressChange>();
 
   /** Records that another member's entry in the table has changed. */
   replaced(before: Contact, { address, generation, nodeId }: Contact, nowMs: number): void {
-    if (address === before.address || generation - before.generation > bidStepMax) return;
+    if (address === before.address || generation - before.generation > generationStepMax) return;
     const isTwin = this.#recent(nodeId, nowMs) !== undefined;
     this.#remember(nodeId, { other: before.address, atMs: nowMs, isTwin });
   }
@@ -47,12 +47,12 @@ export class Twins {
     return change?.isTwin === true && change.other !== address ? change.other : undefined;
   }
 
-  #recent(id: NodeId, nowMs: number): Change | undefined {
+  #recent(id: NodeId, nowMs: number): AddressChange | undefined {
     const change = this.#changes.get(id);
     return change !== undefined && nowMs - change.atMs < rememberedMs ? change : undefined;
   }
 
-  #remember(id: NodeId, change: Change): void {
+  #remember(id: NodeId, change: AddressChange): void {
     this.#changes.delete(id);
     this.#changes.set(id, change);
     dropOldest(this.#changes, idsMax);

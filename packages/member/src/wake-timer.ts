@@ -10,7 +10,7 @@ export class WakeTimer {
   readonly #wake: () => void;
   readonly #closing: AbortSignal;
   #timer: NodeJS.Timeout | undefined;
-  #setForMs = Infinity;
+  #scheduledAtMs = Infinity;
 
   /** @param closing Stops the timer when it is aborted. */
   constructor(engine: Pick<Engine, 'nextWakeMs'>, wake: () => void, closing: AbortSignal) {
@@ -25,19 +25,19 @@ export class WakeTimer {
   /** Reschedules the timer. Call this after each engine input, which may have made `nextWakeMs` earlier. */
   set(): void {
     const dueMs = this.#engine.nextWakeMs;
-    if (this.#closing.aborted || dueMs >= this.#setForMs) return;
+    if (this.#closing.aborted || dueMs >= this.#scheduledAtMs) return;
     clearTimeout(this.#timer);
-    this.#setForMs = dueMs;
-    const ring = (): void => {
+    this.#scheduledAtMs = dueMs;
+    const fire = (): void => {
       setImmediate(() => {
-        this.#ring();
+        this.#fire();
       });
     };
-    this.#timer = setTimeout(ring, Math.max(0, Math.ceil(dueMs - nowMs())));
+    this.#timer = setTimeout(fire, Math.max(0, Math.ceil(dueMs - nowMs())));
   }
 
-  #ring(): void {
-    this.#setForMs = Infinity;
+  #fire(): void {
+    this.#scheduledAtMs = Infinity;
     if (this.#closing.aborted) return;
     if (this.#engine.nextWakeMs <= nowMs()) this.#wake();
     else this.set();

@@ -25,10 +25,10 @@ export interface Watch {
 interface Watcher {
   readonly election: ElectionName;
   readonly includeRenewals: boolean;
-  readonly take: (answer: LeaderAnswer | undefined) => void;
-  readonly repetition: NodeJS.Timeout | undefined;
+  readonly deliver: (answer: LeaderAnswer | undefined) => void;
+  readonly repeatTimer: NodeJS.Timeout | undefined;
   isReady: boolean;
-  hasNews: boolean;
+  hasUpdate: boolean;
 }
 
 export class Watchers {
@@ -52,7 +52,7 @@ export class Watchers {
   /** Notifies the watches of an election of an update. Renewals go only to watches with `includeRenewals`. */
   notify(election: ElectionName, isRenewal: boolean): void {
     for (const watcher of this.#byElection.get(election) ?? []) {
-      if (!isRenewal || watcher.includeRenewals) this.#addNews(watcher);
+      if (!isRenewal || watcher.includeRenewals) this.#markUpdated(watcher);
     }
   }
 
@@ -69,25 +69,25 @@ export class Watchers {
   open(
     election: ElectionName,
     { includeRenewals = false, repeatMs }: WatchOptions,
-    take: (answer: LeaderAnswer | undefined) => void,
+    deliver: (answer: LeaderAnswer | undefined) => void,
   ): Watch {
     const repeat = (): void => {
-      this.#addNews(watcher);
+      this.#markUpdated(watcher);
     };
     const watcher: Watcher = {
       election,
       includeRenewals,
-      take,
-      repetition: repeatMs === undefined ? undefined : setTimeout(repeat, repeatMs),
+      deliver,
+      repeatTimer: repeatMs === undefined ? undefined : setTimeout(repeat, repeatMs),
       isReady: false,
-      hasNews: true,
+      hasUpdate: true,
     };
     const watchers = this.#byElection.get(election) ?? new Set();
     this.#byElection.set(election, watchers.add(watcher));
     return {
       ready: () => {
         watcher.isReady = true;
-        if (watcher.hasNews) this.#serveSoon(watcher);
+        if (watcher.hasUpdate) this.#serveSoon(watcher);
       },
       cancel: () => {
         this.#remove(watcher);
@@ -102,18 +102,18 @@ export class Watchers {
     election: ElectionName,
     { signal, ...options }: WatchOptions & { readonly signal?: AbortSignal },
   ): AsyncGenerator<LeaderAnswer, void, undefined> {
-    let take: (answer: LeaderAnswer | undefined) => void = () => undefined;
+    let deliver: (answer: LeaderAnswer | undefined) => void = () => undefined;
     const watch = this.open(election, options, (answer) => {
-      take(answer);
+      deliver(answer);
     });
     const end = (): void => {
-      take(undefined);
+      deliver(undefined);
     };
     signal?.addEventListener('abort', end);
     try {
       while (signal?.aborted !== true) {
         const answer = await new Promise<LeaderAnswer | undefined>((resolve) => {
-          take = resolve;
+          deliver = resolve;
           watch.ready();
         });
         if (answer === undefined) return;
@@ -125,8 +125,8 @@ export class Watchers {
     }
   }
 
-  #addNews(watcher: Watcher): void {
-    watcher.hasNews = true;
+  #markUpdated(watcher: Watcher): void {
+    watcher.hasUpdate = true;
     if (watcher.isReady) this.#serveSoon(watcher);
   }
 
@@ -146,7 +146,7 @@ export class Watchers {
     for (const watcher of due) {
       if (this.#isClosed) {
         this.#remove(watcher);
-        watcher.take(undefined);
+        watcher.deliver(undefined);
         continue;
       }
       let answer = answers.get(watcher.election);
@@ -155,15 +155,15 @@ export class Watchers {
         answers.set(watcher.election, answer);
       }
       watcher.isReady = false;
-      watcher.hasNews = false;
-      watcher.repetition?.refresh();
-      watcher.take(answer);
+      watcher.hasUpdate = false;
+      watcher.repeatTimer?.refresh();
+      watcher.deliver(answer);
     }
   }
 
   #remove(watcher: Watcher): void {
-    clearTimeout(watcher.repetition);
-    watcher.hasNews = false;
+    clearTimeout(watcher.repeatTimer);
+    watcher.hasUpdate = false;
     this.#due.delete(watcher);
     const watchers = this.#byElection.get(watcher.election);
     watchers?.delete(watcher);

@@ -14,7 +14,7 @@ import {
   type EtcdServer,
   type Program,
 } from '@herald/testbed';
-import { createElector, startElector, withVariableHint } from './create-elector.ts';
+import { createElector, startElector, withEnvVariableHint } from './create-elector.ts';
 import { ElectorError } from './errors.ts';
 import type { ElectorOptions } from './options/options.ts';
 import type { Elector } from './elector.ts';
@@ -52,12 +52,12 @@ test('the error for an unreachable default endpoint explains that the library ig
   const error = new ElectorError('ETCD_UNREACHABLE', 'no etcd');
   for (const value of [undefined, '', 'http://127.0.0.1:2379']) {
     process.env = { ...env, HERALD_ETCD: value };
-    assert.equal(withVariableHint(error), error);
+    assert.equal(withEnvVariableHint(error), error);
   }
   process.env = { ...env, HERALD_ETCD: 'https://etcd:2379' };
   assert.throws(
     () => {
-      throw withVariableHint(error);
+      throw withEnvVariableHint(error);
     },
     {
       code: 'ETCD_UNREACHABLE',

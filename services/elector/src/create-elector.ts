@@ -79,8 +79,11 @@ function warnOfMilliseconds(ttlSeconds: number, warn: Warn): void {
   const looksLikeMs = ttlSeconds >= 1_000 && ttlSeconds % 500 === 0;
   if (!looksLikeMs) return;
   const cost = `a crash can leave the election without a leader for ${Math.round(ttlSeconds / 60)} minutes`;
-  const meant = Math.ceil(ttlSeconds / 1_000);
-  warn('ttlSeconds', `${ttlSeconds} counts as seconds, so ${cost}. Did you mean ${meant}?`);
+  const intendedSeconds = Math.ceil(ttlSeconds / 1_000);
+  warn(
+    'ttlSeconds',
+    `${ttlSeconds} counts as seconds, so ${cost}. Did you mean ${intendedSeconds}?`,
+  );
 }
 
 /** Like `createElector`, with extra settings for Herald's own commands and tests. */
@@ -118,8 +121,8 @@ export async function startElector(
   };
   try {
     const { identity } = credentials.tls ?? {};
-    const taken = checked(() => takeSettings(options, identity, warn));
-    const { advertise, handleSignals, join, listen, metrics: registry } = taken;
+    const initialSettings = checked(() => takeSettings(options, identity, warn));
+    const { advertise, handleSignals, join, listen, metrics: registry } = initialSettings;
     warnOfWeakEtcd(options, warn);
     const others = [...endpoints, ...join, ...(advertise ? [advertise] : [])];
     void warnOfLoopbackNames({ listen }, { insecure: credentials.tls === undefined, others }, warn);
@@ -159,7 +162,7 @@ export async function startElector(
       });
       const trial = new CredentialTrial({
         ...{ clock, conditions, endpoints, latest, openChannel: extras.openChannel },
-        markKey: markKey(formatClusterPath(taken.prefix, taken.cluster)),
+        markKey: markKey(formatClusterPath(initialSettings.prefix, initialSettings.cluster)),
         random: extras.random ?? Math.random,
         closing: elector.member.closing,
       });
@@ -179,7 +182,7 @@ export async function startElector(
     reserved?.release();
     conditions[Symbol.dispose]();
     credentials[Symbol.dispose]();
-    throw asElectorError(options.etcd ? error : withVariableHint(error));
+    throw asElectorError(options.etcd ? error : withEnvVariableHint(error));
   }
 }
 
@@ -242,10 +245,10 @@ async function joinGossip(
     conditions,
     connectionsPerAddressMax,
     facts: { zone: '', build: heraldVersion, metadata: {} },
-    addServices: (server, answering) => {
+    addServices: (server, newMember) => {
       services.addTo(server);
       // Electors serve the `Node` service too: they get updates first, so lagging nodes redirect clients to them.
-      addNodeService(server, nodeServiceHandlers(answering));
+      addNodeService(server, nodeServiceHandlers(newMember));
     },
     ...(advertise && { advertise }),
     ...(observer && { observer }),
@@ -275,19 +278,19 @@ const linkPollMs = 10;
  */
 async function waitForRecords(member: Member, { join, signal }: ElectorSettings): Promise<void> {
   if (join.length === 0) return;
-  using late = processClock.timeout(defaults.linkWaitMs, signal);
-  const either = late.signal;
-  while (!either.aborted && member.links().length === 0)
-    await processClock.sleep(linkPollMs, either);
-  await processClock.sleep(defaults.linkSyncMs, either);
+  using timeout = processClock.timeout(defaults.linkWaitMs, signal);
+  const timeoutSignal = timeout.signal;
+  while (!timeoutSignal.aborted && member.links().length === 0)
+    await processClock.sleep(linkPollMs, timeoutSignal);
+  await processClock.sleep(defaults.linkSyncMs, timeoutSignal);
 }
 
 /** Adds a hint to an etcd error if `HERALD_ETCD` is set. The CLI reads that variable, but the library does not. */
-export function withVariableHint(error: unknown): unknown {
+export function withEnvVariableHint(error: unknown): unknown {
   if (!isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_REFUSED')) return error;
   // Deno may deny access to the environment.
-  const named = tryRead(() => process.env['HERALD_ETCD']?.trim());
-  if (!named || named === defaults.etcd) return error;
+  const envEndpoint = tryRead(() => process.env['HERALD_ETCD']?.trim());
+  if (!envEndpoint || envEndpoint === defaults.etcd) return error;
   const hint =
     'HERALD_ETCD is set, but the library does not read it: pass etcd: process.env.HERALD_ETCD';
   return new ElectorError(error.code, `${error.message}. ${hint}`, { cause: error.cause });

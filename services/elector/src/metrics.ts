@@ -81,26 +81,34 @@ export class ElectorMeter implements Meter {
 }
 
 function exposeCandidacies(metrics: Metrics, candidacies: readonly Candidacy[]): void {
-  const show = (name: string, help: string, holds: (candidacy: Candidacy) => boolean): void => {
+  const addBooleanGauge = (
+    name: string,
+    help: string,
+    predicate: (candidacy: Candidacy) => boolean,
+  ): void => {
     metrics.gauge(`herald_elector_${name}`, help, () =>
       candidacies.map((each) => ({
         labels: { election: each.election },
-        value: Number(holds(each)),
+        value: Number(predicate(each)),
       })),
     );
   };
-  show(
+  addBooleanGauge(
     'leading',
     '1 while this elector leads or hands over, by its own deadline',
     ({ term }) => term !== undefined,
   );
-  show('waiting', '1 while this elector is on standby', ({ state }) => state === 'waiting');
-  show(
+  addBooleanGauge(
+    'waiting',
+    '1 while this elector is on standby',
+    ({ state }) => state === 'waiting',
+  );
+  addBooleanGauge(
     'paused',
     '1 while this elector is paused by an operator',
     ({ state }) => state === 'paused',
   );
-  show(
+  addBooleanGauge(
     'trouble',
     '1 while this elector has a problem; "herald status" shows it',
     ({ trouble }) => trouble !== '',

@@ -80,8 +80,10 @@ export class ElectorRuntime implements AsyncDisposable {
   /** See `Elector.pause`. In all methods, `by` identifies the requesting operator in the log. */
   async pause(by?: string, mode: HandOverMode = planned): Promise<void> {
     await this.#context.pauseKey.write(true, by);
-    const stated: HandOverMode = { ...mode, cause: { code: 'pause', by } };
-    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#context, stated)));
+    const modeWithCause: HandOverMode = { ...mode, cause: { code: 'pause', by } };
+    await Promise.all(
+      this.#campaigns.map((each) => applyPause(each, this.#context, modeWithCause)),
+    );
   }
 
   /** See `Elector.resume`. */

@@ -15,7 +15,7 @@ import type { Elector } from './elector.ts';
 import { remedyOfRefusal } from './etcd/etcd-errors.ts';
 import { notStarted } from './term/term.ts';
 
-interface Watching {
+interface WatchOptions {
   /** See `ElectorExtras`. */
   readonly checksPortOnly: boolean;
   /** Whether the id comes from the certificate, so that the option `id` cannot change it. */
@@ -23,15 +23,20 @@ interface Watching {
   readonly warn: Warn;
 }
 
-const portOnly = 'a service that hangs keeps the leadership, since only its port is checked';
+const portOnlyWarning = 'a service that hangs keeps the leadership, since only its port is checked';
 // The advice is to wait rather than step down, because a successor would have to start the same command.
-const awaitStart =
+const slowStartRemedy =
   'wait, or find the cause in the log of the command. It is killed after --start-timeout, and then a standby leads';
-const ownAddress = 'start one of the two with an --advertise of its own (advertise in the library)';
+const duplicateAddressRemedy =
+  'start one of the two with an --advertise of its own (advertise in the library)';
 
-export function watchElector(elector: Elector, conditions: Conditions, watching: Watching): void {
+export function watchElector(
+  elector: Elector,
+  conditions: Conditions,
+  options: WatchOptions,
+): void {
   const { elections, history, member } = elector;
-  const show = (
+  const setOrClear = (
     code: ConditionCode,
     text: string | undefined,
     more: Partial<ConditionReport>,
@@ -44,36 +49,40 @@ export function watchElector(elector: Elector, conditions: Conditions, watching:
   conditions.watch(() => {
     // The condition shows only the first sentence of `history.refusal`, which states the cause, and adds this remedy.
     const remedy = conditionKinds.HISTORY_LOST.remedy.replace('ADDRESS', member.address);
-    show('HISTORY_LOST', history.refusal?.split('. ', 1)[0], { remedy });
+    setOrClear('HISTORY_LOST', history.refusal?.split('. ', 1)[0], { remedy });
     for (const candidacy of elections) {
       const { double, election, idleBecause, profile, refusals } = candidacy;
-      const about = { election };
+      const scope = { election };
       const { byEtcd } = refusals;
-      show('ETCD_REFUSED', byEtcd, {
+      setOrClear('ETCD_REFUSED', byEtcd, {
         election,
         topic: 'keys',
         remedy: byEtcd && remedyOfRefusal(byEtcd),
       });
-      show('CLUSTER_REFUSES', refusals.byCluster, about);
-      const isById = double?.id === profile.id;
-      show('TWIN', describeTwin(candidacy), isById ? about : { election, remedy: ownAddress });
-      show(
+      setOrClear('CLUSTER_REFUSES', refusals.byCluster, scope);
+      const hasSameId = double?.id === profile.id;
+      setOrClear(
+        'TWIN',
+        describeTwin(candidacy),
+        hasSameId ? scope : { election, remedy: duplicateAddressRemedy },
+      );
+      setOrClear(
         'LEADER_IDLE',
         idleBecause && `it leads, but might not be working: ${idleBecause}`,
-        idleBecause === notStarted ? { election, remedy: awaitStart } : about,
+        idleBecause === notStarted ? { election, remedy: slowStartRemedy } : scope,
       );
       // If no service address was configured, `address` defaults to the elector's address, and no port is checked.
-      const isLax = watching.checksPortOnly && profile.address !== profile.electorAddress;
-      show('CHECKS_PORT_ONLY', isLax ? portOnly : undefined, about);
+      const isPortOnly = options.checksPortOnly && profile.address !== profile.electorAddress;
+      setOrClear('CHECKS_PORT_ONLY', isPortOnly ? portOnlyWarning : undefined, scope);
       const owner = ownerOfService(candidacy, owners.get(candidacy));
       if (owner !== undefined) owners.set(candidacy, owner);
-      show(
+      setOrClear(
         'SERVICE_OF_ANOTHER',
         owner && `it would publish ${profile.address}, which is on the host of ${owner.id}`,
-        about,
+        scope,
       );
     }
-    hasWarnedOfTwin ||= warnOfTwin(elector, watching);
+    hasWarnedOfTwin ||= warnOfTwin(elector, options);
   });
 }
 
@@ -115,7 +124,7 @@ function describeTwin({ double: twin, profile }: Candidacy): string | undefined 
  */
 function warnOfTwin(
   { elections, id, member }: Elector,
-  { isNamedByCertificate, warn }: Watching,
+  { isNamedByCertificate, warn }: WatchOptions,
 ): boolean {
   const inEtcd = elections.find(({ double }) => double !== undefined)?.double;
   if (member.hasTwin || inEtcd?.id === id) {

@@ -51,9 +51,9 @@ export async function createGossipNode(options: GossipNodeOptions): Promise<Goss
   const member = await createMember({
     ...rest,
     role: 'node',
-    addServices: (server, answering) => {
-      addNodeService(server, nodeServiceHandlers(answering, rest));
-      addDiscovery(server, answering, { closing: answering.closing, ...rest });
+    addServices: (server, newMember) => {
+      addNodeService(server, nodeServiceHandlers(newMember, rest));
+      addDiscovery(server, newMember, { closing: newMember.closing, ...rest });
       health?.addTo(server);
       if (withReflection) addReflection(server);
     },

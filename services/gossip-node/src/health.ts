@@ -12,11 +12,11 @@ import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 /** How often isolation is checked. It takes seconds until a node counts as isolated. */
 const checkEveryMs = 1_000;
 
-const answersService = 'herald.v1.Node';
+const nodeServiceName = 'herald.v1.Node';
 
 export class NodeHealth {
-  readonly #health = new HealthImplementation({ '': 'SERVING', [answersService]: 'SERVING' });
-  #answers: ServingStatus = 'SERVING';
+  readonly #health = new HealthImplementation({ '': 'SERVING', [nodeServiceName]: 'SERVING' });
+  #nodeStatus: ServingStatus = 'SERVING';
   #timer: NodeJS.Timeout | undefined;
 
   addTo(server: Server): void {
@@ -26,7 +26,7 @@ export class NodeHealth {
   /** Updates the status until `stop` is called. */
   follow(isIsolated: () => boolean): void {
     this.#timer = setInterval(() => {
-      this.#setAnswers(isIsolated() ? 'NOT_SERVING' : 'SERVING');
+      this.#setNodeStatus(isIsolated() ? 'NOT_SERVING' : 'SERVING');
     }, checkEveryMs);
     // The server keeps the process alive. This timer must not.
     this.#timer.unref();
@@ -35,13 +35,13 @@ export class NodeHealth {
   /** Reports that the node is stopping. */
   stop(): void {
     clearInterval(this.#timer);
-    this.#setAnswers('NOT_SERVING');
+    this.#setNodeStatus('NOT_SERVING');
     this.#health.setStatus('', 'NOT_SERVING');
   }
 
-  #setAnswers(status: ServingStatus): void {
-    if (status === this.#answers) return;
-    this.#answers = status;
-    this.#health.setStatus(answersService, status);
+  #setNodeStatus(status: ServingStatus): void {
+    if (status === this.#nodeStatus) return;
+    this.#nodeStatus = status;
+    this.#health.setStatus(nodeServiceName, status);
   }
 }

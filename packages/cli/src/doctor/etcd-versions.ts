@@ -75,13 +75,13 @@ export function judgeVersion(
   version: string,
 ): readonly [found: string, remedy: string] | undefined {
   const isMaintained = !isBefore(version, maintainedMin);
-  const faults = etcdBugs.filter(({ fixedIn }) =>
+  const bugs = etcdBugs.filter(({ fixedIn }) =>
     fixedIn.some((fixed) => minorOf(fixed) === minorOf(version) && isBefore(version, fixed)),
   );
   const complaints = [
     ...(isBefore(version, triedMin) ? [`is older than ${triedMin}, which Herald needs`] : []),
     ...(isMaintained ? [] : ['gets no more fixes']),
-    ...(faults.length === 0 ? [] : [`can ${faults.map(({ does }) => does).join('; ')}`]),
+    ...(bugs.length === 0 ? [] : [`can ${bugs.map(({ does }) => does).join('; ')}`]),
   ];
   if (complaints.length === 0) return undefined;
   const target = advisedOf(isMaintained ? minorOf(version) : maintainedMin);

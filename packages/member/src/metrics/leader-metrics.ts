@@ -53,17 +53,17 @@ export class LeaderMeter {
     this.#observeAge({ kind }, held.ageAtApplyMs / 1_000);
 
     const { appliedAtMs, sealed } = held;
-    const { election, kind: says, version } = sealed.record;
+    const { election, kind: recordKind, version } = sealed.record;
     const known = this.#histories.get(election);
     const history = known ?? newHistory(appliedAtMs);
     history.silence.applied(held);
-    history.missingMs += missingSinceMs(history, appliedAtMs);
+    history.missingMs += leaderlessForMs(history, appliedAtMs);
     history.validUntilMs = appliedAtMs + validForMs(held, appliedAtMs);
     if (!isChange && history === known) return;
     this.#histories.set(election, history);
     dropOldest(this.#histories, limits.electionsMax);
     const leadership = `${version.lineage}.${version.epoch}`;
-    if (says === 'vacancy' || leadership === history.lastLeadership) return;
+    if (recordKind === 'vacancy' || leadership === history.lastLeadership) return;
     history.lastLeadership = leadership;
     history.leaderships++;
   }
@@ -114,7 +114,7 @@ export class LeaderMeter {
       'missing_seconds_total',
       'Time during which this member knew no leader',
       (history) => {
-        return (history.missingMs + missingSinceMs(history, member.nowMs())) / 1_000;
+        return (history.missingMs + leaderlessForMs(history, member.nowMs())) / 1_000;
       },
     );
     addCounter(
@@ -136,6 +136,6 @@ function newHistory(nowMs: number): ElectionHistory {
 }
 
 /** For how long no leader has been known. */
-function missingSinceMs({ validUntilMs }: ElectionHistory, nowMs: number): number {
+function leaderlessForMs({ validUntilMs }: ElectionHistory, nowMs: number): number {
   return Math.max(0, nowMs - validUntilMs);
 }

@@ -9,7 +9,7 @@ import type { HeldRecord, NodeId, Version } from '@herald/core';
 export class LeaderSilence {
   #leader: { readonly id: NodeId; readonly version: Version } | undefined;
   /** When the most recent leader last published a record itself. Undefined if this member has seen no such record. */
-  #heardMs: number | undefined;
+  #lastOwnRecordAtMs: number | undefined;
   /** When `isSilent` becomes true. Infinity if the leader retracted its record before it expired. */
   #silentFromMs = -Infinity;
   #isVouchedFor = false;
@@ -21,7 +21,9 @@ export class LeaderSilence {
 
   /** The time since the most recent leader last published a record itself. Undefined if no such record was seen. */
   unheardMs(nowMs: number): number | undefined {
-    return this.#heardMs === undefined ? undefined : Math.round(nowMs - this.#heardMs);
+    return this.#lastOwnRecordAtMs === undefined
+      ? undefined
+      : Math.round(nowMs - this.#lastOwnRecordAtMs);
   }
 
   /** Whether the leader's own record has expired, or another elector had to publish a record on its behalf. */
@@ -40,16 +42,16 @@ export class LeaderSilence {
   /** To be called with each record that the member applies. */
   applied({ ageAtApplyMs, appliedAtMs, sealed: { record } }: HeldRecord): void {
     const { epoch, lineage } = record.version;
-    const isSame =
+    const isSameLeadership =
       this.#leader?.version.epoch === epoch && this.#leader.version.lineage === lineage;
     const hasExpired = this.#hasExpired(appliedAtMs);
-    if (hasExpired || !isSame) {
+    if (hasExpired || !isSameLeadership) {
       this.#totalMs += this.#uncountedMs(appliedAtMs);
       this.#countedUntilMs = appliedAtMs;
     }
-    if (!isSame && record.kind === 'leader') {
+    if (!isSameLeadership && record.kind === 'leader') {
       this.#leader = { id: record.leader.id, version: record.version };
-      this.#heardMs = undefined;
+      this.#lastOwnRecordAtMs = undefined;
       this.#silentFromMs = -Infinity;
     }
     const issuedMs = appliedAtMs - ageAtApplyMs;
@@ -58,9 +60,9 @@ export class LeaderSilence {
     const isOwn = record.issuer === this.#leader?.id;
     // A retraction before the record's expiry shows that the leader worked until then. A later retraction comes from a
     // leader that was blocked or has restarted.
-    const isTimely = isSame && !hasExpired && !this.#isVouchedFor;
+    const isTimely = isSameLeadership && !hasExpired && !this.#isVouchedFor;
     if (isOwn && (validityMs > 0 || isTimely)) {
-      this.#heardMs = issuedMs;
+      this.#lastOwnRecordAtMs = issuedMs;
       this.#silentFromMs = validityMs > 0 ? issuedMs + validityMs : Infinity;
     } else if (validityMs > 0) {
       this.#silentFromMs = Math.min(this.#silentFromMs, issuedMs);
@@ -78,7 +80,7 @@ export class LeaderSilence {
    * so its outage begins when the last record expires.
    */
   #uncountedMs(nowMs: number): number {
-    const fromMs = this.#heardMs ?? this.#validUntilMs ?? nowMs;
+    const fromMs = this.#lastOwnRecordAtMs ?? this.#validUntilMs ?? nowMs;
     return Math.max(0, nowMs - Math.max(fromMs, this.#countedUntilMs));
   }
 }

@@ -4,7 +4,7 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { Metrics } from './metrics.ts';
 import { register } from './registry.ts';
 
-function showing(value: number): Metrics {
+function metricsWithGauge(value: number): Metrics {
   const metrics = new Metrics();
   metrics.gauge('level', 'Level', () => [{ value }]);
   return metrics;
@@ -45,8 +45,8 @@ for (const type of [Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTE
 
 test('two electors with the same id register and remove separate series in one registry', async () => {
   const registry = new Registry();
-  const removeFirst = register(registry, showing(1), { elector: 'a' });
-  register(registry, showing(2), { elector: 'a' });
+  const removeFirst = register(registry, metricsWithGauge(1), { elector: 'a' });
+  register(registry, metricsWithGauge(2), { elector: 'a' });
   assert.deepEqual(await seriesOf(registry), ['level{elector="a"} 1', 'level{elector="a#2"} 2']);
   removeFirst();
   assert.deepEqual(await seriesOf(registry), ['level{elector="a#2"} 2']);
@@ -54,11 +54,11 @@ test('two electors with the same id register and remove separate series in one r
 
 test("an application's metric with the same name is neither replaced nor removed", async () => {
   const registry = new Registry();
-  const removeFirst = register(registry, showing(1));
+  const removeFirst = register(registry, metricsWithGauge(1));
   registry.clear();
   new Gauge({ name: 'level', help: 'Level', registers: [registry] }).set(7);
   const warnings: string[] = [];
-  register(registry, showing(2), { warn: (_, text) => warnings.push(text) })();
+  register(registry, metricsWithGauge(2), { warn: (_, text) => warnings.push(text) })();
   removeFirst();
   assert.deepEqual(await seriesOf(registry), ['level 7']);
   assert.deepEqual(warnings, ["the registry has another level, so Herald's is left out"]);

@@ -12,14 +12,14 @@ import {
 } from './handshake-queue.ts';
 
 /** A started handshake: the bytes that the client sent, and a function that finishes the handshake. */
-interface Turn {
+interface StartedHandshake {
   readonly hello: string;
   readonly done: () => void;
 }
 
 /** A TCP server with a `HandshakeQueue`. It records which handshakes started and which connections were dropped. */
-class Door implements AsyncDisposable {
-  readonly turns: Turn[] = [];
+class TestServer implements AsyncDisposable {
+  readonly started: StartedHandshake[] = [];
   readonly givenUp: GiveUpReason[] = [];
   readonly queue: HandshakeQueue;
   readonly #server: Server;
@@ -32,7 +32,7 @@ class Door implements AsyncDisposable {
       this.queue.enter(
         socket,
         (done) => {
-          this.turns.push({ hello: String(socket.read()), done });
+          this.started.push({ hello: String(socket.read()), done });
         },
         (why) => {
           this.givenUp.push(why);
@@ -41,14 +41,14 @@ class Door implements AsyncDisposable {
     });
   }
 
-  static async open(options: Partial<HandshakeQueueOptions> = {}): Promise<Door> {
-    const door = new Door({ slotMs: patienceMs, timeoutMs: patienceMs, ...options });
-    await listenOnLoopback(door.#server);
-    return door;
+  static async open(options: Partial<HandshakeQueueOptions> = {}): Promise<TestServer> {
+    const testServer = new TestServer({ slotMs: patienceMs, timeoutMs: patienceMs, ...options });
+    await listenOnLoopback(testServer.#server);
+    return testServer;
   }
 
   /** Opens a connection and sends `text`. */
-  async knock(text: string): Promise<Socket> {
+  async connectAndSend(text: string): Promise<Socket> {
     const port = portOf(this.#server);
     const socket = connect(port, '127.0.0.1');
     this.#sockets.push(socket);
@@ -60,7 +60,7 @@ class Door implements AsyncDisposable {
 
   /** The connections whose handshakes began, in order. */
   get order(): string {
-    return this.turns.map(({ hello }) => hello).join(' ');
+    return this.started.map(({ hello }) => hello).join(' ');
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -79,102 +79,102 @@ function closed(socket: Socket): Promise<unknown> {
 }
 
 describe('HandshakeQueue', () => {
-  let door: Door;
-  afterEach(() => door[Symbol.asyncDispose]());
+  let testServer: TestServer;
+  afterEach(() => testServer[Symbol.asyncDispose]());
 
   it('starts a handshake immediately if a slot is free, and preserves the received bytes', async () => {
-    door = await Door.open({ inProgressMax: 2 });
-    await door.knock('a');
-    await until(() => door.order === 'a');
-    await door.knock('b');
-    await until(() => door.order === 'a b');
-    assert.equal(door.queue.inProgress, 2);
+    testServer = await TestServer.open({ inProgressMax: 2 });
+    await testServer.connectAndSend('a');
+    await until(() => testServer.order === 'a');
+    await testServer.connectAndSend('b');
+    await until(() => testServer.order === 'a b');
+    assert.equal(testServer.queue.inProgress, 2);
   });
 
   it('gives a freed slot to the newest waiting connection', async () => {
-    door = await Door.open({ inProgressMax: 1 });
+    testServer = await TestServer.open({ inProgressMax: 1 });
     for (const [index, who] of ['a', 'b', 'c', 'd'].entries()) {
-      await door.knock(who);
-      await until(() => door.queue.waiting + door.turns.length === index + 1);
+      await testServer.connectAndSend(who);
+      await until(() => testServer.queue.waiting + testServer.started.length === index + 1);
     }
-    assert.equal(door.order, 'a');
+    assert.equal(testServer.order, 'a');
     for (const order of ['a d', 'a d c', 'a d c b']) {
-      door.turns.at(-1)?.done();
-      await until(() => door.order === order);
+      testServer.started.at(-1)?.done();
+      await until(() => testServer.order === order);
     }
-    door.turns.at(-1)?.done();
-    assert.equal(door.queue.inProgress, 0);
-    assert.equal(door.queue.waiting, 0);
+    testServer.started.at(-1)?.done();
+    assert.equal(testServer.queue.inProgress, 0);
+    assert.equal(testServer.queue.waiting, 0);
   });
 
   it('P13.6: starts at most two handshakes per event loop iteration', async () => {
-    door = await Door.open({ inProgressMax: 8 });
-    for (let count = 0; count < 13; count++) await door.knock('x');
-    await until(() => door.turns.length === 8 && door.queue.waiting === 5);
+    testServer = await TestServer.open({ inProgressMax: 8 });
+    for (let count = 0; count < 13; count++) await testServer.connectAndSend('x');
+    await until(() => testServer.started.length === 8 && testServer.queue.waiting === 5);
     await setImmediate();
-    for (const { done } of door.turns.slice()) done();
-    const begun = [door.turns.length];
-    while (door.queue.waiting > 0 && begun.length < 10) {
+    for (const { done } of testServer.started.slice()) done();
+    const begun = [testServer.started.length];
+    while (testServer.queue.waiting > 0 && begun.length < 10) {
       await setImmediate();
-      begun.push(door.turns.length);
+      begun.push(testServer.started.length);
     }
     assert.deepEqual(begun, [10, 12, 13]);
   });
 
   it('starts no handshake for a connection that has closed or has sent nothing', async () => {
-    door = await Door.open({ inProgressMax: 1 });
-    await door.knock('a');
-    await until(() => door.order === 'a');
-    await door.knock('');
-    const left = await door.knock('b');
-    await until(() => door.queue.waiting === 1);
+    testServer = await TestServer.open({ inProgressMax: 1 });
+    await testServer.connectAndSend('a');
+    await until(() => testServer.order === 'a');
+    await testServer.connectAndSend('');
+    const left = await testServer.connectAndSend('b');
+    await until(() => testServer.queue.waiting === 1);
     left.end();
-    await until(() => door.queue.waiting === 0);
-    assert.deepEqual(door.givenUp, ['ended before TLS began']);
-    door.turns[0]?.done();
-    assert.equal(door.queue.inProgress, 0, 'a silent one takes no place');
-    await door.knock('c');
-    await until(() => door.order === 'a c');
+    await until(() => testServer.queue.waiting === 0);
+    assert.deepEqual(testServer.givenUp, ['ended before TLS began']);
+    testServer.started[0]?.done();
+    assert.equal(testServer.queue.inProgress, 0, 'a silent one takes no place');
+    await testServer.connectAndSend('c');
+    await until(() => testServer.order === 'a c');
   });
 
   it('frees the slot of a slow handshake after slotMs', async () => {
-    door = await Door.open({ inProgressMax: 1, slotMs: 20 });
-    await door.knock('a');
-    await door.knock('b');
-    await until(() => door.turns.length === 2);
-    door.turns[0]?.done(); // it finally ends, and must not free another handshake's slot
-    door.turns[0]?.done();
-    await until(() => door.queue.inProgress === 0);
+    testServer = await TestServer.open({ inProgressMax: 1, slotMs: 20 });
+    await testServer.connectAndSend('a');
+    await testServer.connectAndSend('b');
+    await until(() => testServer.started.length === 2);
+    testServer.started[0]?.done(); // it finally ends, and must not free another handshake's slot
+    testServer.started[0]?.done();
+    await until(() => testServer.queue.inProgress === 0);
   });
 
   it('drops the oldest waiting connection when the queue is full', async () => {
-    door = await Door.open({ inProgressMax: 1, waitingMax: 1 });
-    await door.knock('a');
-    await until(() => door.order === 'a');
-    const oldest = await door.knock('b');
-    await until(() => door.queue.waiting === 1);
+    testServer = await TestServer.open({ inProgressMax: 1, waitingMax: 1 });
+    await testServer.connectAndSend('a');
+    await until(() => testServer.order === 'a');
+    const oldest = await testServer.connectAndSend('b');
+    await until(() => testServer.queue.waiting === 1);
     const ended = closed(oldest);
-    await door.knock('c');
+    await testServer.connectAndSend('c');
     await ended;
-    assert.deepEqual(door.givenUp, ['crowded out']);
-    door.turns[0]?.done();
-    await until(() => door.order === 'a c');
+    assert.deepEqual(testServer.givenUp, ['crowded out']);
+    testServer.started[0]?.done();
+    await until(() => testServer.order === 'a c');
   });
 
   it('drops a connection that sends nothing before the timeout', async () => {
-    door = await Door.open({ timeoutMs: 20 });
-    const silent = await door.knock('');
+    testServer = await TestServer.open({ timeoutMs: 20 });
+    const silent = await testServer.connectAndSend('');
     await closed(silent);
-    assert.deepEqual(door.givenUp, ['was silent, or waited, too long']);
+    assert.deepEqual(testServer.givenUp, ['was silent, or waited, too long']);
   });
 
   it('drops a waiting connection that sends far more data than a TLS ClientHello', async () => {
-    door = await Door.open({ inProgressMax: 1 });
-    await door.knock('a');
-    await until(() => door.order === 'a');
-    const flood = await door.knock('x'.repeat(100_000));
+    testServer = await TestServer.open({ inProgressMax: 1 });
+    await testServer.connectAndSend('a');
+    await until(() => testServer.order === 'a');
+    const flood = await testServer.connectAndSend('x'.repeat(100_000));
     await closed(flood);
-    assert.deepEqual(door.givenUp, ['crowded out']);
-    assert.equal(door.queue.waiting, 0);
+    assert.deepEqual(testServer.givenUp, ['crowded out']);
+    assert.equal(testServer.queue.waiting, 0);
   });
 });

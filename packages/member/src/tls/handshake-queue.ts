@@ -13,7 +13,7 @@ export interface HandshakeQueueOptions {
   /** The maximum number of concurrent handshakes. Each may block the event loop for some milliseconds. */
   readonly inProgressMax: number;
   /** The maximum number of handshakes that start in one event loop iteration. */
-  readonly perTurnMax: number;
+  readonly perIterationMax: number;
   /** The maximum number of waiting connections. Beyond it, the oldest is closed. */
   readonly waitingMax: number;
   /**
@@ -31,7 +31,7 @@ export type GiveUpReason =
 
 const defaults: HandshakeQueueOptions = {
   inProgressMax: 8,
-  perTurnMax: 2,
+  perIterationMax: 2,
   waitingMax: 1024,
   slotMs: 250,
   timeoutMs: 10_000,
@@ -43,7 +43,7 @@ const defaults: HandshakeQueueOptions = {
  */
 const helloBytesMax = 16_384;
 
-interface Waiting {
+interface WaitingConnection {
   begin(): void;
   giveUp(why: GiveUpReason): void;
 }
@@ -51,9 +51,9 @@ interface Waiting {
 export class HandshakeQueue {
   readonly #options: HandshakeQueueOptions;
   /** The newest is last, because a set keeps the order of insertion. */
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new Set<WaitingConnection>();
   readonly #inProgress = new Set<object>();
-  #begunInTurn = 0;
+  #startedInIteration = 0;
 
   constructor(options: Partial<HandshakeQueueOptions> = {}) {
     this.#options = { ...defaults, ...options };
@@ -89,7 +89,7 @@ export class HandshakeQueue {
       this.#waiting.delete(waiting);
       socket.off('data', onData).off('end', onEnd).off('close', onEnd).pause();
     };
-    const waiting: Waiting = {
+    const waiting: WaitingConnection = {
       begin: () => {
         leave();
         socket.unshift(Buffer.concat(received));
@@ -119,7 +119,7 @@ export class HandshakeQueue {
     socket.on('data', onData).on('end', onEnd).on('close', onEnd);
   }
 
-  #queue(waiting: Waiting): void {
+  #queue(waiting: WaitingConnection): void {
     this.#waiting.add(waiting);
     this.#beginNext();
     if (this.#waiting.size <= this.#options.waitingMax) return;
@@ -140,13 +140,13 @@ export class HandshakeQueue {
   }
 
   #beginNext(): void {
-    const { inProgressMax, perTurnMax } = this.#options;
-    while (this.#inProgress.size < inProgressMax && this.#begunInTurn < perTurnMax) {
+    const { inProgressMax, perIterationMax } = this.#options;
+    while (this.#inProgress.size < inProgressMax && this.#startedInIteration < perIterationMax) {
       const newest = [...this.#waiting].at(-1);
       if (newest === undefined) return;
-      if (this.#begunInTurn++ === 0) {
+      if (this.#startedInIteration++ === 0) {
         setImmediate(() => {
-          this.#begunInTurn = 0;
+          this.#startedInIteration = 0;
           this.#beginNext();
         });
       }

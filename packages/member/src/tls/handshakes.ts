@@ -20,7 +20,7 @@ const queue = new HandshakeQueue();
  * A backlog of this many handshakes is logged. It takes over a second of CPU, which is longer than
  * a client waits by default.
  */
-const backlogLogged = 256;
+const backlogWarningThreshold = 256;
 
 const plainText = /WRONG_VERSION|HTTP_REQUEST|UNSUPPORTED_PROTOCOL|PACKET_LENGTH|NO_SHARED|ALPN/i;
 
@@ -28,7 +28,7 @@ const plainText = /WRONG_VERSION|HTTP_REQUEST|UNSUPPORTED_PROTOCOL|PACKET_LENGTH
  * @param listener The TCP server. Rotated certificates are picked up until it closes.
  * @returns a function that takes new connections
  */
-export function secured(
+export function createTlsAcceptor(
   listener: Server,
   gate: Gatekeeper,
   admitted: (socket: Socket) => void,
@@ -60,14 +60,14 @@ export function secured(
     gate.refuse(plainText.test(code) ? 'not-tls' : 'handshake', code, socket.remoteAddress);
     socket.destroy();
   });
-  const stopFollowing = gate.tls.onReplace(() => {
+  const unsubscribe = gate.tls.onReplace(() => {
     handshakes.setSecureContext(gate.tls.serverContext());
   });
-  listener.once('close', stopFollowing);
+  listener.once('close', unsubscribe);
   return (socket) => {
     const peer = peerOf(socket);
     const begin = (done: () => void): void => {
-      if (queue.waiting >= backlogLogged) gate.reportBacklog(queue.waiting);
+      if (queue.waiting >= backlogWarningThreshold) gate.reportBacklog(queue.waiting);
       inProgress.set(peer, done);
       socket.once('close', () => {
         inProgress.delete(peer);

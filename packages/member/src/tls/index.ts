@@ -1,4 +1,4 @@
 /** TLS connections, and which role may call which method. */
 export { checkOwnIdentity, Gatekeeper, noGateRefusals } from './gatekeeper.ts';
 export type { GateRefusals } from './gatekeeper.ts';
-export { secured } from './handshakes.ts';
+export { createTlsAcceptor } from './handshakes.ts';

@@ -21,10 +21,10 @@ import {
   type LeaderAnswer,
 } from '@herald/wire';
 import { silentLogger } from './options.ts';
-import { questionLimits, QuestionQueue } from './question-queue.ts';
+import { requestLimits, RequestQueue } from './request-queue.ts';
 import { testCluster, testElection } from './test-support/members.ts';
 
-const { handful, perTurn, waitMsMax } = questionLimits;
+const { overloadConnectionThreshold, perIteration, waitMsMax } = requestLimits;
 const request = { election: testElection, minVersion: undefined };
 const answer: LeaderAnswer = {
   ...answerFieldsOf(undefined, 0),
@@ -33,7 +33,7 @@ const answer: LeaderAnswer = {
   nodeId: parseNodeId('node-a'),
 };
 
-class Scene implements Disposable {
+class Fixture implements Disposable {
   nowMs = 0;
   isClient = true;
   answered = 0;
@@ -48,7 +48,7 @@ class Scene implements Disposable {
 
   private constructor() {
     const warn = (_fields: object, text: string): void => void this.warnings.push(text);
-    const queue = new QuestionQueue(
+    const queue = new RequestQueue(
       () => this.isClient,
       { ...silentLogger, warn },
       () => this.nowMs,
@@ -70,11 +70,11 @@ class Scene implements Disposable {
     });
   }
 
-  static async open(): Promise<Scene> {
-    const scene = new Scene();
-    const bind = promisify(scene.#server.bindAsync.bind(scene.#server));
-    scene.#port = await bind('127.0.0.1:0', ServerCredentials.createInsecure());
-    return scene;
+  static async open(): Promise<Fixture> {
+    const fixture = new Fixture();
+    const bind = promisify(fixture.#server.bindAsync.bind(fixture.#server));
+    fixture.#port = await bind('127.0.0.1:0', ServerCredentials.createInsecure());
+    return fixture;
   }
 
   connect(): NodeClient {
@@ -84,7 +84,7 @@ class Scene implements Disposable {
     return client;
   }
 
-  readonly note = (error: ServiceError | null): void => {
+  readonly recordOutcome = (error: ServiceError | null): void => {
     if (error === null) this.answered++;
     else if (error.code !== status.CANCELLED) this.refusals.push(error);
   };
@@ -92,7 +92,7 @@ class Scene implements Disposable {
   /** Sends `each` requests on each new connection, and resolves when all have reached the queue. */
   async ask(connections: number, each = 1): Promise<ClientUnaryCall[]> {
     const calls = Array.from({ length: connections }, () => this.connect()).flatMap((client) =>
-      Array.from({ length: each }, () => client.getLeader(request, this.note)),
+      Array.from({ length: each }, () => client.getLeader(request, this.recordOutcome)),
     );
     await this.arrivals(calls.length);
     return calls;
@@ -104,18 +104,18 @@ class Scene implements Disposable {
   }
 
   /** Uses up this iteration's quota of requests, so that further requests are queued. */
-  async fillTurn(): Promise<void> {
-    await this.ask(1, perTurn);
-    await this.outcomes(perTurn);
+  async useUpQuota(): Promise<void> {
+    await this.ask(1, perIteration);
+    await this.outcomes(perIteration);
     this.answered = 0;
   }
 
-  endTurn(): void {
+  endIteration(): void {
     for (const callback of this.callbacks.splice(0)) callback();
   }
 
   drain(): void {
-    while (this.callbacks.length > 0) this.endTurn();
+    while (this.callbacks.length > 0) this.endIteration();
   }
 
   async outcomes(count: number): Promise<{ answered: number; refused: number }> {
@@ -130,88 +130,91 @@ class Scene implements Disposable {
 }
 
 test('P13.5: requests within the quota of an event loop iteration are served without queueing', async () => {
-  using scene = await Scene.open();
-  assert.equal(scene.callbacks.length, 0);
-  for (let turn = 0; turn < 3; turn++) {
-    await scene.fillTurn();
-    scene.nowMs += 60_000;
-    scene.endTurn();
-    assert.equal(scene.callbacks.length, 0);
+  using fixture = await Fixture.open();
+  assert.equal(fixture.callbacks.length, 0);
+  for (let iteration = 0; iteration < 3; iteration++) {
+    await fixture.useUpQuota();
+    fixture.nowMs += 60_000;
+    fixture.endIteration();
+    assert.equal(fixture.callbacks.length, 0);
   }
-  assert.deepEqual(scene.refusals, []);
+  assert.deepEqual(fixture.refusals, []);
 });
 
 test('P13.5: each event loop iteration serves a quarter of the queued requests, and at least 16', async () => {
-  using scene = await Scene.open();
-  await scene.fillTurn();
-  await scene.ask(1, 128);
-  let turns = 0;
-  for (; scene.callbacks.length > 0; turns++) scene.endTurn();
+  using fixture = await Fixture.open();
+  await fixture.useUpQuota();
+  await fixture.ask(1, 128);
+  let iterations = 0;
+  for (; fixture.callbacks.length > 0; iterations++) fixture.endIteration();
   // Seven iterations serve 32, 24, 18, 16, 16, 16 and 6 requests. The eighth finds the queue empty.
-  assert.equal(turns, 8);
-  assert.deepEqual(await scene.outcomes(128), { answered: 128, refused: 0 });
+  assert.equal(iterations, 8);
+  assert.deepEqual(await fixture.outcomes(128), { answered: 128, refused: 0 });
 });
 
 test('P13.5: requests from many clients are not refused if they are served within the maximum wait', async () => {
-  using scene = await Scene.open();
-  await scene.fillTurn();
-  await scene.ask(32);
-  scene.nowMs += waitMsMax;
-  scene.drain();
-  assert.deepEqual(await scene.outcomes(32), { answered: 32, refused: 0 });
-  assert.deepEqual(scene.warnings, []);
+  using fixture = await Fixture.open();
+  await fixture.useUpQuota();
+  await fixture.ask(32);
+  fixture.nowMs += waitMsMax;
+  fixture.drain();
+  assert.deepEqual(await fixture.outcomes(32), { answered: 32, refused: 0 });
+  assert.deepEqual(fixture.warnings, []);
 });
 
 test('P13.5: requests from up to 16 connections are never refused, however long they wait', async () => {
-  using scene = await Scene.open();
-  await scene.fillTurn();
-  await scene.ask(handful, 5);
-  scene.nowMs += 60_000;
-  scene.drain();
-  assert.deepEqual(await scene.outcomes(5 * handful), { answered: 5 * handful, refused: 0 });
+  using fixture = await Fixture.open();
+  await fixture.useUpQuota();
+  await fixture.ask(overloadConnectionThreshold, 5);
+  fixture.nowMs += 60_000;
+  fixture.drain();
+  assert.deepEqual(await fixture.outcomes(5 * overloadConnectionThreshold), {
+    answered: 5 * overloadConnectionThreshold,
+    refused: 0,
+  });
 });
 
 test('P13.5: under overload, seven of eight overdue requests are refused with a retry delay', async () => {
-  using scene = await Scene.open();
-  await scene.fillTurn();
-  await scene.ask(24);
-  scene.nowMs += waitMsMax + 1;
-  await scene.ask(24);
-  scene.drain();
-  assert.deepEqual(await scene.outcomes(48), { answered: 3 + 24, refused: 21 });
-  for (const { code, metadata } of scene.refusals) {
+  using fixture = await Fixture.open();
+  await fixture.useUpQuota();
+  await fixture.ask(24);
+  fixture.nowMs += waitMsMax + 1;
+  await fixture.ask(24);
+  fixture.drain();
+  assert.deepEqual(await fixture.outcomes(48), { answered: 3 + 24, refused: 21 });
+  for (const { code, metadata } of fixture.refusals) {
     assert.equal(code, status.RESOURCE_EXHAUSTED);
     assert.deepEqual(metadata.get('grpc-retry-pushback-ms'), ['2000']);
   }
-  assert.equal(scene.warnings.length, 1);
-  await scene.ask(1);
-  assert.equal((await scene.outcomes(49)).refused, 21, 'the refusals end with the queue');
+  assert.equal(fixture.warnings.length, 1);
+  await fixture.ask(1);
+  assert.equal((await fixture.outcomes(49)).refused, 21, 'the refusals end with the queue');
 });
 
 test("P13.5: WatchLeader calls are queued, but ListMembers calls and operators' calls bypass the queue", async () => {
-  using scene = await Scene.open();
-  await scene.fillTurn();
-  const client = scene.connect();
+  using fixture = await Fixture.open();
+  await fixture.useUpQuota();
+  const client = fixture.connect();
   const watch = client.watchLeader({ ...request, includeRenewals: true });
   let watched = 0;
   watch.on('data', () => watched++).on('error', () => undefined);
-  await scene.arrivals(1);
-  client.listMembers({ sampleSize: 32 }, scene.note);
-  await scene.outcomes(1);
-  scene.isClient = false;
-  client.getLeader(request, scene.note);
-  assert.deepEqual(await scene.outcomes(2), { answered: 2, refused: 0 });
+  await fixture.arrivals(1);
+  client.listMembers({ sampleSize: 32 }, fixture.recordOutcome);
+  await fixture.outcomes(1);
+  fixture.isClient = false;
+  client.getLeader(request, fixture.recordOutcome);
+  assert.deepEqual(await fixture.outcomes(2), { answered: 2, refused: 0 });
   assert.equal(watched, 0);
-  scene.endTurn();
+  fixture.endIteration();
   await eventually('the watch', () => watched === 1);
 });
 
 test('cancelling queued requests does not affect other requests', async () => {
-  using scene = await Scene.open();
-  await scene.fillTurn();
-  for (const call of await scene.ask(20)) call.cancel();
-  scene.nowMs += waitMsMax + 1;
-  await scene.ask(1);
-  scene.drain();
-  assert.deepEqual(await scene.outcomes(1), { answered: 1, refused: 0 });
+  using fixture = await Fixture.open();
+  await fixture.useUpQuota();
+  for (const call of await fixture.ask(20)) call.cancel();
+  fixture.nowMs += waitMsMax + 1;
+  await fixture.ask(1);
+  fixture.drain();
+  assert.deepEqual(await fixture.outcomes(1), { answered: 1, refused: 0 });
 });

@@ -6,20 +6,20 @@ import { createServer, type Socket } from 'node:net';
 import { it } from 'node:test';
 import { ServerCredentials, status, type sendUnaryData } from '@grpc/grpc-js';
 import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
-import { AnsweringServer, type AnswerBounds } from './answering-server.ts';
+import { ResponseLimitingServer, type ResponseLimits } from './response-limiting-server.ts';
 
 /** Larger than HTTP/2's flow control window, so an unread response stays in the server's memory. */
 const answerBytes = 200_000;
 const path = '/test/Large';
 
-interface Stage extends AsyncDisposable {
-  readonly server: AnsweringServer;
+interface Fixture extends AsyncDisposable {
+  readonly server: ResponseLimitingServer;
   readonly connect: () => ClientHttp2Session;
 }
 
-async function stage(bounds: Partial<AnswerBounds>): Promise<Stage> {
+async function startFixture(bounds: Partial<ResponseLimits>): Promise<Fixture> {
   const sockets = new Map<string, Socket>();
-  const server = new AnsweringServer({}, (peer) => sockets.get(peer)?.destroy(), bounds);
+  const server = new ResponseLimitingServer({}, (peer) => sockets.get(peer)?.destroy(), bounds);
   const asIs = (bytes: Buffer): Buffer => bytes;
   const large = {
     path,
@@ -62,7 +62,7 @@ async function stage(bounds: Partial<AnswerBounds>): Promise<Stage> {
 }
 
 /** Sends a request without reading its answer. */
-function ask(session: ClientHttp2Session): ClientHttp2Stream {
+function sendRequest(session: ClientHttp2Session): ClientHttp2Stream {
   const stream = session.request({
     ':method': 'POST',
     ':path': path,
@@ -86,34 +86,34 @@ async function statusOf(stream: ClientHttp2Stream): Promise<number> {
 }
 
 it('P6: only the connection with too many unread responses gets RESOURCE_EXHAUSTED', async () => {
-  await using here = await stage({ connectionBytesMax: 3 * answerBytes });
-  const idle = here.connect();
-  const unread = [ask(idle), ask(idle), ask(idle)];
-  await eventually('three answers wait', () => here.server.unreadBytes === 3 * answerBytes);
-  assert.equal(await statusOf(ask(idle)), status.RESOURCE_EXHAUSTED);
-  assert.equal(await statusOf(ask(here.connect())), status.OK);
+  await using fixture = await startFixture({ connectionBytesMax: 3 * answerBytes });
+  const idle = fixture.connect();
+  const unread = [sendRequest(idle), sendRequest(idle), sendRequest(idle)];
+  await eventually('three answers wait', () => fixture.server.unreadBytes === 3 * answerBytes);
+  assert.equal(await statusOf(sendRequest(idle)), status.RESOURCE_EXHAUSTED);
+  assert.equal(await statusOf(sendRequest(fixture.connect())), status.OK);
   // Once the client has read its responses, its requests succeed again.
   assert.deepEqual(await Promise.all(unread.map(statusOf)), [0, 0, 0]);
-  await eventually('nothing waits', () => here.server.unreadBytes === 0);
-  assert.equal(await statusOf(ask(idle)), status.OK);
+  await eventually('nothing waits', () => fixture.server.unreadBytes === 0);
+  assert.equal(await statusOf(sendRequest(idle)), status.OK);
 });
 
 it('P6: requests fail at the total limit of unread responses until a connection closes', async () => {
-  await using here = await stage({ bytesMax: 3 * answerBytes });
-  const idle = [here.connect(), here.connect(), here.connect()];
-  for (const session of idle) ask(session);
-  await eventually('three answers wait', () => here.server.unreadBytes === 3 * answerBytes);
-  const reader = here.connect();
-  assert.equal(await statusOf(ask(reader)), status.RESOURCE_EXHAUSTED);
+  await using fixture = await startFixture({ bytesMax: 3 * answerBytes });
+  const idle = [fixture.connect(), fixture.connect(), fixture.connect()];
+  for (const session of idle) sendRequest(session);
+  await eventually('three answers wait', () => fixture.server.unreadBytes === 3 * answerBytes);
+  const reader = fixture.connect();
+  assert.equal(await statusOf(sendRequest(reader)), status.RESOURCE_EXHAUSTED);
   idle[0]?.destroy();
-  await eventually('there is room', () => here.server.unreadBytes === 2 * answerBytes);
-  assert.equal(await statusOf(ask(reader)), status.OK);
+  await eventually('there is room', () => fixture.server.unreadBytes === 2 * answerBytes);
+  assert.equal(await statusOf(sendRequest(reader)), status.OK);
 });
 
 it('P6: the server closes a connection that does not read its response in time', async () => {
-  await using here = await stage({ readTimeoutMs: 50 });
-  const idle = here.connect();
-  ask(idle);
+  await using fixture = await startFixture({ readTimeoutMs: 50 });
+  const idle = fixture.connect();
+  sendRequest(idle);
   await eventually('the connection to be closed or reset', () => idle.destroyed);
-  await eventually('nothing waits', () => here.server.unreadBytes === 0);
+  await eventually('nothing waits', () => fixture.server.unreadBytes === 0);
 });

@@ -21,7 +21,7 @@ import {
 import { toServiceError } from '@herald/wire';
 import { serverError } from './refusals.ts';
 
-export interface AnswerBounds {
+export interface ResponseLimits {
   /** Unread bytes on one connection. A single answer may be larger. */
   readonly connectionBytesMax: number;
   /** Unread bytes on all connections together. */
@@ -33,7 +33,7 @@ export interface AnswerBounds {
 /**
  * For scale: a `ListMembers` page is usually 50 kB and at most about 300 kB, and a `GetLeader` response is under 1 kB.
  */
-const defaults: AnswerBounds = {
+const defaults: ResponseLimits = {
   connectionBytesMax: 4_000_000,
   bytesMax: 64_000_000,
   readTimeoutMs: 30_000,
@@ -45,8 +45,8 @@ const defaults: AnswerBounds = {
  */
 const drainMs = 1_500;
 
-export class AnsweringServer extends Server {
-  readonly #bounds: AnswerBounds;
+export class ResponseLimitingServer extends Server {
+  readonly #bounds: ResponseLimits;
   readonly #disconnect: (peer: string) => void;
 
   readonly #unreadBytesByPeer = new Map<string, number>();
@@ -58,7 +58,7 @@ export class AnsweringServer extends Server {
   constructor(
     options: ServerOptions,
     disconnect: (peer: string) => void,
-    bounds: Partial<AnswerBounds> = {},
+    bounds: Partial<ResponseLimits> = {},
   ) {
     super(options);
     this.#disconnect = disconnect;

@@ -49,15 +49,18 @@ beforeEach(() => {
  * Creates `Conditions` with a manual clock. `skipWarningDelay` advances it by 30 s, so that delayed warnings are
  * emitted.
  */
-function stepped(): { readonly conditions: Conditions; readonly lookAgain: () => void } {
+function manualConditions(): {
+  readonly conditions: Conditions;
+  readonly skipWarningDelay: () => void;
+} {
   let nowMs = 0;
   const warn = (field: string, text: string) => warnings.push(`${field}: ${text}`);
   const conditions = new Conditions({ nowMs: () => nowMs, warn });
-  const lookAgain = (): void => {
+  const skipWarningDelay = (): void => {
     nowMs += 30_000;
     conditions.list();
   };
-  return { conditions, lookAgain };
+  return { conditions, skipWarningDelay };
 }
 
 function start(options: Partial<GivenOptions>, extras?: ElectorExtras): Promise<Elector> {
@@ -109,10 +112,10 @@ test('a ttlSeconds value that looks like milliseconds is accepted with one warni
 
 test('a healthy elector emits no warnings', async () => {
   const folder = await temporaryFolder('herald-state');
-  const { conditions, lookAgain } = stepped();
+  const { conditions, skipWarningDelay } = manualConditions();
   await using elector = await start({ state: folder.path, health: () => true }, { conditions });
   await leadAgain(elector);
-  lookAgain();
+  skipWarningDelay();
   assert.deepEqual(conditions.list(), []);
   await elector.close({ graceful: true });
   await assertWarned();
@@ -174,7 +177,7 @@ for (const recovers of [true, false]) {
       await realDisk.replace(...args);
       disk.dispatchEvent(new Event('written'));
     };
-    const { conditions, lookAgain } = stepped();
+    const { conditions, skipWarningDelay } = manualConditions();
     const extras = { conditions, stateDisk: { ...realDisk, replace }, stateWaitMs: 200 };
     await using elector = await start({ state: folder.path }, extras);
     await leads(elector);
@@ -183,7 +186,7 @@ for (const recovers of [true, false]) {
       await once(disk, 'written');
       await setImmediate();
     }
-    lookAgain();
+    skipWarningDelay();
     await assertWarned(recovers ? undefined : /^state: .*no write within 200 ms/);
   });
 }
@@ -199,15 +202,15 @@ test('a state file write that fails after close() causes no warning', async () =
 });
 
 test('a health check that returns undefined causes one warning for all elections', async () => {
-  const { conditions, lookAgain } = stepped();
+  const { conditions, skipWarningDelay } = manualConditions();
   await using elector = await start({ health: (() => undefined) as never }, { conditions });
   await eventually('trouble', () => elector.elections.every(({ trouble }) => trouble !== ''));
-  lookAgain();
+  skipWarningDelay();
   await assertWarned(/^health: .* does not lead in a: the health check returned nothing$/);
 });
 
 test('a health check that throws at startup and later returns false causes no warning', async () => {
-  const { conditions, lookAgain } = stepped();
+  const { conditions, skipWarningDelay } = manualConditions();
   let isStarted = false;
   const health = (): boolean => (isStarted ? false : assert.fail('starting'));
   await using elector = await start({ health }, { conditions });
@@ -215,7 +218,7 @@ test('a health check that throws at startup and later returns false causes no wa
   await eventually('an error', () => allHave('starting'));
   isStarted = true;
   await eventually('an answer', () => allHave('returned false'));
-  lookAgain();
+  skipWarningDelay();
   await assertWarned();
 });
 
@@ -225,12 +228,12 @@ for (const [error, isReported] of [
   [new Error('the database is starting up'), false],
 ] as const) {
   test(`a health check that keeps throwing "${error.message}" is ${isReported ? '' : 'not '}reported`, async () => {
-    const { conditions, lookAgain } = stepped();
+    const { conditions, skipWarningDelay } = manualConditions();
     await using elector = await start({ health: () => Promise.reject(error) }, { conditions });
     await eventually('trouble', () =>
       elector.elections.every(({ trouble }) => trouble.includes('failed')),
     );
-    lookAgain();
+    skipWarningDelay();
     await assertWarned(isReported ? /^health: .*is not a function$/ : undefined);
   });
 }
@@ -328,7 +331,7 @@ test("ETCD_FULL is reported while etcd's NOSPACE alarm blocks a job", async () =
 });
 
 test('an invalid etcd certificate causes a warning only if it stays invalid', async () => {
-  const { conditions, lookAgain } = stepped();
+  const { conditions, skipWarningDelay } = manualConditions();
   const half = { cert: 'half a file', key: generateKeyPair().signingKey };
   let given: EtcdTls = {};
   const tls = checkedEtcdTls(() => given, conditions);
@@ -336,11 +339,11 @@ test('an invalid etcd certificate causes a warning only if it stays invalid', as
   tls();
   given = {};
   tls();
-  lookAgain();
+  skipWarningDelay();
   await assertWarned();
   given = half;
   tls();
-  lookAgain();
+  skipWarningDelay();
   await assertWarned(/^etcd\.tls: cert.* stay in use$/);
 });
 

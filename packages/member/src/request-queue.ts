@@ -17,14 +17,14 @@ import { LogThrottle, nodeService } from '@herald/wire';
 import type { MemberLogger } from './options.ts';
 import { unchanged } from './unchanged-call.ts';
 
-export const questionLimits = {
+export const requestLimits = {
   /** How many client requests one event loop iteration may always serve. Together they take about 6 ms of CPU. */
-  perTurn: 16,
+  perIteration: 16,
   /**
    * Each iteration serves this fraction of the queued requests, if that is more than `perIteration`. So the queue holds
    * at most the requests that arrive in four iterations.
    */
-  sharePerTurn: 1 / 4,
+  fractionPerIteration: 1 / 4,
   /**
    * A request that has waited longer than this is refused. Clients give up after 1 s by default, so
    * the refusal must reach them before then.
@@ -34,7 +34,7 @@ export const questionLimits = {
    * Requests are refused only if more than this many connections have queued requests, because a few clients cannot be
    * the cause of an overload.
    */
-  handful: 16,
+  overloadConnectionThreshold: 16,
   /** Every n-th overdue request is served instead of refused, so that clients make progress even under overload. */
   answerEvery: 8,
   /**
@@ -48,30 +48,30 @@ export const questionLimits = {
  * The methods whose calls are queued. `ListMembers` is exempt: a client calls it only after it has been served, and
  * needs the list to switch to a gossip node.
  */
-const paths = new Set([nodeService.getLeader.path, nodeService.watchLeader.path]);
+const queuedPaths = new Set([nodeService.getLeader.path, nodeService.watchLeader.path]);
 
 const metadata = new Metadata();
-metadata.set('grpc-retry-pushback-ms', String(questionLimits.pushbackMs));
+metadata.set('grpc-retry-pushback-ms', String(requestLimits.pushbackMs));
 const refusal = {
   code: status.RESOURCE_EXHAUSTED,
   details: 'this member is overloaded; ask another one',
   metadata,
 };
 
-interface Question {
+interface QueuedRequest {
   readonly call: ServerInterceptingCallInterface;
   readonly peer: string;
   readonly sinceMs: number;
   readonly answer: () => void;
 }
 
-export class QuestionQueue {
+export class RequestQueue {
   readonly #isClient: (call: ServerInterceptingCallInterface) => boolean;
   readonly #logger: MemberLogger;
   readonly #nowMs: () => number;
-  readonly #afterTurn: (callback: () => void) => void;
+  readonly #afterIteration: (callback: () => void) => void;
   readonly #throttle: LogThrottle;
-  readonly #waiting: Question[] = [];
+  readonly #waiting: QueuedRequest[] = [];
   /** How many requests were served in this event loop iteration. While it is above 0, `#nextIteration` is scheduled. */
   #served = 0;
   #overdue = 0;
@@ -81,12 +81,12 @@ export class QuestionQueue {
     isClient: (call: ServerInterceptingCallInterface) => boolean,
     logger: MemberLogger,
     nowMs: () => number,
-    afterTurn: (callback: () => void) => void = (callback) => setImmediate(callback),
+    afterIteration: (callback: () => void) => void = (callback) => setImmediate(callback),
   ) {
     this.#isClient = isClient;
     this.#logger = logger;
     this.#nowMs = nowMs;
-    this.#afterTurn = afterTurn;
+    this.#afterIteration = afterIteration;
     this.#throttle = new LogThrottle(nowMs);
   }
 
@@ -95,8 +95,8 @@ export class QuestionQueue {
    * to start or refuse the call later, because grpc-js ignores both.
    */
   readonly interceptor: ServerInterceptor = ({ path }, call) => {
-    if (!paths.has(path)) return unchanged(call);
-    if (this.#served < questionLimits.perTurn && this.#waiting.length === 0) {
+    if (!queuedPaths.has(path)) return unchanged(call);
+    if (this.#served < requestLimits.perIteration && this.#waiting.length === 0) {
       this.#count(1);
       return unchanged(call);
     }
@@ -108,23 +108,26 @@ export class QuestionQueue {
     });
   };
 
-  #count(questions: number): void {
+  #count(requests: number): void {
     if (this.#served === 0) {
-      this.#afterTurn(() => {
-        this.#nextTurn();
+      this.#afterIteration(() => {
+        this.#nextIteration();
       });
     }
-    this.#served += questions;
+    this.#served += requests;
   }
 
-  #nextTurn(): void {
-    const { answerEvery, perTurn, sharePerTurn, waitMsMax } = questionLimits;
+  #nextIteration(): void {
+    const { answerEvery, perIteration, fractionPerIteration, waitMsMax } = requestLimits;
     this.#served = 0;
     const [oldest] = this.#waiting;
     if (oldest === undefined) return;
     const overdueMs = this.#nowMs() - waitMsMax;
-    const isOverloaded = oldest.sinceMs < overdueMs && this.#hasCrowd();
-    const due = this.#waiting.splice(0, Math.max(perTurn, this.#waiting.length * sharePerTurn));
+    const isOverloaded = oldest.sinceMs < overdueMs && this.#hasManyConnections();
+    const due = this.#waiting.splice(
+      0,
+      Math.max(perIteration, this.#waiting.length * fractionPerIteration),
+    );
     this.#count(due.length);
     for (const { answer, call, sinceMs } of due) {
       const isOverdue = isOverloaded && sinceMs < overdueMs;
@@ -133,9 +136,11 @@ export class QuestionQueue {
     }
   }
 
-  #hasCrowd(): boolean {
+  #hasManyConnections(): boolean {
     const peers = new Set<string>();
-    return this.#waiting.some(({ peer }) => peers.add(peer).size > questionLimits.handful);
+    return this.#waiting.some(
+      ({ peer }) => peers.add(peer).size > requestLimits.overloadConnectionThreshold,
+    );
   }
 
   #refuse(call: ServerInterceptingCallInterface): void {
