@@ -12,13 +12,13 @@ setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
 
 function heapBytes(): number {
-  // Twice, because what the first one finalizes is freed by the second.
+  // The second garbage collection frees the objects that the first one finalized.
   collect();
   collect();
   return process.memoryUsage().heapUsed;
 }
 
-test('10 000 clients that ask, watch and work leave no timer and no heap behind', async (t) => {
+test('using and closing 10 000 clients leaks no timers or heap memory', async (t) => {
   const clock = new VirtualClock();
   const tier = createTestTier({ election: 'payments', clock });
   tier.elect({ address: 'leader:80' });
@@ -48,7 +48,7 @@ test('10 000 clients that ask, watch and work leave no timer and no heap behind'
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('clients over gRPC leave no handle behind', async () => {
+test('closed gRPC clients leak no sockets, timers or watches', async () => {
   await using node = await startNode();
   const connections = (): number =>
     process.getActiveResourcesInfo().filter((each) => each === 'TCPSocketWrap').length;

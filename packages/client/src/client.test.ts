@@ -22,7 +22,7 @@ test('P4: a result has the leader, the age of its record, and its remaining vali
   assert.equal(leader.hops, 3);
   assert.equal(leader.status, 'current');
   assert.equal(leader.cached, false);
-  // 100 ms when the node applied it, 10 ms in the node until the answer, half the round trip.
+  // 100 ms of initial age, plus 10 ms until the node answers, plus half of the 10 ms round trip.
   assert.equal(leader.ageMs, 115);
   assert.equal(leader.validForMs, 2_885);
   assert.deepEqual(
@@ -49,7 +49,7 @@ test('P4: the answer of a node is reused for cacheMs, and not longer', async () 
   assert.equal(lookups(f.network.questions), 2);
 });
 
-test('cacheMs 0 asks each time', async () => {
+test('with cacheMs 0, every getLeader sends a request', async () => {
   await using f = fixture({ cacheMs: 0 });
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(claim(7), 0);
   await f.client.getLeader();
@@ -89,7 +89,7 @@ test('P6: during a failover 1000 waiting calls cause one lookup per back-off ste
   const calls = Array.from({ length: 1_000 }, () => f.client.getLeader());
   await f.clock.advance(3_000);
   const asked = lookups(f.network.questions);
-  // The watched node reports the successor. Others are asked occasionally, in case it is cut off.
+  // The watch will deliver the successor. A few lookups go to other nodes, in case the watched node is partitioned.
   assert.ok(asked >= 2 && asked <= 3, `${String(asked)} lookups`);
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(claim(9));
   await f.clock.advance(501);
@@ -128,7 +128,7 @@ test('P6: calls that arrive during a back-off wait until it ends', async () => {
   }
 });
 
-test('each call has its own deadline and signal, and none ends the lookup of the others', async () => {
+test('aborting or timing out one call does not cancel the lookup that other calls share', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   f.network.at('a:1').latencyMs = 100;
@@ -161,7 +161,7 @@ test('an aborted signal ends the call even if the answer is cached', async () =>
   assert.equal(error.code, 'ABORTED');
 });
 
-test('minEpoch waits for a newer leader, and asks nodes for it', async () => {
+test('getLeader with minEpoch waits for a leader of that epoch', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   await f.client.getLeader();
@@ -207,7 +207,7 @@ test('P4: allowExpired returns the last leader, marked as expired', async () => 
   assert.equal((await strict).code, 'EXPIRED');
 });
 
-test('P5: while nobody leads a call waits until its deadline, and fails with NO_LEADER and its attempts', async () => {
+test('P5: without a leader, getLeader fails with NO_LEADER at its deadline and lists its attempts', async () => {
   await using f = fixture();
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(vacancy(7));
   let isSettled = false;
@@ -246,7 +246,7 @@ test('P5: UNREACHABLE names the nodes that were asked', async () => {
   assert.match((await error).message, /asked .*a:1.*connection to .* refused/);
 });
 
-test('P5: servers that are not Herald nodes end a call with REJECTED', async () => {
+test('P5: a call fails with REJECTED if the seeds are not Herald nodes', async () => {
   await using f = fixture();
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).behaviour = 'rejects';
   const error = failureOf(f.client.getLeader({ timeoutMs: 200 }));
@@ -338,7 +338,7 @@ test('P5: close ends every call with CLOSED and leaves no timer', async () => {
   await f.client.close();
 });
 
-test('the property leader returns the newest record without a request', async () => {
+test('client.leader returns the newest record without a request', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const statusNow = (): unknown => f.client.leader?.status;
   assert.equal(statusNow(), undefined);
@@ -350,7 +350,7 @@ test('the property leader returns the newest record without a request', async ()
   assert.equal(lookups(f.network.questions), 1);
 });
 
-test('a client survives its seeds, because it has learnt of other members', async () => {
+test('a client fails over to discovered members when its seed goes down', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').members = ['x:1', 'y:1'].map((address) => f.network.at(address).address);
   for (const address of ['a:1', 'x:1', 'y:1']) f.network.at(address).hold(claim(7));
@@ -400,7 +400,7 @@ test('a waiting call returns as soon as a successor is known', async () => {
   assert.equal((await call).epoch, 9n);
 });
 
-test('a later call fails with the current answers of the nodes, not with earlier ones', async () => {
+test("a call's error reflects the nodes' current answers, not those from earlier calls", async () => {
   await using f = fixture({ seeds: ['a:1'] });
   for (let index = 0; index < 20; index++) {
     const error = failureOf(f.client.getLeader({ timeoutMs: 300 }));
@@ -457,7 +457,7 @@ test('P4: a successor is found although the watched node has fallen silent', asy
   assert.equal((await call).epoch, 9n);
 });
 
-test('convergence has a longer time-out than other calls, and lists all members on request', async () => {
+test('convergence waits 5 s for a slow node, and lists each member if details is set', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'] });
   for (const seed of ['a:1', 'b:1']) {
     const node = f.network.at(seed);

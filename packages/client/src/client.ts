@@ -79,7 +79,7 @@ export interface ClientOverOptions extends Omit<ClientOptions, keyof SecurityOpt
 }
 
 /**
- * `createClient` without a default transport. This file and its imports are platform-free.
+ * `createClient` without a default transport. This file and its imports do not depend on a particular runtime.
  *
  * @param onClosed Called last when the client closes, to dispose of resources that only this client uses.
  */
@@ -126,7 +126,7 @@ class HeraldClient extends FollowedElection implements Client {
   }
 
   survey(options: CallOptions): Promise<MemberList> {
-    // A sample of size 0 is the whole list.
+    // `sampleSize: 0` requests all members.
     return this.#list(options, { sampleSize: 0, withConditions: true, withElections: true });
   }
 

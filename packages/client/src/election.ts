@@ -15,7 +15,8 @@ export interface Election {
   /** Name of the election. */
   readonly electionName: ElectionName;
   /**
-   * The latest known state, without a request; `undefined` if there is none yet. It never goes back to an older one.
+   * The latest known leader or vacancy, read without a request; `undefined` if none is known yet. Its version never
+   * decreases.
    */
   readonly leader: LeaderUpdate | undefined;
   /** Whether the client was closed. */
@@ -44,7 +45,8 @@ export interface Election {
    * Continues at the next leader if the request was refused or never sent, and after a lost connection only if it is
    * `idempotent`. Needs no `this`, so you can pass it to a library.
    *
-   * @throws HeraldClientError (as a rejection) as `withLeader` does. If `signal` aborts, its reason.
+   * @throws HeraldClientError (as a rejection) as `withLeader` does. If `signal` aborts, rejects with
+   *   `signal.reason`.
    */
   readonly fetch: LeaderFetch;
   /**

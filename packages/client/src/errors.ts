@@ -30,7 +30,7 @@ export type ClientErrorCode =
   | 'CLOSED'
   | 'INVALID_ARGUMENT';
 
-/** @internal What the advice in errors calls these options. The commands name their flags. */
+/** @internal The names that error messages use for these options. The CLI passes the names of its flags. */
 export type OptionNames = Readonly<Record<'allowExpired' | 'seeds' | 'trustedKeys', string>>;
 
 /** What a call did before it failed. */

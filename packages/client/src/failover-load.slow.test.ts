@@ -35,7 +35,7 @@ interface Tier {
   readonly clock: VirtualClock;
   readonly network: MemoryNetwork;
   readonly hold: (record: LeaderRecord) => void;
-  /** Questions that arrived at each node since the last call, summed up by second. */
+  /** Counts the requests per node and second since this function was last called. */
   readonly perSecond: () => Map<string, number>;
 }
 
@@ -61,8 +61,8 @@ function tierOf(nodes: readonly string[]): Tier {
   };
 }
 
-/** Keeps `clients` calling as programs do: each call starts shortly after the previous one has ended. */
-test('1000 clients do not stampede: per node and second under 3 × the steady rate + their number', async (t) => {
+/** Each client calls in a loop, with a short random pause between calls. */
+test('1000 clients do not cause a request storm during a failover', async (t) => {
   const clientCount = 1_000;
   const { clock, hold, network, perSecond } = tierOf(seeds);
   const random = seededRandom(7);
@@ -97,7 +97,7 @@ test('1000 clients do not stampede: per node and second under 3 × the steady ra
   };
   await run(3, true);
   const steady = await run(3, true);
-  // The leader dies: its record expires at the nodes, then they hear of a vacancy, then of a successor.
+  // The leader dies. Its record expires, then the nodes receive a vacancy, and then a successor.
   const dying = await run(3, false);
   hold(vacancy(7));
   const vacant = await run(2, false);

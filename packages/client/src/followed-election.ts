@@ -64,10 +64,10 @@ const noOptions: GetLeaderOptions = {};
 /** Whether the user has set `timeoutMs` for the client of an election. */
 export let setsTimeout: (election: Election) => boolean;
 
-/** For how much longer a successor of a leader that has retracted its record is expected (P5.11). */
+/** How much longer to wait for a successor after the leader has retracted its record (P5.11). */
 export let awaitsSuccessorMs: (election: Election) => number;
 
-/** The part of an election that tells why it has refused a record. */
+/** Gives access to the reason why an election's cache last rejected a record. */
 export let refusalsOf: (
   election: Election,
 ) => Pick<LeaderCache, 'refusal' | 'onRefusal'> | undefined;
@@ -263,7 +263,7 @@ export class FollowedElection implements Election {
   /** @param limit Replaces `timeoutMs`, for calls that share one limit. */
   #work<T>(work: OwnWork<T>, given: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
     const isLasting = given.timeoutMs === Infinity;
-    // Between the runs of lasting work, the client's own limit applies.
+    // With `timeoutMs: Infinity`, the client's default timeout still limits the wait between runs of the work.
     const options = isLasting ? ({ ...given, timeoutMs: false } as never) : given;
     const rules = {
       isLasting,

@@ -29,7 +29,7 @@ function recorded() {
   return { hooks, started, ended, attempts, changes };
 }
 
-test('onCall observes calls that wait, and none that the cache answers', async () => {
+test('onCall is called for cache misses and not for cache hits', async () => {
   const { ended, hooks, started } = recorded();
   await using f = fixture({ hooks });
   for (const seed of seeds) {
@@ -120,7 +120,7 @@ test('work runs inside aroundWork of the observer', async () => {
   assert.equal(isWithin, false);
 });
 
-test('a hook that throws harms no call, and its error is not swallowed', async () => {
+test('an error in a hook goes to uncaughtException and does not fail the call', async () => {
   const broken = new Error('a broken hook');
   const breaks = (): never => {
     throw broken;
@@ -186,7 +186,7 @@ test('hooks and observers may be instances of classes', async () => {
   assert.ok(attempts >= 2);
 });
 
-test('work runs once and its call continues, whatever aroundWork does', async () => {
+test('work runs exactly once even if aroundWork throws or calls it twice', async () => {
   const broken = new Error('a broken hook');
   const uncaught: unknown[] = [];
   const others = process.listeners('uncaughtException');

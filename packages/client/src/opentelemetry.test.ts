@@ -91,7 +91,7 @@ function contextManager(): ContextManager {
   };
 }
 
-test('a call is a span with its attempts, the leader, and the code of its error', async () => {
+test('a call creates a span with its attempts, the leader and the error code', async () => {
   const { spans, tracer } = spyTracer();
   const { meter, recorded } = spyMeter();
   await using f = fixture({ hooks: openTelemetryHooks({ tracer, meter }) });
@@ -126,7 +126,7 @@ test('a call is a span with its attempts, the leader, and the code of its error'
   assert.ok((recorded.get('herald.client.attempt.duration')?.length ?? 0) >= 2);
 });
 
-test('work runs within the span of its call, and its own errors are reported by their name', async () => {
+test("work runs inside the call's span, which records a thrown error's name as error.type", async () => {
   context.setGlobalContextManager(contextManager());
   try {
     const { spans, tracer } = spyTracer();
@@ -145,7 +145,7 @@ test('work runs within the span of its call, and its own errors are reported by 
   }
 });
 
-test('without a provider the hooks do nothing, and harm nothing', async () => {
+test('calls succeed if no OpenTelemetry provider is registered', async () => {
   await using f = fixture({ hooks: openTelemetryHooks() });
   for (const seed of seeds) f.network.at(seed).hold(claim(7));
   assert.equal(await f.client.withLeader(async ({ epoch }) => epoch), 7n);

@@ -92,10 +92,9 @@ export interface Operator extends AsyncDisposable {
   /** Returns the elector's state in its elections. */
   status(options?: StatusOptions): Promise<StatusResponse>;
   /**
-   * Ends the elector's leadership, if it leads, and makes it the last standby. If `to` is given,
-   * the response names the new leader. That is the first standby if the elector `to` failed during
-   * the hand-over. Without `timeoutMs`, the call lasts as long as the elector reports that it is
-   * waiting for work to finish, plus 5 s.
+   * Ends the elector's leadership, if it leads, and makes it the last standby. If `to` is given, the response names
+   * the new leader. If `to` fails during the hand-over, the first standby leads instead. Without `timeoutMs`, the
+   * call lasts as long as the elector reports that it is waiting for work to finish, plus 5 s.
    */
   stepDown(options: StepDownOptions): Promise<StepDownResponse>;
   /**
@@ -293,7 +292,8 @@ async function askOnce<Answer>(
   checkNames[what]?.(call);
   const log = new AttemptLog();
   const { signal = new AbortController().signal, timeoutMs } = parseCall(call, defaults.timeoutMs);
-  // The name's last address may now belong to another elector, which would obey.
+  // Drop the cached DNS result. The old IP address may now belong to another elector, which would execute the
+  // request.
   forgetAddresses(hostOf(elector));
   const end = await ask({ clock, endpoint: elector, what, timeoutMs, signal, log, ask: send });
   if (end.kind === 'answered') return withJson(end.answer);

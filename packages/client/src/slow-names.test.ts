@@ -1,4 +1,4 @@
-/** The client's paths to nodes and leaders while the name server is late. Sockets are real, and the test answers look-ups. */
+/** Tests of connections to nodes and leaders while DNS is slow. Sockets are real, and DNS lookups are mocked. */
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { once } from 'node:events';
@@ -41,7 +41,7 @@ function holdLookUps(t: TestContext) {
   t.mock.method(dns, 'lookup', (...args: Parameters<typeof usual>) => {
     if (isIP(args[0]) !== 0) usual(...args);
   });
-  // A real look-up keeps the process alive.
+  // The timer keeps the process alive, as a real pending DNS lookup would.
   const alive = setInterval(() => undefined, 1_000);
   t.after(() => clearInterval(alive));
   const answer = async (host: string, found: readonly string[] | Error): Promise<void> => {
@@ -64,7 +64,7 @@ async function askAt(address: string): Promise<string> {
   return (await transport.members(parseAddress(address), call)).cluster;
 }
 
-test('channels share one look-up, and a late name server does not hold up later channels', async (t) => {
+test('channels share one DNS lookup, and use its cached result while DNS is slow', async (t) => {
   const { answer, held } = holdLookUps(t);
   await using node = await startNode();
   const address = `shared.test:${portOf(node.address)}`;
@@ -77,7 +77,7 @@ test('channels share one look-up, and a late name server does not hold up later 
   assert.ok([1, 2].includes(held.length), 'one look-up, and one more query if a thread is free');
 });
 
-test('a name that has moved is followed at once, and no name waits for another', async (t) => {
+test("a DNS lookup returns a host's new address even while another host's lookup is pending", async (t) => {
   const { answer } = holdLookUps(t);
   void lookUpHost('other.test');
   rememberAddresses('moved.test', ['127.0.0.1']);
@@ -86,7 +86,7 @@ test('a name that has moved is followed at once, and no name waits for another',
   assert.deepEqual(await found, ['::1']);
 });
 
-test('only "no such name" removes the last addresses', async (t) => {
+test('ENOTFOUND clears the cached DNS result, but EAI_AGAIN does not', async (t) => {
   const { answer } = holdLookUps(t);
   rememberAddresses('gone.test', ['127.0.0.1']);
   void answer('gone.test', failure('EAI_AGAIN'));
@@ -97,7 +97,7 @@ test('only "no such name" removes the last addresses', async (t) => {
   }
 });
 
-test('a channel recovers from a name that was not found, and skips a dead address', async (t) => {
+test('a channel recovers from ENOTFOUND, and skips an unreachable IP address', async (t) => {
   const { answer } = holdLookUps(t);
   await using node = await startNode();
   await using transport = createGrpcTransport({ insecure: true });
@@ -109,7 +109,7 @@ test('a channel recovers from a name that was not found, and skips a dead addres
   await eventually('an answer', (note) => ask().catch(note));
 });
 
-test('a channel moves when the late answer differs from the last one', async (t) => {
+test('a channel reconnects when a slow DNS lookup returns a different address than the cached one', async (t) => {
   const { answer } = holdLookUps(t);
   await using before = await startNode({ answer: () => answerOf(claim(7)) });
   const port = portOf(before.address);
@@ -130,7 +130,7 @@ test('a channel moves when the late answer differs from the last one', async (t)
   await eventually('the new address', async () => (await epoch()) === 8n);
 });
 
-test("an operator's request waits for the name server, and never goes to the name's last address", async (t) => {
+test("an operator's request waits for DNS and never uses a cached IP address", async (t) => {
   const { answer } = holdLookUps(t);
   let dials = 0;
   const former = createServer((socket) => void (dials++, socket.destroy())).listen(0, '127.0.0.1');
@@ -144,7 +144,7 @@ test("an operator's request waits for the name server, and never goes to the nam
   await answer('elector.test', failure('ENOTFOUND'));
 });
 
-test("a stub asks `dns.lookup`, and never dials the leader's last address", async (t) => {
+test('a stub resolves the leader with dns.lookup and never uses a cached IP address', async (t) => {
   const usual = dns.lookup;
   t.mock.method(dns, 'lookup', (...[host, ...rest]: Parameters<typeof usual>) => {
     usual(host === 'leader.test' ? '127.0.0.1' : host, ...rest);
@@ -160,7 +160,7 @@ test("a stub asks `dns.lookup`, and never dials the leader's last address", asyn
   assert.equal((await draw(stub)).by, 'a');
 });
 
-test('a refusal at the last address of the leader counts without the name server', async (t) => {
+test("areAllAt matches the leader's cached IP address without waiting for DNS", async (t) => {
   const { answer } = holdLookUps(t);
   rememberAddresses('peer.test', ['127.0.0.1']);
   assert.ok(await areAllAt([peerOf('127.0.0.1', 80)], 'peer.test:80'));
@@ -170,9 +170,9 @@ test('a refusal at the last address of the leader counts without the name server
   assert.ok(await isNewer);
 });
 
-test('time-outs name the name server', async (t) => {
+test('timeout errors mention the pending DNS lookup', async (t) => {
   holdLookUps(t);
-  // On a busy machine the first call can end before its look-up is late.
+  // Retries, because on a busy machine the first call can time out before its DNS lookup counts as slow.
   const names = (host: string, call: () => Promise<unknown>) =>
     eventually(`an error that names ${host}`, async () => {
       const error = await call().then(String, String);
@@ -185,7 +185,7 @@ test('time-outs name the name server', async (t) => {
   await using node = await startNode({ answer: () => answerOf({ ...record, leader }) });
   await using caller = createClient({ insecure: true, seeds: [node.address], election });
   await caller.getLeader();
-  // Known addresses do not help `fetch`.
+  // `fetch` does its own DNS lookup, so it times out despite this cached address.
   rememberAddresses('service.test', ['127.0.0.1']);
   await using world = startWorld();
   world.elect(1, 'stub.test:1');

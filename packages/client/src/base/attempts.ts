@@ -99,5 +99,5 @@ export class AttemptLog {
   }
 }
 
-/** The detail of a `not-listed` attempt if no member has denied the address either. */
+/** The `detail` of a `not-listed` attempt when the membership check got no answer at all. */
 export const unansweredListing = 'nobody answered when asked whether the elector is a member';

@@ -11,7 +11,10 @@ export function fieldsOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
-/** `fetch` wraps a socket's error once, and libraries and programs each once more. The limit also ends a cycle. */
+/**
+ * The maximum depth of a `cause` chain. `fetch`, an HTTP library and the program may each wrap a socket error once.
+ * The limit also stops at circular causes.
+ */
 const causesMax = 8;
 
 /** `thrown` and its causes, outermost first. */

@@ -11,7 +11,7 @@ export interface Delays {
   readonly lastAnswerMs: number;
 }
 
-/** The values of the client's options that a program leaves out. */
+/** The default values of the client's options. */
 export const defaults: Delays = {
   /**
    * How long a call may take. A leader that is killed is replaced after at most the TTL of its lease and one election;
@@ -21,14 +21,14 @@ export const defaults: Delays = {
   /** How long a confirmed record is served from the cache. A watched node confirms it every second. */
   cacheMs: 1_500,
   /**
-   * The time after which a request is overdue. It allows for many round trips and a garbage
-   * collection. Unless the user sets it, it adapts (`adaptiveDelays.ts`).
+   * The time after which a request is overdue. It allows for many round trips and a garbage collection. Unless the
+   * user sets it, it adapts (`adaptive-delays.ts`).
    */
   attemptTimeoutMs: 1_000,
   /**
-   * The delay before a second node is asked as well (a hedge). It is well above the p99 latency of
-   * a healthy node, so that hedges stay rare, and well below what a person notices. Unless the user
-   * sets it, it adapts (`adaptiveDelays.ts`).
+   * The delay before a second node is asked as well (a hedge). It is well above the p99 latency of a healthy node, so
+   * that hedges stay rare, and well below what a person notices. Unless the user sets it, it adapts
+   * (`adaptive-delays.ts`).
    */
   hedgeDelayMs: 50,
   /**
@@ -39,16 +39,16 @@ export const defaults: Delays = {
   /** Longest back-off. On average a client waits half of it, so it sends 4 requests a second while no node answers. */
   backoffCapMs: 500,
   /**
-   * How long work that is not idempotent may continue after its leader was replaced. News of a successor can overtake
-   * the former leader's last answer or its refusal. The time covers one lost packet. It is not longer, because some
-   * work ends only by its signal.
+   * How long non-idempotent work may continue after its leader was replaced. The client can learn of the new leader
+   * before the old leader's response arrives. 500 ms covers one lost packet. A longer wait would delay work that ends
+   * only when its signal aborts.
    */
   lastAnswerMs: 500,
 };
 
 /** The bounds on a client's options, and on what it keeps in memory. */
 export const clientLimits = {
-  /** Redirects followed per call. In practice, a chain of nodes that each know a little more is shorter than this. */
+  /** The most redirects that one call follows. Real chains of redirects are shorter. */
   redirectsMax: 5,
   /** Attempts kept for a result or an error. */
   attemptsKeptMax: 32,
@@ -61,7 +61,10 @@ export const clientLimits = {
   asksAtOnceMax: 3,
   /** Seeds given to `createClient`. */
   seedsMax: 64,
-  /** Nodes remembered in addition to the seeds: enough to outlive the seeds, and few enough to list. */
+  /**
+   * The most nodes to remember in addition to the seeds: enough to keep working when the seeds are gone, and few
+   * enough to list in `stats()`.
+   */
   learntEndpointsMax: 32,
   /** Patterns of allowed targets given to `createClient`. */
   allowTargetsMax: 64,
@@ -75,9 +78,9 @@ export const clientLimits = {
   durationMsMax: 86_400_000,
   /** Shortest back-off, so that a random generator that returns zeros cannot cause a busy loop. */
   backoffMinMs: 2,
-  /** Bytes that `fetch` keeps of a stream, to send them to the next leader. */
+  /** How many bytes of a streamed request body `fetch` buffers, so that it can resend them to the next leader. */
   fetchBodyBytesMax: 1_048_576,
-  /** Connections that a shared transport keeps open. A client's own transport keeps two to members. */
+  /** The most channels that a shared transport keeps open. A single client's transport keeps only two to members. */
   channelsMax: 64,
 } as const;
 
@@ -94,7 +97,7 @@ export const handOverTuning = {
 export const countTuning = {
   /** A node waits up to 5 s for members that do not answer. */
   attemptTimeoutMs: 6_000,
-  /** Room for a second node if the first one hangs. */
+  /** Long enough to try a second node if the first one hangs. */
   timeoutMs: 10_000,
 } as const;
 
@@ -111,24 +114,30 @@ export const endpointTuning = {
    * the member at once.
    */
   ejectJitter: 0.2,
-  /** Weight of a slower round trip in the smoothed one. */
+  /** The weight of a new sample in the moving average of the round-trip time. A lower sample replaces the average. */
   roundTripWeight: 0.2,
-  /** Electors remembered as the last resort. */
+  /** The most electors to remember as fallback endpoints for when no node answers. */
   electorsMax: 8,
   /**
    * After this many unanswered requests, a search asks electors even though there are nodes left to
    * ask.
    */
   electorsAfter: 3,
-  /** How often a client that reaches no member retries a seed. A refusal costs no handshake. */
+  /**
+   * How often a client retries a seed while no member is reachable. This is cheap, because a refused connection needs
+   * no TLS handshake.
+   */
   seedAgainMs: 750,
-  /** How often the sample of members is renewed and the spare is asked. Members close idle connections after 300 s. */
+  /**
+   * How often the client refreshes its member list and sends a request on its spare connection. Members close idle
+   * connections after 300 s.
+   */
   upkeepMs: 240_000,
-  /** The shortest time between two samples, for a client that keeps switching to another member. */
+  /** The minimum interval between refreshes of the member list when the client keeps switching members. */
   sampleAgainMs: 3_000,
   /**
-   * The pause between checks after an address turned out not to belong to a member. So a node that
-   * names false addresses causes each of its clients only one request a second.
+   * The pause after a failed membership check. It limits each client to one check per second if a node keeps sending
+   * false addresses.
    */
   checkAgainMs: 1_000,
 } as const;
@@ -138,7 +147,7 @@ export const delayTuning = {
   connectMs: 500,
   /** The longest that a request stays open, and the longest hedge delay. */
   questionMaxMs: 8_000,
-  /** The most extra time that nodes get after they were slow, and for how long they get it. */
+  /** After a node was slow, timeouts grow by up to `slackMaxMs`, and stay so for `slackLastsMs`. */
   slackMaxMs: 4_000,
   slackLastsMs: 30_000,
   /**
@@ -146,32 +155,31 @@ export const delayTuning = {
    * third.
    */
   pushbackMaxMs: 2_000,
-  /** If all members are behind, each names others, and every call would open five connections. */
+  /**
+   * The rate limit for connections opened by redirects. If all members have outdated records, they redirect to each
+   * other, and every call would otherwise open five connections.
+   */
   redirectDials: { burst: 15, perSecond: 0.5 },
 } as const;
 
 export const opinionTuning = {
   /**
-   * The shortest pause between requests for a second opinion. With a lease of 3 s, the second pause
-   * ends after a crashed leader was replaced, and the fourth pause ends within 10 s of the last
-   * renewal.
+   * The minimum interval between second opinions (lookups at a member other than the watched one). With a lease of 3
+   * s, a crashed leader is replaced within two intervals, and four intervals end within 10 s of its last renewal.
    */
   pauseMinMs: 2_200,
   pauseMaxMs: 15_000,
   /**
-   * A pause lasts this share of the time since the trouble began. That gives nine second opinions
-   * in the first minute, and then four a minute.
+   * The interval grows to this fraction of the time since the leader's renewals became overdue. That gives nine
+   * lookups in the first minute, and then four a minute.
    */
   pauseShare: 0.8,
   pauseSpread: 0.1,
-  /**
-   * After a second opinion, no connection is opened for this many times the duration of its
-   * request.
-   */
+  /** After a second opinion that took t ms, the client opens no new connection for this factor times t ms. */
   restPerMs: 4,
   /**
-   * How long the client waits after a change of node before it connects to a spare member. Jitter
-   * can double the delay. A short script has ended by then.
+   * How long the client waits after switching nodes before it opens its spare connection, so that a short script
+   * never opens one. Jitter can double the delay.
    */
   spareAfterMs: 1_000,
   /**
@@ -179,14 +187,17 @@ export const opinionTuning = {
    * the spare and three new members finds the leader 15 times in 16.
    */
   dials: { burst: 3, perSecond: 1 / 60 },
-  /** The first new connection after this much trouble goes to a seed. At the full rate, it is the sixth. */
+  /**
+   * Once the leader has been missing for this long, the next new connection goes to a seed. If `dials` had its full
+   * burst available, that is the sixth connection.
+   */
   seedAfterMs: 180_000,
 } as const;
 
 export const monitorTuning = {
   /**
-   * After this long without an answer, a watched node counts as silent, and the client looks for another. Nodes repeat
-   * their answer after 1.05 s without news. The rest is a margin for the network and for a busy machine.
+   * After this long without an answer, a watched node counts as silent, and the client looks for another. Nodes send
+   * a heartbeat after 1.05 s without an update. The other 200 ms is a margin for the network and for a busy machine.
    */
   silenceMs: 1_250,
   /** Jitter, so that the clients of a paused node do not all turn to other nodes at once. */
@@ -194,9 +205,9 @@ export const monitorTuning = {
   /** The upper bound for `silenceMs`, which is extended while nodes are slow. */
   silenceMaxMs: 3_000,
   /**
-   * A leader renews its record every third of its validity. When two renewals are overdue, other members are asked,
-   * because the leader may be dead or the node cut off. Both values are shares of the validity: the threshold and its
-   * jitter.
+   * A record counts as overdue at this fraction of its validity, plus a jitter of up to `overdueSpread`. Leaders
+   * renew every third of the validity, so two renewals are then missing. The client queries other members, because
+   * the leader may be dead or the watched node partitioned.
    */
   overdueShare: 2 / 3,
   overdueSpread: 1 / 6,
@@ -213,11 +224,11 @@ export const monitorTuning = {
    */
   stableAfterMs: 900,
   /**
-   * If the first answer of a watch takes longer than this, all its later records look too old. So
-   * such a watch is opened again.
+   * A watch whose first answer takes longer than this is reopened. That delay is the baseline for transit times, so
+   * the age of all later records would be overestimated.
    */
   slowStartMs: 400,
-  /** Pauses before a watch is opened again. */
+  /** The back-off before a watch is reopened. */
   reopen: { baseMs: 1_000, capMs: 60_000 },
   /** The shortest and the longest time for which a node is watched after the last call. */
   keepMinMs: 2_000,

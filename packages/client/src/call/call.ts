@@ -55,9 +55,9 @@ export class PendingCall implements Disposable {
     lastFailure: undefined,
     hintedEpoch: 0n,
   };
-  /** Why the call ended without a result; `undefined` while it has not. */
+  /** Why the call ended without a result; `undefined` if it is still running or has succeeded. */
   endReason: EndReason | undefined;
-  /** Called when the time limit has passed. If it moves the limit, the call continues. */
+  /** Called when the deadline is reached. If the callback extends `limit`, the call continues. */
   beforeDeadline: (() => void) | undefined;
   #cancelDeadline: CancelTimer | undefined;
   readonly #clock: Clock;
@@ -84,7 +84,7 @@ export class PendingCall implements Disposable {
     if (signal !== undefined) this.#cleanups.push(onAbort(signal, endWith('aborted')));
   }
 
-  /** Aborts when the call ends without a result. Made on demand: most calls need none. */
+  /** Aborts when the call ends without a result. Created lazily, because most calls never need it. */
   get signal(): AbortSignal {
     if (this.#ending === undefined) {
       const ending = new AbortController();
@@ -118,9 +118,7 @@ export class PendingCall implements Disposable {
     });
   }
 
-  /**
-   * Remembers the leader that the call used, so that the call's observer can be told at the end.
-   */
+  /** Stores the leader that the call used, for the observer's `onEnd` hook. */
   reportLeader(leader: LeaderResult): LeaderResult {
     this.#leader = leader;
     return leader;

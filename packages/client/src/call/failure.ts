@@ -28,7 +28,7 @@ type ErrorDescription = readonly [code: ClientErrorCode, message: string, cause?
 export function failureOf(context: FailureContext): HeraldClientError {
   const { call } = context;
   const [code, message, cause] = judge(context);
-  // Work makes its own connections.
+  // Attempts of the user's work are skipped, because the work opens its own connections and does its own DNS lookups.
   const hosts = call.log.attempts
     .filter(({ what }) => what !== 'work')
     .map(({ endpoint }) => hostOf(endpoint));

@@ -15,8 +15,9 @@ export class WorkTrace {
 }
 
 /**
- * The error of a call that began after other work had run: it was nested in that work, or it followed a redirect. The
- * error stays the same object unless the program has made it read-only, because callers compare it and may have subclassed it.
+ * Sets `mayHaveRun` on the error of a nested call or of a followed redirect, because the outer work or the first
+ * request has already run. The error is modified in place, because callers compare it by identity and may have
+ * subclassed it. A read-only error is wrapped instead.
  */
 export function afterWorkRan(error: HeraldClientError): HeraldClientError {
   if (error.mayHaveRun) return error;

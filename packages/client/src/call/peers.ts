@@ -1,6 +1,6 @@
 /**
- * Decides whether the peers that an error names are the leader. Sockets report IP addresses, so a leader's
- * host name is resolved to compare them. The port alone proves nothing: many services share 80 or 8080.
+ * Checks whether the remote addresses in a connection error belong to the leader. Sockets report IP addresses, so a
+ * leader's host name is resolved to compare them. The port alone proves nothing: many services share 80 or 8080.
  */
 import { isIP } from 'node:net';
 import { lookUpHost, lookUpWithoutTimeout } from '@herald/wire/look-up-host';
@@ -15,12 +15,12 @@ export interface Peer {
 export function peerOf(host: string, port?: number): Peer {
   const bare = host.replace(/^\[(.*)\]$/, '$1').toLowerCase();
   const url = `http://[${bare}]`;
-  // One IPv6 address has many spellings.
+  // `URL` normalises IPv6 addresses, which can be written in several ways.
   const isIPv6 = bare.includes(':') && URL.canParse(url);
   return { host: isIPv6 ? new URL(url).hostname.slice(1, -1) : bare, port };
 }
 
-/** Reads `host:port`. Node writes IPv6 addresses without brackets, so the last colon separates. */
+/** Parses `host:port`. It splits at the last colon, because Node writes IPv6 addresses without brackets. */
 export function peerAt(address: string): Peer {
   const colon = address.lastIndexOf(':');
   return peerOf(address.slice(0, colon), Number(address.slice(colon + 1)));
@@ -34,7 +34,7 @@ export function peersIn(url: string): Peer[] {
   return [peerOf(hostname, port === '' ? defaultPort : Number(port))];
 }
 
-/** The server that a leader's address names: `host:port` or a host, alone or in a URL. */
+/** Parses a leader's address, which is `host:port`, a bare host or a URL. A bare host yields ports 80 and 443. */
 function serversAt(address: string): Peer[] {
   const url = address.includes('://')
     ? address.replace(/^dns:\/\/[^/]*\//, 'dns://')
@@ -62,6 +62,6 @@ export async function areAllAt(peers: readonly Peer[], address: string): Promise
     others.every((other) => addresses.some((address) => peerOf(address).host === other));
   const known = await lookUpHost(host).catch(() => []);
   if (areAmong(known)) return true;
-  // The peers may be newer than the last addresses.
+  // `known` may be an outdated cached DNS result, so wait for a fresh lookup and compare again.
   return known.length > 0 && areAmong(await lookUpWithoutTimeout(host).catch(() => []));
 }

@@ -9,7 +9,7 @@ export interface Question<Answer> {
   readonly endpoint: string;
   readonly what: Attempt['what'];
   readonly timeoutMs: number;
-  /** Ends the question early. */
+  /** Aborts the request. */
   readonly signal: AbortSignal;
   readonly log: AttemptLog;
   /** @param restart Starts the time-out again. */

@@ -13,7 +13,7 @@ import { clientLimits, endpointTuning, type Delays } from '../base/tuning.ts';
 /** The outcome of one attempt at the leader. */
 export type TryEnd<Result> =
   | { readonly kind: 'done'; readonly result: Result }
-  /** Nothing was tried, but time has passed, so the call needs the leader as it is known now. */
+  /** The call only waited and sent nothing. The leader may have changed meanwhile, so it must be read again. */
   | { readonly kind: 'waited' }
   | Retry;
 
@@ -23,7 +23,7 @@ export interface Retry {
   readonly retryAfterMs: number;
   /** The server is busy. If false, `retryAfterMs` is only an estimate, and is capped at the longest back-off. */
   readonly isPushback: boolean;
-  /** Lasting work has run well for a while, so the failures before it no longer count. */
+  /** Resets the back-off and the redirect count. Set when work without a timeout ran for a while before it failed. */
   readonly startsAnew?: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** P5.7: how long calls wait if nobody sets `timeoutMs`. */
+/** P5.7: how long calls wait if `timeoutMs` is not set. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -38,7 +38,7 @@ async function endOf(clock: VirtualClock, call: Promise<unknown>): Promise<strin
   return ended;
 }
 
-/** Calls a leader that refuses with `details` until `untilMs`, and then without. */
+/** Calls a leader that always refuses. The refusals carry `details` until `untilMs`, and no details afterwards. */
 async function refusedWith(
   details: NotLeaderDetails,
   {
@@ -55,7 +55,7 @@ async function refusedWith(
   return await endOf(f.clock, f.client.withLeader(work, call));
 }
 
-test('P5.7: a call waits while the leader announces a hand-over, 15 s at most', async () => {
+test('P5.7: a call extends its timeout up to 15 s while the leader announces a hand-over', async () => {
   assert.equal(await refusedWith(announcement), 'NOT_LEADER at 15 s');
   const { known } = refusalWith(claim(7, { validityMs }));
   assert.equal(
@@ -65,7 +65,7 @@ test('P5.7: a call waits while the leader announces a hand-over, 15 s at most', 
   assert.equal(await refusedWith(announcement, { untilMs: 2_900 }), 'NOT_LEADER at 7 s');
 });
 
-test('P5.7: other refusals keep the default of 5 s', async () => {
+test('P5.7: a refusal that announces no hand-over does not extend the 5 s timeout', async () => {
   for (const details of [
     {},
     { retryAfterMs: 500 },
@@ -75,13 +75,13 @@ test('P5.7: other refusals keep the default of 5 s', async () => {
     assert.equal(await refusedWith(details), 'NOT_LEADER at 5 s');
 });
 
-test('P5.7: a limit that the call or the client sets is exact', async () => {
+test('P5.7: a hand-over does not extend an explicit timeoutMs', async () => {
   const limit = { timeoutMs: 5_000 };
   assert.equal(await refusedWith(announcement, { call: limit }), 'NOT_LEADER at 5 s');
   assert.equal(await refusedWith(announcement, { client: limit }), 'NOT_LEADER at 5 s');
 });
 
-test('P5.7: verify waits out a hand-over', async () => {
+test('P5.7: getLeader with verify extends its timeout during a hand-over', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const elector = f.network.at(electorOf(7));
   for (const member of [f.network.at('a:1'), elector]) member.hold(claim(7, { validityMs }));
@@ -90,7 +90,7 @@ test('P5.7: verify waits out a hand-over', async () => {
   assert.equal(await endOf(f.clock, f.client.getLeader({ verify: true })), 'NOT_LEADER at 15 s');
 });
 
-/** Runs the clock of a call that uses real sockets. It stands still while the client waits for an answer. */
+/** Advances the virtual clock until `call` ends, except while the client waits for a response on a real socket. */
 async function runClock(clock: VirtualClock, call: Promise<unknown>, isWaiting: () => boolean) {
   const state = { hasEnded: false };
   const ended = call.finally(() => (state.hasEnded = true));
@@ -99,7 +99,7 @@ async function runClock(clock: VirtualClock, call: Promise<unknown>, isWaiting: 
   return ended;
 }
 
-test('P5.7: fetch waits out a hand-over, and a redirect after it', async (t) => {
+test('P5.7: fetch extends its timeout during a hand-over, including for a subsequent redirect', async (t) => {
   const clock = new VirtualClock();
   let ended = 0;
   const onAttempt = ({ what }: Attempt): void => {
@@ -123,7 +123,7 @@ test('P5.7: fetch waits out a hand-over, and a redirect after it', async (t) => 
   assert.equal(await runClock(clock, call, () => world.client.stats().runs > ended), '/receipt');
 });
 
-test('P5.7: a stub without a deadline waits out a hand-over', async (t) => {
+test('P5.7: a gRPC call without a deadline waits until a hand-over ends', async (t) => {
   const clock = new VirtualClock();
   await using world = startWorld({ clock });
   await using server = await startTicketServer('leader');

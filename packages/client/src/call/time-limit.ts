@@ -1,23 +1,23 @@
 /**
- * The time limit of a call. The default limit can grow, because a leader that hands over may wait for its work for
- * longer than a call normally waits.
+ * The time limit of a call. The default limit is extended during a hand-over, because the leader may take longer than
+ * that limit to drain its running work.
  *
- * Rule P5.7: A `timeoutMs` of the call or its client is exact. Without one, a call has 5 s, which restart whenever the
- * leader announces a hand-over, up to 15 s in total. An operator's order has no such maximum. A stub's call without a
- * deadline has the default limit too, or a fixed 5 s if its client sets `timeoutMs`.
+ * Rule P5.7: A `timeoutMs` of the call or its client is exact. Without one, a call has 5 s, which restart whenever
+ * the leader announces a hand-over, up to 15 s in total. An operator's `stepDown` or `pause` has no such maximum. A
+ * stub's call without a deadline has the default limit too, or a fixed 5 s if its client sets `timeoutMs`.
  */
 import { defaults, handOverTuning } from '../base/tuning.ts';
 
-/** What a server that does not lead has answered. */
+/** The content of a NOT_LEADER refusal. */
 interface NotLeaderAnswer {
-  /** The epoch of the newest leader that it knows. */
+  /** The epoch of the newest leader that the refusing server knows. */
   readonly epoch: bigint | undefined;
   readonly retryAfterMs: number;
 }
 
 /**
- * Whether this refusal announces a hand-over by the leader of `epoch`: it still names itself as the leader, and asks
- * the caller to retry. Electors of every release answer this way (`retry-after.ts`).
+ * Whether the leader of `epoch` is handing over. In that case its refusal still carries its own epoch, together with
+ * a retry delay. Electors of every release answer this way (`retry-after.ts`).
  */
 export function announcesHandOver(refusal: NotLeaderAnswer, epoch: bigint): boolean {
   return refusal.epoch === epoch && refusal.retryAfterMs > 0;
@@ -47,8 +47,9 @@ export class TimeLimit {
   }
 
   /**
-   * P5.7: work with a `timeoutMs` of `Infinity` has its client's limit. It restarts during a run, unless nobody has led
-   * for that long. After a run that reached the leader it restarts at the end of the lease, so `atMs` may lie ahead.
+   * P5.7: restarts the limit from `atMs`. A call with `timeoutMs: Infinity` uses the client's limit, and keeps
+   * restarting it while the work runs, unless there has been no leader for that long. After a failed run that reached
+   * the leader, `atMs` is the end of the lease, which may be in the future.
    */
   restart(atMs: number): void {
     this.#startedAtMs = atMs;

@@ -20,7 +20,7 @@ async function thrownBy(work: () => Promise<unknown>): Promise<unknown> {
   throw new Error('it was expected to fail');
 }
 
-/** A port of loopback at which nobody listens. */
+/** A closed loopback port. */
 async function freePort(): Promise<number> {
   const server = createServer();
   const port = await listenOnLoopback(server);
@@ -35,7 +35,7 @@ test('a fetch to a closed port counts as not sent', async () => {
   assert.deepEqual(readSocketFailure(error, at), { kind: 'not-sent', peers });
 });
 
-test('a fetch whose connection closes during the request may have run', async () => {
+test('a fetch whose connection closes mid-request is classified as lost', async () => {
   const server = createServer((socket) => {
     socket.once('data', () => socket.destroy());
   });
@@ -50,7 +50,7 @@ test('an aborted fetch counts as cancelled', async () => {
   assert.deepEqual(readSocketFailure(error, at), { kind: 'cancelled' });
 });
 
-test('an attempt at several addresses was not sent only if none of them was reached', () => {
+test('an AggregateError counts as not sent only if all its errors are connect errors', () => {
   const refused = Object.assign(new Error('no'), { code: 'ECONNREFUSED', syscall: 'connect' });
   const other = new Error('something else');
   const allRefused = new AggregateError([refused, refused]);
@@ -59,7 +59,7 @@ test('an attempt at several addresses was not sent only if none of them was reac
   assert.equal(readSocketFailure(new AggregateError([]), at), undefined);
 });
 
-test('NotLeaderError is found among a limited number of causes, and other errors belong to the work', () => {
+test('readSocketFailure finds a NotLeaderError in the cause chain and ignores unrelated errors', () => {
   const refusal = new NotLeaderError('no', { epoch: 9n, retryAfterMs: 5 });
   const wrapped = new Error('outer', { cause: new Error('inner', { cause: refusal }) });
   const expected = {
@@ -77,7 +77,7 @@ test('NotLeaderError is found among a limited number of causes, and other errors
   }
 });
 
-test('the first reader that recognises an error decides', () => {
+test('firstOf returns the result of the first reader that recognises the error', () => {
   const reader = firstOf(
     (thrown) => (thrown === 421 ? { kind: 'not-sent' } : undefined),
     readSocketFailure,
@@ -87,7 +87,7 @@ test('the first reader that recognises an error decides', () => {
   assert.equal(reader(new NotLeaderError(), at)?.kind, 'not-leader');
 });
 
-test("a 421 and the guard's refusal with any status are refusals, but another server's 425 is not", () => {
+test('throwIfRefused throws only for a 421 or an error status with valid NOT_LEADER headers', () => {
   const mark = { 'herald-reason': 'NOT_LEADER' };
   const headers = { ...mark, 'herald-epoch': '17', 'herald-retry-after-ms': '100' };
   const wanted = { name: 'NotLeaderError', epoch: 17n, retryAfterMs: 100 };

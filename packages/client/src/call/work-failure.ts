@@ -103,14 +103,14 @@ function refusalIn(response: HttpResponseHead): NotLeaderError | undefined {
   if (refusal === undefined && code !== misdirectedRequest) return undefined;
   const { epoch = null, retryAfterMs = 0 } = refusal ?? {};
   const message = `the server does not lead (HTTP ${code})`;
-  // The name is only compared, so it need not be valid.
+  // The election name is not validated, because it is only compared with the call's election.
   const [election] = headerIn(headers, 'herald-election') as ElectionName[];
   const origin: Origin = { election, peers: sendersOf(fieldsOf(response)) };
   const error = new NotLeaderError(message, { epoch, retryAfterMs });
   return Object.defineProperty(error, originKey, { value: origin });
 }
 
-/** `undefined` if the response does not name its server, as those of `node:http` do not. */
+/** The server that sent `response`; `undefined` if the response has no URL, as with `node:http`. */
 function sendersOf(response: Fields): Peer[] | undefined {
   if (wasAnsweredBefore(response)) return [];
   const ofAxios = fieldsOf(fieldsOf(response['request'])['res'])['responseUrl'];
@@ -167,10 +167,9 @@ export type WorkFailure =
 export type FailureReader = (thrown: unknown, address: string) => WorkFailure | undefined;
 
 /**
- * A failure as Herald's own classifiers report it. `peers` lists the servers that refused the
- * request or the connection. The failure proves that the work did not run only if every peer is the
- * leader, and an empty list proves nothing. If `peers` is absent, the refusal itself counts as
- * proof.
+ * A `WorkFailure` with the extra details that the built-in classifiers provide. `peers` lists the servers that
+ * refused the request or the connection. If `peers` is present, the work counts as not run only if the list is
+ * non-empty and contains only the leader. If it is absent, the refusal alone is enough.
  */
 export type Reading = WorkFailure & {
   readonly peers?: readonly Peer[];
@@ -183,7 +182,7 @@ export type Reader = (thrown: unknown, address: string) => Reading | undefined;
 /** System calls that occur only before a connection is established. */
 const beforeConnected: ReadonlySet<unknown> = new Set(['connect', 'getaddrinfo', 'queryA']);
 
-/** Codes that occur only before a connection is established, for libraries that drop the system call. */
+/** Codes that occur only before a connection is established, for libraries that omit `error.syscall`. */
 const notConnected: ReadonlySet<unknown> = new Set([
   'ECONNREFUSED',
   'ENOTFOUND',
@@ -206,7 +205,7 @@ const connectionLost: ReadonlySet<unknown> = new Set([
   'ERR_STREAM_PREMATURE_CLOSE',
 ]);
 
-/** Reads `NotLeaderError`, and the errors of Node's sockets and of HTTP libraries, as they are or as a cause. */
+/** Classifies `NotLeaderError`, socket errors and the errors of HTTP libraries, anywhere in the `cause` chain. */
 export const readSocketFailure: Reader = (thrown) => {
   const chain = causesOf(thrown);
   for (const [depth, error] of chain.entries()) {
@@ -247,7 +246,7 @@ function isConnectionLost({ code, message }: Fields): boolean {
   return connectionLost.has(code);
 }
 
-/** The peers that `error` failed to connect to, empty if it does not name them; `undefined` for other errors. */
+/** The addresses in a connect error, or an empty list if it has none. `undefined` if `error` is not a connect error. */
 function peersNotReached(error: Fields): Peer[] | undefined {
   const { errors } = error;
   if (!Array.isArray(errors)) return peersOfAttempt(error);
@@ -281,7 +280,7 @@ export function tolerant(read: Reader): Reader {
   return (thrown, address) => tryRead(() => read(thrown, address));
 }
 
-/** The first of `readers` that recognises an error decides. */
+/** Combines `readers` into one that returns the first result other than `undefined`. */
 export function firstOf(...readers: readonly Reader[]): Reader {
   return (thrown, address) => {
     for (const read of readers) {

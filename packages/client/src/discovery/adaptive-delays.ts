@@ -2,7 +2,8 @@
  * Decides how long a client waits for members, for all of its elections.
  *
  * Rule P13.3: A client still uses a slow answer, and gives each further request more time, because a late answer is
- * cheaper than another connection. It blames no node for its own pauses. Delays that a program has set are exact.
+ * cheaper than another connection. A stall of the client's own process does not count against a node. Delays that the
+ * user has set are never adapted.
  */
 import { Backoff, TokenBucket, type Random } from '@herald/core';
 import type { AttemptLog } from '../base/attempts.ts';
@@ -29,12 +30,12 @@ export class AdaptiveDelays {
    * The log of the last search that reached no member. It is cleared when a member answers again.
    */
   failedSearch: AttemptLog | undefined;
-  /** No election starts a search before this time. */
+  /** Searches of all elections are paused until this time. */
   pausedUntilMs = 0;
-  /** P13.2: the new connections that redirects may open. */
+  /** P13.2: rate-limits the new connections that redirects open. */
   readonly redirectDials: TokenBucket;
 
-  /** @param given The options as the program wrote them. */
+  /** @param given The user's options, before defaults were applied. */
   constructor(delays: Delays, given: Partial<Delays>, random: Random, nowMs: number) {
     this.redirectDials = new TokenBucket(tuning.redirectDials, nowMs);
     this.#delays = delays;
@@ -69,7 +70,7 @@ export class AdaptiveDelays {
     return Math.min(tuning.questionMaxMs, Math.max(hedgeDelayMs, expectedMs) + waitedMs / 2);
   }
 
-  /** Extra time that members get because they were slow recently. */
+  /** The time that is currently added to timeouts because a member was slow recently. */
   slackMs(nowMs: number): number {
     return nowMs < this.#slackUntilMs ? this.#slackMs : 0;
   }

@@ -11,7 +11,7 @@ function atMost(value: number, limit: number, what: string): void {
   assert.ok(value <= limit, `${what}: ${value}, and the limit is ${limit}`);
 }
 
-test('P13.2: a client at rest has two connections, however far away its nodes are', async () => {
+test('P13.2: an idle client opens two connections, regardless of network latency', async () => {
   for (const roundTripMs of [2, 80]) {
     await using fleet = new WatchedFleet({ roundTripMs, elections: 20 });
     assert.equal((await fleet.start()).handshakes, 2);
@@ -19,7 +19,7 @@ test('P13.2: a client at rest has two connections, however far away its nodes ar
   }
 });
 
-test('P13.2: the spare is asked before members would close its connection as idle', async () => {
+test("P13.2: the client uses its spare connection before the server's idle timeout closes it", async () => {
   await using fleet = new WatchedFleet({ nodes: 3 });
   await fleet.start();
   const spare = fleet.network.questions.findLast(({ what }) => what === 'lookup');
@@ -31,7 +31,7 @@ test('P13.2: the spare is asked before members would close its connection as idl
 
 for (const elections of [1, 20]) {
   for (const how of ['silence', 'vacancy', 'withdrawal'] as const) {
-    test(`P13.1: a minute of ${how} in ${elections} elections costs few questions`, async () => {
+    test(`P13.1: a client of ${elections} elections sends few requests during a minute without a leader (${how})`, async () => {
       await using fleet = new WatchedFleet({ elections, nodes: 10, electors: 3, seed: elections });
       await fleet.start();
       if (how === 'silence') fleet.epoch = undefined;
@@ -57,7 +57,7 @@ for (const elections of [1, 20]) {
   }
 }
 
-test("P13.1: a leader's crash costs no handshake, even while calls fail at it", async () => {
+test('P13.1: a leader crash makes the client open no new connection, even while calls fail', async () => {
   for (const seed of seeds) {
     await using fleet = new WatchedFleet({ seed });
     await fleet.start();
@@ -67,7 +67,7 @@ test("P13.1: a leader's crash costs no handshake, even while calls fail at it", 
       return epoch;
     };
     const calls = Array.from({ length: 10 }, () => fleet.client.withLeader(work));
-    // The lease, and the half second after which etcd notices its end.
+    // Wait for the 3 s lease, plus the half second that etcd needs to notice its expiry.
     const cost = await fleet.costOf(3_600);
     fleet.elect(2);
     assert.equal(cost.handshakes + (await fleet.costOf(5_000)).handshakes, 0);
@@ -76,7 +76,7 @@ test("P13.1: a leader's crash costs no handshake, even while calls fail at it", 
   }
 });
 
-test('P13.1: if opinions are slow, further connections are postponed', async () => {
+test('P13.1: the client postpones new connections while lookups at other members are slow', async () => {
   await using fleet = new WatchedFleet();
   await fleet.start();
   for (const node of fleet.nodes) node.latencyMs = 1_500;
@@ -84,7 +84,7 @@ test('P13.1: if opinions are slow, further connections are postponed', async () 
   assert.equal((await fleet.costOf(10_000)).handshakes, 0);
 });
 
-test('P13.1: a leader that is late repeatedly counts as one incident', async () => {
+test('P13.1: repeatedly late renewals do not restart the schedule of lookups at other members', async () => {
   await using fleet = new WatchedFleet({ nodes: 5 });
   await fleet.start();
   let questions = 0;
@@ -96,7 +96,7 @@ test('P13.1: a leader that is late repeatedly counts as one incident', async () 
   atMost(questions, 6, 'questions in a minute');
 });
 
-test('P13.1: a client whose node is cut off finds the leader within 2.5 s, without a handshake', async () => {
+test('P13.1: if the watched node is partitioned, the client finds the leader within 2.5 s on existing connections', async () => {
   for (const seed of seeds) {
     await using fleet = new WatchedFleet({ seed, nodes: 5, elections: seed === 1 ? 20 : 1 });
     await fleet.start();
@@ -108,7 +108,7 @@ test('P13.1: a client whose node is cut off finds the leader within 2.5 s, witho
   }
 });
 
-test('P13.1: an election that never has a leader does not delay the opinion on another one', async () => {
+test('P13.1: an election that never has a leader does not delay finding the leader of another election', async () => {
   await using fleet = new WatchedFleet({ nodes: 5 });
   fleet.client.election('nobody-campaigns').follow(() => undefined);
   await fleet.start(60_000);
@@ -117,7 +117,7 @@ test('P13.1: an election that never has a leader does not delay the opinion on a
   atMost(await fleet.informedAfterMs(3_000), 2_550, 'ms');
 });
 
-test('P13.1: if half of the nodes are cut off with its own, a client finds the leader within 10 s', async () => {
+test('P13.1: the client finds the leader within 10 s if the watched node and half of all nodes are partitioned', async () => {
   for (let seed = 1; seed <= 16; seed++) {
     await using fleet = new WatchedFleet({
       seed,
@@ -134,7 +134,7 @@ test('P13.1: if half of the nodes are cut off with its own, a client finds the l
   }
 });
 
-test('P13.1: after a vacancy, a client whose nodes are all cut off still finds the leader', async () => {
+test('P13.1: after a vacancy, the client finds the new leader even if all nodes are partitioned', async () => {
   await using fleet = new WatchedFleet({ nodes: 10, electors: 2 });
   await fleet.start();
   fleet.vacate();
@@ -143,20 +143,20 @@ test('P13.1: after a vacancy, a client whose nodes are all cut off still finds t
   atMost(await fleet.informedAfterMs(100_000), 90_000, 'ms');
 });
 
-test("P13.3: the client's own pauses cost no question", async () => {
+test('P13.3: a stall of the client process causes no new connection or watch', async () => {
   await using fleet = new WatchedFleet({ nodes: 5 });
   await fleet.start();
   for (const pauseMs of [1_500, 1_500, 3_000, 8_000, 1_500]) {
     fleet.pauseClient(pauseMs);
     const { handshakes, questions } = await fleet.costOf(pauseMs + 1_500);
     assert.equal(handshakes, 0);
-    // A renewal that waited for longer than the lease is overdue until the next one is read.
+    // After a pause longer than the lease, the first buffered renewal looks overdue, which may cause one lookup.
     atMost(questions, pauseMs > 2_000 ? 1 : 0, 'questions');
   }
   assert.equal(fleet.client.stats().watches, 1);
 });
 
-test("P12: the client's own pause does not abort a call whose answer is waiting to be read", async () => {
+test('P12: a stall of the client process does not abort a call whose response is waiting to be read', async () => {
   await using fleet = new WatchedFleet({ nodes: 5 });
   await fleet.start();
   const call = fleet.client.withLeader(async (_, { signal }) => {
@@ -171,7 +171,7 @@ test("P12: the client's own pause does not abort a call whose answer is waiting 
   assert.equal(await call, 'answered');
 });
 
-test('P13.3: members that take 1.2 s, or 3 s, to answer are waited for', async () => {
+test('P13.3: the client waits for members that take 1.2 s or 3 s to answer', async () => {
   for (const latencyMs of [1_200, 3_000]) {
     await using fleet = new WatchedFleet({ nodes: 10 });
     for (const node of fleet.nodes) node.latencyMs = latencyMs;
@@ -195,7 +195,7 @@ test('P13.3: a watch whose first answer was slow does not make later records loo
   atMost(fleet.client.leader?.ageMs ?? Infinity, 10, 'age of a renewal in ms');
 });
 
-test('P13.3: listMembers waits longer for each further node', async () => {
+test('P13.3: listMembers gives the next node more time after a timeout', async () => {
   await using fleet = new WatchedFleet();
   await fleet.start();
   for (const node of fleet.nodes) node.latencyMs = 1_200;
@@ -204,7 +204,7 @@ test('P13.3: listMembers waits longer for each further node', async () => {
   assert.equal((await list).members.length, 40);
 });
 
-test('P13.3: delays that the program has set hold exactly', async () => {
+test('P13.3: explicit attemptTimeoutMs and hedgeDelayMs values are not adapted', async () => {
   await using fleet = new WatchedFleet({
     attemptTimeoutMs: 700,
     hedgeDelayMs: 100,
@@ -227,7 +227,7 @@ test('P13.3: a call with a short time limit succeeds although a seed hangs', asy
   assert.equal((await call).epoch, 1n);
 });
 
-test('P4: a valid record is served after a second while all nodes hang', async () => {
+test('P4: if all nodes hang, getLeader returns the valid cached record after one second', async () => {
   await using fleet = new WatchedFleet({ cacheMs: 0 });
   await fleet.start();
   for (const node of fleet.nodes) node.behaviour = 'hangs';
@@ -236,7 +236,7 @@ test('P4: a valid record is served after a second while all nodes hang', async (
   assert.equal((await call).epoch, 1n);
 });
 
-test('P13.3: nodes that stall again and again cost handshakes only the first time', async () => {
+test('P13.3: if nodes stall repeatedly, the client opens new connections only during the first stall', async () => {
   await using fleet = new WatchedFleet({ elections: 3, nodes: 10 });
   await fleet.start();
   const handshakes: number[] = [];
@@ -271,7 +271,7 @@ for (const { client, settleMs, limitMs } of [
   });
 }
 
-test('P13.2: while no member answers, 20 elections cost little more than one', async () => {
+test('P13.2: while no member answers, a client of 20 elections limits its total requests and connections', async () => {
   for (const behaviour of ['refuses', 'busy', 'hangs'] as const) {
     await using fleet = new WatchedFleet({ elections: 20, nodes: 10 });
     await fleet.start();
@@ -288,13 +288,13 @@ test('P13.2: while no member answers, 20 elections cost little more than one', a
   }
 });
 
-test('P13.3: two busy members keep a client from dialling a third one at once', async () => {
+test('P13.3: after two members report overload, the client waits before it dials a third', async () => {
   await using fleet = new WatchedFleet();
   for (const node of fleet.nodes) node.behaviour = 'busy';
   assert.equal((await fleet.start(900)).handshakes, 2);
 });
 
-test('P13.3: a spare that is busy keeps its connection', async () => {
+test('P13.3: the client keeps its spare connection to an overloaded member', async () => {
   await using fleet = new WatchedFleet({ seeds: 'electors', electors: 2, nodes: 0 });
   await fleet.start();
   fleet.epoch = undefined;
@@ -303,7 +303,7 @@ test('P13.3: a spare that is busy keeps its connection', async () => {
   assert.equal(fleet.connections.size, 2);
 });
 
-test('P13.4: a client leaves its elector for a node, and returns only if no node is left', async () => {
+test('P13.4: a client moves its watch from an elector to a node, and back only when all nodes are down', async () => {
   for (const seed of seeds) {
     await using fleet = new WatchedFleet({
       seed,
@@ -326,7 +326,7 @@ test('P13.4: a client leaves its elector for a node, and returns only if no node
   }
 });
 
-test('P13.4: a client stays with its elector while the nodes are cut off, or out of its reach', async () => {
+test('P13.4: a client keeps watching an elector while the nodes are partitioned or unreachable', async () => {
   for (const trouble of ['cut off', 'out of reach']) {
     await using fleet = new WatchedFleet({ seeds: 'electors', electors: 2, nodes: 10 });
     for (const node of fleet.nodes) {
@@ -340,7 +340,7 @@ test('P13.4: a client stays with its elector while the nodes are cut off, or out
   }
 });
 
-test('P13.4: a client outlives its nodes, which are replaced one after the other', async () => {
+test('P13.4: a client keeps track of the leader during a rolling replacement of all nodes', async () => {
   for (const seed of seeds) {
     await using fleet = new WatchedFleet({ seed, nodes: 3, electors: 1 });
     await fleet.start();
@@ -355,7 +355,7 @@ test('P13.4: a client outlives its nodes, which are replaced one after the other
   }
 });
 
-test('P13.2: the connection of a second opinion replaces the spare at once', async () => {
+test('P13.2: the client closes its old spare connection as soon as it has queried a new member', async () => {
   await using fleet = new WatchedFleet();
   await fleet.start();
   fleet.vacate();

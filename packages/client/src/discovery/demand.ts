@@ -4,7 +4,7 @@
  * which version the next search must find.
  *
  * After the last call, a watch stays open for as long as the client had been in use, but at least 2 s and at most a
- * minute. An open stream keeps a Node process alive, so a short script would hang.
+ * minute. The watch has to end, because an open stream would keep a short script from exiting.
  */
 import { isNewer, type Version } from '@herald/core';
 import { unmetRequirement, type LeaderCache, type KnownRecord } from '../leader/leader-cache.ts';
@@ -16,7 +16,7 @@ export class Demand {
   readonly #waiting = new Map<PendingCall, (known: KnownRecord | undefined) => void>();
   #followers = 0;
   #runningWork = 0;
-  /** `endsAtMs` last found that the watch would have ended, were it not for running work. */
+  /** Whether only running work kept the watch open when `endsAtMs` was last called. */
   #isHeldByWork = false;
   #askedSinceMs = 0;
   #askedAtMs = -Infinity;
@@ -46,8 +46,9 @@ export class Demand {
   }
 
   /**
-   * @returns A function to be called once, when the work has ended. It returns whether the watch needs a new end. Short
-   *   work leaves the end as it is, because a timer would cost each call more than the rest of it.
+   * @returns A function to call once when the work has ended. It returns true if only work was keeping the watch
+   *   open, so that the watch's end must be rescheduled. Short work skips that, because resetting a timer would cost
+   *   more than the rest of the call.
    */
   addWork(): () => boolean {
     this.#runningWork++;

@@ -1,4 +1,4 @@
-/** A client whose members are replaced at new addresses, or are out of its reach, in virtual time. */
+/** Tests in virtual time for a client whose members move to new addresses or become unreachable. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemoryEndpoint } from '../memory/index.ts';
@@ -34,14 +34,14 @@ const callAt = (fleet: WatchedFleet) =>
   fleet.client.withLeader(({ epoch }) => epoch, { minEpoch: 2n });
 
 for (const behaviour of ['refuses', 'hangs'] as const) {
-  test(`P13.4: the seed confirms a new leader at once, while every former address ${behaviour}`, async () => {
+  test(`P13.4: the seed confirms a new leader's membership at once, even if every other known member ${behaviour}`, async () => {
     await using fleet = new WatchedFleet(oneSeed);
     await fleet.start();
     replaceAllBut(fleet, fleet.watched, behaviour);
     assert.equal(await within(fleet, 50, callAt(fleet)), 2n);
   });
 
-  test(`P13.4: the watched node confirms a new leader if every other address ${behaviour}`, async () => {
+  test(`P13.4: the watched node may confirm a new leader's membership if every other member ${behaviour}`, async () => {
     await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
     await fleet.start();
     assert.match(fleet.watched.address, /^node/);
@@ -51,7 +51,7 @@ for (const behaviour of ['refuses', 'hangs'] as const) {
 }
 
 for (const trouble of ['dead', 'behind']) {
-  test(`P13.4: a third member confirms what a node has named if the spare is ${trouble}`, async () => {
+  test(`P13.4: the membership check moves on to a third member if the spare member is ${trouble}`, async () => {
     await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
     await fleet.start();
     const { network, watched } = fleet;
@@ -72,7 +72,7 @@ for (const trouble of ['dead', 'behind']) {
 }
 
 for (const nodes of [1, 2, 10]) {
-  test(`P13.4: one of ${nodes} nodes cannot confirm an address that the other members deny`, async () => {
+  test(`P13.4: work is rejected if only the watched node lists the leader as a member (${nodes} nodes)`, async () => {
     await using fleet = new WatchedFleet({ ...oneSeed, electors: 1, nodes });
     await fleet.start();
     for (const each of [...fleet.electors, ...fleet.nodes]) {
@@ -87,7 +87,7 @@ for (const nodes of [1, 2, 10]) {
 }
 
 for (const behaviour of ['refuses', 'hangs'] as const) {
-  test(`P13.4: an address stays unconfirmed if every member ${behaviour}`, async () => {
+  test(`P13.4: no work is sent to a leader of unknown membership while every member ${behaviour}`, async () => {
     await using fleet = new WatchedFleet(oneSeed);
     await fleet.start();
     const { watched } = fleet;
@@ -102,7 +102,7 @@ for (const behaviour of ['refuses', 'hangs'] as const) {
 }
 
 for (const awayMs of [2_000, 20_000, 90_000]) {
-  test(`P13.2: the only reachable seed is found again after ${awayMs} ms away`, async () => {
+  test(`P13.2: the client reconnects to its only reachable seed after an outage of ${awayMs} ms`, async () => {
     for (const seed of [1, 2, 3]) {
       await using fleet = new WatchedFleet({ ...oneSeed, seed, elections: seed });
       const [only, ...others] = fleet.electors;
@@ -120,7 +120,7 @@ for (const awayMs of [2_000, 20_000, 90_000]) {
 }
 
 for (const verify of [false, true]) {
-  test(`P5.2: the deadline and the signal end the wait for a confirmation, verify: ${verify}`, async () => {
+  test(`P5.2: a call can time out or be aborted during a membership check (verify: ${verify})`, async () => {
     await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
     await fleet.start();
     replaceAllBut(fleet, fleet.watched, 'hangs');
@@ -137,7 +137,7 @@ for (const verify of [false, true]) {
   });
 }
 
-test('P2: work is not sent to a leader that was replaced during its confirmation', async () => {
+test('P2: work is not sent to a leader that was replaced during its membership check', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
   await fleet.start();
   replaceAllBut(fleet, fleet.watched, 'hangs');
@@ -148,7 +148,7 @@ test('P2: work is not sent to a leader that was replaced during its confirmation
 });
 
 for (const how of ['vacancy', 'withdrawal'] as const) {
-  test(`P4.2: work is not sent to a leader that left during its confirmation, by a ${how}`, async () => {
+  test(`P4.2: work is not sent to a leader that stepped down during its membership check (${how})`, async () => {
     await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
     await fleet.start();
     replaceAllBut(fleet, fleet.watched, 'hangs');
@@ -161,7 +161,7 @@ for (const how of ['vacancy', 'withdrawal'] as const) {
   });
 }
 
-/** Makes two calls, 1.2 s apart, to a leader that names a later epoch. */
+/** Makes two calls, 1.2 s apart, to a leader that refuses them and reports a newer epoch. */
 async function callLeavingLeader(fleet: WatchedFleet, idempotent: boolean) {
   let refusals = 0;
   const work = ({ epoch }: { epoch: bigint }): bigint => {
@@ -183,7 +183,7 @@ for (const [hasWatch, idempotent] of [
   [true, false],
 ] as const) {
   const isSpared = !hasWatch && !idempotent;
-  test(`P5.9: ${hasWatch ? 'with' : 'without'} a watch, ${idempotent ? 'idempotent' : 'other'} work is ${isSpared ? 'not ' : ''}sent again to a leader that named a later epoch`, async () => {
+  test(`P5.9: ${hasWatch ? 'with' : 'without'} a watch, ${idempotent ? 'idempotent' : 'other'} work is ${isSpared ? 'not ' : ''}retried at a leader whose refusal reported a newer epoch`, async () => {
     await using fleet = new WatchedFleet({ ...oneSeed, electors: 1 });
     await fleet.start();
     const seed = fleet.watched;

@@ -13,7 +13,7 @@ function addresses(count: number, host = 'n'): Address[] {
 
 const nodes = (all: Address[]) => all.map((each) => ({ address: each, role: 'node' as const }));
 
-test('an endpoint is picked even if all have failed, unless all were asked already', () => {
+test('pick returns an endpoint even if all have failed, unless all are excluded', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),
@@ -36,7 +36,7 @@ test('an endpoint is picked even if all have failed, unless all were asked alrea
   );
 });
 
-test('a failed endpoint is avoided, for longer each time, until it answers', () => {
+test('an endpoint is ejected for longer after each failure, until it answers', () => {
   const [first, second] = addresses(2) as [Address, Address];
   const pool = new EndpointPool([first, second], seededRandom(1));
   const ejectedForMs = (nowMs: number): number => {
@@ -63,7 +63,7 @@ test('a failed endpoint is avoided, for longer each time, until it answers', () 
   assert.equal(ejectedForMs(0), 0);
 });
 
-test('the home is asked first, unless it is passed as avoid', () => {
+test('pick prefers the watched member, unless the caller asks to avoid it', () => {
   const seeds = addresses(8);
   const pool = new EndpointPool(seeds, seededRandom(1));
   const preferred = seeds[5]!;
@@ -78,7 +78,7 @@ test('the home is asked first, unless it is passed as avoid', () => {
   );
 });
 
-test('clients spread over their seeds', () => {
+test('different clients pick different seeds first', () => {
   const seeds = addresses(4);
   const counts = new Map<Address, number>();
   for (let seed = 0; seed < 400; seed++) {
@@ -89,7 +89,7 @@ test('clients spread over their seeds', () => {
     assert.ok((counts.get(seed) ?? 0) > 50, `${seed}: ${String(counts.get(seed))}`);
 });
 
-test('P6: learnt endpoints are bounded, seeds stay, and former members are forgotten', () => {
+test('P6: learn replaces the discovered endpoints with a bounded sample and keeps the seeds', () => {
   const seeds = addresses(3);
   const pool = new EndpointPool(seeds, seededRandom(1));
   const learnt = (): Address[] =>
@@ -124,7 +124,7 @@ test('round trips are smoothed', () => {
   assert.equal(pool.roundTripMs(first), 2, 'a quicker one counts at once');
 });
 
-test('a busy node is not asked before the time that it asked for', () => {
+test('an overloaded node is not picked until its retry delay has passed', () => {
   const pool = new EndpointPool(['a:1', 'b:1'].map(address), seededRandom(1));
   pool.failed(address('a:1'), 0, 2_000);
   for (let index = 0; index < 20; index++) assert.equal(pool.pick(1_999), 'b:1');
@@ -141,20 +141,20 @@ test('a busy node is not asked before the time that it asked for', () => {
   );
 });
 
-test('no node is avoided for longer than the longest ejection', () => {
+test("a node's retry delay is capped at ejectCapMs", () => {
   const pool = new EndpointPool([address('a:1')], seededRandom(1));
   pool.failed(address('a:1'), 0, 1e12);
   assert.ok(pool.pushbackMs(0) <= endpointTuning.ejectCapMs * 1.2);
 });
 
-test('if learnt endpoints have failed, a seed is asked', () => {
+test('pick prefers a seed after an unanswered request', () => {
   const pool = new EndpointPool([address('a:1')], seededRandom(1));
   pool.learn(nodes(addresses(30)));
   assert.equal(pool.pick(0, undefined, undefined, 1), 'a:1');
   assert.notEqual(pool.pick(0, new Set([address('a:1')]), undefined, 1), undefined);
 });
 
-test('P13.2: a seed that has answered is asked again, even if it is neither home nor spare', () => {
+test('P13.2: pickSeedAgain returns a healthy seed to which the client keeps no connection', () => {
   const [seed, home, spare] = addresses(3) as [Address, Address, Address];
   const pool = new EndpointPool([seed], seededRandom(1));
   pool.learn([...nodes([home, spare]), { address: seed, role: 'elector' }]);

@@ -3,9 +3,9 @@
  * of the cluster. They are asked in a random but stable order, so that elections that fail over at the same time share
  * one new connection.
  *
- * Rule P13.2: A client keeps two connections to members, however many elections it follows: one to the *home*, which it
- * watches, and one to the *spare*, which it asks next. A request costs a tenth of a handshake, and a leader's crash
- * must not make every client dial. `pickSeedAgain` and `adaptiveDelays.ts` limit further connections.
+ * Rule P13.2: A client keeps two connections to members, however many elections it follows: one to the *home*, which
+ * it watches, and one to the *spare*, which it asks next. A request costs a tenth of a handshake, and a leader's
+ * crash must not make every client dial. `pickSeedAgain` and `adaptive-delays.ts` limit further connections.
  */
 import { jittered, pickSome, type Address, type Random, type Role } from '@herald/core';
 import { clientLimits, endpointTuning as tuning } from '../base/tuning.ts';
@@ -13,7 +13,7 @@ import { clientLimits, endpointTuning as tuning } from '../base/tuning.ts';
 interface Endpoint {
   readonly address: Address;
   readonly isSeed: boolean;
-  /** Decides between equally suitable endpoints: the one with the lowest turn is asked first. */
+  /** The tie-breaker between endpoints of equal rank: the lowest value is picked first. */
   turn: number;
   /** False until a sample of the members lists this endpoint as an elector. */
   isElector: boolean;
@@ -49,10 +49,7 @@ export class EndpointPool {
   readonly #random: Random;
   #home: Endpoint | undefined;
   #spare: Endpoint | undefined;
-  /**
-   * The highest `turn` given out so far. New endpoints get a turn below 1, so they come before
-   * endpoints that were already asked.
-   */
+  /** The highest `turn` assigned so far. New endpoints get a value below 1, so they are picked before used ones. */
   #lastTurn = 1;
   #seedRetryAtMs = 0;
   /** Times an endpoint was ejected. */
@@ -72,7 +69,7 @@ export class EndpointPool {
     return this.#home?.address;
   }
 
-  /** The addresses of the home and the spare, if they exist. */
+  /** The addresses of the watched member (home) and the fallback member (spare), if they are set. */
   get standing(): readonly Address[] {
     return [this.#home, this.#spare].flatMap((endpoint) => endpoint?.address ?? []);
   }
@@ -116,10 +113,10 @@ export class EndpointPool {
   }
 
   /**
-   * P13.2: picks a seed to ask again: one that has answered, or one that has failed, even if it is still ejected.
-   * All elections together retry one seed in `seedAgainMs`.
+   * P13.2: picks a seed that was tried before, even if it is still ejected. Across all elections, only one seed is
+   * retried every `seedAgainMs`.
    *
-   * @param isUnanswered The caller has no answer yet, so it need not wait for a seed that another election has reached.
+   * @param isUnanswered True if the search has no answer yet. A connected seed is then exempt from that rate limit.
    */
   pickSeedAgain(nowMs: number, exclude = nobody, isUnanswered = true): Address | undefined {
     const isDue = nowMs >= this.#seedRetryAtMs;
@@ -135,7 +132,7 @@ export class EndpointPool {
     return this.#endpoints.get(address)?.isElector === true;
   }
 
-  /** False also for a member that a later sample has displaced, whose role is no longer known. */
+  /** Returns false for electors, and for addresses that have left the pool, because their role is unknown. */
   isNode(address: Address): boolean {
     return this.#endpoints.get(address)?.isElector === false;
   }
@@ -158,14 +155,14 @@ export class EndpointPool {
     return this.#endpoints.get(address)?.roundTripMs ?? 0;
   }
 
-  /** Records an answer of any kind. The endpoint has the newest connection, so it usually becomes the spare. */
+  /** Records a successful request. The endpoint usually becomes the spare, because its connection is the newest. */
   answered(address: Address, roundTripMs: number): void {
     const endpoint = this.#endpoints.get(address);
     if (endpoint === undefined) return;
     endpoint.failures = 0;
     endpoint.ejectedUntilMs = 0;
     endpoint.pushedBackUntilMs = 0;
-    // A shorter round trip replaces the average at once, because the first one includes a handshake.
+    // A lower sample replaces the average at once, because the first sample is inflated by the handshake.
     const before = Math.min(endpoint.roundTripMs ?? roundTripMs, roundTripMs);
     endpoint.roundTripMs = before + (roundTripMs - before) * tuning.roundTripWeight;
     endpoint.turn = ++this.#lastTurn;
@@ -217,7 +214,7 @@ export class EndpointPool {
     this.ejections++;
   }
 
-  /** The time until a member may be asked again if all have sent a push-back, and otherwise 0. */
+  /** If every member has sent a push-back, the time until the first push-back expires. Otherwise 0. */
   pushbackMs(nowMs: number): number {
     let firstMs = Infinity;
     for (const { pushedBackUntilMs } of this.#endpoints.values()) {

@@ -27,7 +27,7 @@ interface WatchListener {
   onOverdue(): void;
   /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
   onStable(): void;
-  /** @param trouble Why the watch ended, as a text for people. */
+  /** @param trouble A human-readable reason why the watch ended. */
   onEnd(trouble: string): void;
 }
 
@@ -42,10 +42,7 @@ export class NodeWatch {
   isOverdue = false;
   /** The node's last answer. */
   answer: LeaderAnswer;
-  /**
-   * The time from which the node names no valid leader: when its last leader's record expires, or
-   * when it stopped naming a leader.
-   */
+  /** When the node's leader record expires, or when the node stopped reporting a leader if that was earlier. */
   leaderlessAtMs: number;
   readonly #parts: DiscoveryParts;
   readonly #cache: LeaderCache;
@@ -57,7 +54,7 @@ export class NodeWatch {
   readonly #silenceMs: number;
   #heardAtMs = 0;
   #overdueAtMs = Infinity;
-  /** The version of the leader that the node names; `undefined` while the node names none. */
+  /** The version of the leader record that the node reports; `undefined` while it reports no valid leader. */
   #named: Version | undefined;
   #cancelTimer: CancelTimer = () => undefined;
   #isLeft = false;
@@ -95,7 +92,7 @@ export class NodeWatch {
     endStream(this.#found);
   }
 
-  /** Reads the node's answers until the watch ends, and returns the reason as a text for people. */
+  /** Reads the stream until it ends, and returns a human-readable reason for the end. */
   async #read(): Promise<string> {
     try {
       for (;;) {
@@ -163,7 +160,7 @@ export class NodeWatch {
     const isOverdueFirst = !this.isOverdue && this.#overdueAtMs < silentAtMs;
     const atMs = isOverdueFirst ? this.#overdueAtMs : silentAtMs;
     this.#cancelTimer();
-    // A patient timer, so that the node is not blamed for a pause of this process.
+    // This timer is extended if our own process stalls, so that the stall is not mistaken for a silent node.
     this.#cancelTimer = startPatientTimer(this.#parts.clock, atMs - nowMs, () => {
       if (isOverdueFirst) {
         this.isOverdue = true;

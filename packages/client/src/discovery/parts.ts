@@ -4,7 +4,7 @@ import type { LeaderCacheParts } from '../leader/leader-cache.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
 import type { SecondOpinions } from './second-opinions.ts';
 
-/** What the monitors of all elections of one client have in common. */
+/** The dependencies that a client shares among the monitors of its elections. */
 export interface DiscoveryParts extends ListParts, LeaderCacheParts {
   readonly random: Random;
   readonly lists: MemberLists;

@@ -1,4 +1,4 @@
-/** Faults that `npm run sim -- --scenario clients` has found, each in its smallest form. */
+/** Minimal regression tests for bugs that `npm run sim -- --scenario clients` found. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemoryEndpoint } from '../memory/index.ts';
@@ -6,7 +6,7 @@ import { WatchedFleet } from '../test-support/fleet.ts';
 
 const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
 
-/** The epoch at which work has run within `limitMs`. */
+/** Runs work with a timeout of `limitMs`, and returns the epoch of the leader at which it ran. */
 async function workWithin(fleet: WatchedFleet, limitMs: number): Promise<bigint | undefined> {
   let ranAt: bigint | undefined;
   const options = { minEpoch: BigInt(fleet.epoch ?? 0), timeoutMs: limitMs };
@@ -16,7 +16,7 @@ async function workWithin(fleet: WatchedFleet, limitMs: number): Promise<bigint 
   return ranAt;
 }
 
-test('P5.10: a watch whose first answer was late is replaced at once, however many searches failed before', async () => {
+test('P5.10: earlier failed searches do not delay reopening a watch that started slowly', async () => {
   for (const seed of [1, 2, 3]) {
     await using fleet = new WatchedFleet({ ...oneSeed, electors: 1, seed });
     await fleet.start();
@@ -38,7 +38,7 @@ test('P5.10: a watch whose first answer was late is replaced at once, however ma
   }
 });
 
-test('P5.10: a seed that is back does not wait for its turn among members that refuse', async () => {
+test('P5.10: the client finds a recovered seed within 1 s while all other members refuse connections', async () => {
   for (const seed of [1, 2, 3]) {
     await using fleet = new WatchedFleet({ ...oneSeed, nodes: 30, seed });
     await fleet.start();
@@ -52,7 +52,7 @@ test('P5.10: a seed that is back does not wait for its turn among members that r
   }
 });
 
-test('P2: work that has waited for a confirmation gets the newest renewal', async () => {
+test('P2: work that was delayed by a membership check receives the newest leader record', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
   await fleet.start();
   const { client, watched } = fleet;
@@ -69,7 +69,7 @@ test('P2: work that has waited for a confirmation gets the newest renewal', asyn
   assert.deepEqual(given, known);
 });
 
-test('P5.10: a watched member confirms a new leader although it was ejected while it was silent', async () => {
+test('P5.10: the watched member can answer a membership check while it is still ejected', async () => {
   await using fleet = new WatchedFleet(oneSeed);
   await fleet.start();
   const { watched } = fleet;
@@ -85,7 +85,7 @@ test('P5.10: a watched member confirms a new leader although it was ejected whil
   assert.equal(await workWithin(fleet, 200), 2n);
 });
 
-test('P13.2: the connections that a search has opened are closed, although no second opinion is due', async () => {
+test('P13.2: the client closes the extra connections of a search even while the leader is healthy', async () => {
   await using fleet = new WatchedFleet({ nodes: 8 });
   await fleet.start();
   for (const node of fleet.nodes) node.ask = fleet.nodes.map(({ address }) => address);
@@ -97,7 +97,7 @@ test('P13.2: the connections that a search has opened are closed, although no se
   assert.equal(fleet.connections.size, 2);
 });
 
-test('P13.2: members that are all behind cannot send a client from one new connection to the next', async () => {
+test('P13.2: redirects are rate-limited when all members have outdated records', async () => {
   await using fleet = new WatchedFleet({ nodes: 32 });
   await fleet.start();
   const before = fleet.client.stats().redirects;
@@ -125,7 +125,7 @@ test('P5.10: verify stops waiting for a silent elector when a later leader is kn
   assert.equal(await Promise.race([call, Promise.resolve('waits')]), 2n);
 });
 
-test('P5.10: a client that reaches only its seeds finds the one that is not cut off', async () => {
+test('P5.10: a client that can reach only its seeds finds the one seed that is not partitioned', async () => {
   for (const seed of [1, 2, 3]) {
     await using fleet = new WatchedFleet({ nodes: 40, seed });
     const seeds = fleet.nodes.slice(0, 3);
@@ -139,7 +139,7 @@ test('P5.10: a client that reaches only its seeds finds the one that is not cut 
   }
 });
 
-test('P5.10: the turn of a seed comes in time, although earlier trouble has used up the new connections', async () => {
+test('P5.10: the client tries a seed in time even if an earlier outage has used up its connection budget', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, nodes: 20 });
   await fleet.start();
   fleet.vacate();
@@ -152,7 +152,7 @@ test('P5.10: the turn of a seed comes in time, although earlier trouble has used
   assert.ok(fleet.isInformed);
 });
 
-test('P5.10: a confirmation that waits for a silent seed starts again at the member that replaces it', async () => {
+test('P5.10: a membership check restarts at another member if the seed hangs', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, electors: 2, attemptTimeoutMs: 8_000 });
   await fleet.start();
   const { watched } = fleet;
@@ -163,7 +163,7 @@ test('P5.10: a confirmation that waits for a silent seed starts again at the mem
   assert.equal(await workWithin(fleet, 3_000), 2n);
 });
 
-test('P13.2: while all members refuse, only the channels of seeds, home and spare keep dialling', async () => {
+test('P13.2: while all members refuse connections, the client keeps only its seed, watch and spare channels open', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, nodes: 20 });
   await fleet.start();
   for (const each of [...fleet.electors, ...fleet.nodes]) {
@@ -179,7 +179,7 @@ test('P13.2: while all members refuse, only the channels of seeds, home and spar
   assert.ok(fewest <= 3, `${fewest} channels`);
 });
 
-/** Makes a member deny that it has heard of the first election, while it serves the others well. */
+/** Makes a member answer `unknown` for the first election, and normally for all other elections. */
 function denyFirstElection(member: MemoryEndpoint): void {
   member.lie = (honest) =>
     honest.carried?.sealed.record.election === 'e0'
@@ -188,7 +188,7 @@ function denyFirstElection(member: MemoryEndpoint): void {
 }
 
 for (const [role, members] of Object.entries({ node: { nodes: 8 }, elector: oneSeed })) {
-  test(`P13.2: an election follows another one to its new home, from ${role} to ${role}`, async () => {
+  test(`P13.2: when one election moves its watch from ${role} to ${role}, the other election follows`, async () => {
     await using fleet = new WatchedFleet({ ...members, elections: 2 });
     await fleet.start();
     const former = fleet.watched;
@@ -200,14 +200,14 @@ for (const [role, members] of Object.entries({ node: { nodes: 8 }, elector: oneS
   });
 }
 
-test('P13.4: an election leaves an elector, although another one already watches a node', async () => {
+test('P13.4: an election moves its watch from an elector to a node even if another election already watches a node', async () => {
   for (const seed of [1, 2, 3, 4]) {
     await using fleet = new WatchedFleet({ electors: 1, nodes: 2, elections: 2, seed });
     const roles = () => fleet.elections.map((name) => fleet.watchedFor.get(name)?.split('-')[0]);
     await fleet.start();
     fleet.nodes.forEach(denyFirstElection);
     await fleet.time.advance(30_000);
-    // Either election can be the last to miss its leader, and so get the next second opinion.
+    // After this vacancy, either election may become overdue last, and so get the next second opinion.
     fleet.vacate();
     await fleet.time.advance(2_000);
     fleet.elect(2);
@@ -219,7 +219,7 @@ test('P13.4: an election leaves an elector, although another one already watches
   }
 });
 
-test('P13.4: a watch leaves an elector after the node that was too busy for it has recovered', async () => {
+test('P13.4: a watch moves from an elector to a node once that node is no longer overloaded', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, electors: 1, nodes: 1 });
   const node = fleet.nodes[0]!;
   const hasAnswered = () =>

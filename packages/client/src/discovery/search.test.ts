@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { claim, failureOf, fixture } from '../test-support/fixture.ts';
 import { clientLimits } from '../base/tuning.ts';
 
-test('a node that hangs costs one hedge, not the call', async () => {
+test('if a node hangs, the call succeeds after one hedged request', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'], cacheMs: 0 });
   for (const seed of ['a:1', 'b:1']) f.network.at(seed).hold(claim(7));
-  // Until the client prefers a node, so that the test knows which one to hang.
+  // The first call reveals the client's preferred node, which the test then makes hang.
   const { source } = await f.client.getLeader();
   f.network.at(source.endpoint).behaviour = 'hangs';
   const call = f.client.getLeader();
@@ -27,7 +27,7 @@ test('a node that hangs costs one hedge, not the call', async () => {
   assert.equal(f.client.stats().ejections, 1);
 });
 
-test('a lookup that hangs everywhere ends at the attempt time-out and is tried again', async () => {
+test('if all nodes hang, requests time out after attemptTimeoutMs and the call fails at its deadline', async () => {
   await using f = fixture({ attemptTimeoutMs: 300 });
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).behaviour = 'hangs';
   const error = failureOf(f.client.getLeader({ timeoutMs: 1_000 }));
@@ -47,7 +47,7 @@ test('when one node cannot be reached the next one is asked at once', async () =
   assert.equal(f.clock.nowMs(), 0);
 });
 
-test('the hint of a node that is behind is followed, and counted', async () => {
+test('the client follows and counts a redirect from a node with an outdated record', async () => {
   await using f = fixture({ seeds: ['a:1'], cacheMs: 0 });
   f.network.at('a:1').hold(claim(9));
   f.network.at('a:1').members = [f.network.at('b:1').address];
@@ -68,7 +68,7 @@ test('the hint of a node that is behind is followed, and counted', async () => {
   );
 });
 
-test('P5: two nodes that redirect to each other do not keep a call from a third one', async () => {
+test('P5: a redirect loop between two nodes does not stop a call from finding the next leader', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'], cacheMs: 0 });
   const [a, b] = [f.network.at('a:1'), f.network.at('b:1')];
   a.hold(claim(9));
@@ -91,7 +91,7 @@ test('P5: two nodes that redirect to each other do not keep a call from a third 
   assert.ok(leader.redirects <= clientLimits.redirectsMax);
 });
 
-test('P5: two nodes that redirect to each other end a call with a typed error at its deadline', async () => {
+test('P5: a call caught in a redirect loop fails with NO_LEADER at its deadline', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'] });
   const [a, b] = [f.network.at('a:1'), f.network.at('b:1')];
   a.hold(claim(7));
@@ -106,7 +106,7 @@ test('P5: two nodes that redirect to each other end a call with a typed error at
   assert.ok(f.network.questions.length < 80, `${String(f.network.questions.length)} questions`);
 });
 
-test('a node that redirects to itself is not asked again for it', async () => {
+test("the client ignores a node's redirect to itself", async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   f.network.at('a:1').ask = [f.network.at('a:1').address];
@@ -116,7 +116,7 @@ test('a node that redirects to itself is not asked again for it', async () => {
   assert.equal((await error).code, 'NO_LEADER');
 });
 
-test('P5: an endless chain of hints is followed five times per call', async () => {
+test('P5: a call follows at most five redirects of an endless chain', async () => {
   await using f = fixture({ seeds: ['n0:1'] });
   for (let index = 0; index < 200; index++) {
     const node = f.network.at(`n${String(index)}:1`);
@@ -141,7 +141,7 @@ test('P2: the client detects a node that is behind, even if the node does not re
   assert.equal(leader.attempts[0]?.outcome, 'behind');
 });
 
-test('P6: while all nodes refuse, questions are paced by the back-off', async () => {
+test('P6: the client backs off while all nodes refuse connections', async () => {
   await using f = fixture({ backoffBaseMs: 100, backoffCapMs: 100 });
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).behaviour = 'refuses';
   const error = failureOf(f.client.getLeader({ timeoutMs: 10_000 }));

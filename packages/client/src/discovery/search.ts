@@ -3,7 +3,7 @@
  * which redirect is followed. It ends with the first answer that is not behind, or when no further member is worth
  * asking right now. The monitor decides when to search again.
  *
- * Rule P5.1: A client follows a bounded number of hints, and only if they point to something newer than it knows.
+ * Rule P5.1: A client follows a bounded number of redirects, and only towards a newer record than its own.
  */
 import { isBehind, type Address, type ElectionName, type Version } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
@@ -36,7 +36,7 @@ export interface SearchPlan {
   readonly first?: Address | undefined;
   /** A member that is asked only if all others have failed. */
   readonly avoid?: Address | undefined;
-  /** The time since which no member has answered, in this search or in earlier ones. */
+  /** When the current series of unanswered requests began, which may be in an earlier search. */
   readonly sinceMs: number;
   /** The shortest time limit among the pending calls. */
   readonly timeoutMs: number;
@@ -46,7 +46,9 @@ export interface SearchPlan {
 export interface Stream {
   readonly endpoint: Address;
   readonly controller: AbortController;
-  /** The request retries a seed. The search does not wait for it, and its failure starts no other. */
+  /**
+   * True for a background retry of a seed. The search does not wait for it, and its failure triggers no new request.
+   */
   readonly isRetry: boolean;
   answers?: AsyncIterator<LeaderAnswer>;
 }
@@ -54,7 +56,7 @@ export interface Stream {
 /** The answer that a search ends with. */
 export interface Found extends Stream {
   readonly answer: LeaderAnswer;
-  /** The member knows less than the client. */
+  /** The member's record is older than the one that the client has or needs. */
   readonly isBehind: boolean;
   readonly roundTripMs: number;
   /**
@@ -73,7 +75,7 @@ export class Search {
   readonly #cache: LeaderCache;
   readonly #plan: SearchPlan;
   readonly #asked: Address[] = [];
-  /** In the order in which they were asked. */
+  /** The pending requests, oldest first. */
   readonly #open = new Set<Stream>();
   #hedgesLeft: number;
   /**
@@ -117,15 +119,15 @@ export class Search {
     return endpoints.pick(clock.nowMs(), new Set(exclude), this.#plan.avoid, unanswered);
   }
 
-  /** After a search that reached nobody, a seed does not wait for its turn among the members that refuse. */
+  /** If the previous search reached no member, picks a seed to try first, ahead of the other failed members. */
   #seedAfterFailure(): Address | undefined {
     const { clock, endpoints, adaptiveDelays } = this.#parts;
     return adaptiveDelays.failedSearch && endpoints.pickSeedAgain(clock.nowMs());
   }
 
   /**
-   * Retries the seeds in turn while the search waits for other members. The client may have no route
-   * to those, or they may have been replaced, whereas a seed that failed usually comes back.
+   * Periodically retries the seeds while requests to other members are pending. Other members may be unroutable or
+   * gone for good, whereas a failed seed usually comes back.
    */
   #retrySeeds(): void {
     const { clock, endpoints } = this.#parts;
@@ -163,7 +165,7 @@ export class Search {
     });
   }
 
-  /** @throws HeraldClientError when the record that it carries is not acceptable. */
+  /** @throws HeraldClientError if the record in the answer is rejected. */
   async #firstAnswer(stream: Stream, signal: AbortSignal): Promise<LeaderAnswer> {
     const { counters, transport } = this.#parts;
     const { election, how, minVersion } = this.#plan;
@@ -221,7 +223,7 @@ export class Search {
       this.#cache.observe({ carried, receivedAtMs, transitMs: onItsWayMs, source });
     }
     if (this.#resolve === undefined) {
-      // A listener of the belief has closed the client.
+      // A listener of the leader cache has closed the client during `observe`.
       endStream(stream);
     } else if (isBehind) {
       if (this.#behind === undefined) this.#behind = found;

@@ -1,12 +1,12 @@
 /**
- * Decides when a client asks a member other than its watched node (a second opinion), and which one. A node that
- * reports no leader may be cut off or lying, but nearly always there really is none, and clients that kept asking
- * around would overload the nodes in every outage of etcd. While all is well, the same request keeps the spare
- * connected, and finds a node for a client that watches an elector.
+ * Schedules second opinions: lookups at a member other than the watched node. A node that reports no leader may be
+ * partitioned or malicious, but is nearly always right. The lookups are therefore rate-limited, or clients would
+ * overload the nodes in every etcd outage. In a healthy cluster, the same lookups keep the spare connection open, and
+ * find a node for a client that is watching an elector.
  *
- * Rule P13.1: If its node answers but names no leader, a client asks its spare (P13.2) at once, for each election.
- * Later opinions share one schedule, which slows down but never stops, and few of them open a connection
- * (`opinionTuning`). It also asks its spare, at a limited rate, if a call fails at the leader that its node names.
+ * Rule P13.1: If the watched node responds but reports no leader, the client queries its spare member (P13.2) at
+ * once, for each election. Later lookups share one schedule, which slows down but never stops, and few of them open a
+ * connection (`opinionTuning`). The client also queries the spare, at a limited rate, if a call to the leader fails.
  */
 import { TokenBucket, type Address, type Random } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
@@ -23,12 +23,15 @@ interface WatchState {
   readonly leaderlessAtMs: number;
 }
 
-/** An election whose node is watched. */
+/** An election with an open watch. */
 export interface Subject {
   readonly watch: WatchState;
   /** Asks `endpoint` who leads, and acts on the answer. */
   ask(endpoint: Address): Promise<void>;
-  /** Called when the client's home has changed, and in each round while another member is watched. */
+  /**
+   * Tells the election that its watch may need to move to the client's preferred member (the home). Called when the
+   * home changes, and then in each round until the watch has moved.
+   */
   onMove(): void;
 }
 
@@ -95,7 +98,7 @@ export class SecondOpinions {
     this.#ask(subject, this.#spareFor(subject));
   }
 
-  /** A call has failed at the leader that `subject` names. Such failures cause at most one opinion per `pauseMinMs`. */
+  /** Called when a call to the leader has failed. Queries the spare member, at most once per `pauseMinMs`. */
   leaderFailed(subject: Subject): void {
     if (this.#parts.clock.nowMs() - this.#askedAtMs < tuning.pauseMinMs) return;
     if (!isInDoubt(subject)) this.#ask(subject, this.#spareFor(subject));
@@ -122,13 +125,15 @@ export class SecondOpinions {
     const pauseMs = pauseShare * (nowMs - this.#sinceMs - pauseMinMs);
     this.#schedule(Math.min(pauseMaxMs, Math.max(pauseMinMs, pauseMs)), pauseSpread);
     lists.refreshIfDue();
-    // P13.2: searches leave connections behind.
+    // P13.2: close the extra connections that searches have opened.
     transport.keepOnly?.(endpoints.standing);
     const subjects = [...this.#subjects].filter(({ watch }) => !watch.isSilent);
-    // P13.4: a home that could not take a watch becomes usable without an event, as when its ejection ends.
+    // P13.4: retry moving watches to the home member. This needs polling, because no event fires when it becomes
+    // usable again, for example when its ejection ends.
     for (const each of subjects) if (each.watch.endpoint !== endpoints.home) each.onMove();
     const doubted = subjects.findLast(isInDoubt);
-    // P13.4: only the opinion of an election that watches the home can move the home to a node.
+    // P13.4: prefer an election that watches the home member, because only its lookup can move the home from an
+    // elector to a node.
     const atHome = subjects.findLast(({ watch }) => watch.endpoint === endpoints.home);
     const subject = doubted ?? atHome ?? subjects.at(-1);
     if (subject === undefined) return;
@@ -147,23 +152,23 @@ export class SecondOpinions {
   }
 
   /**
-   * Picks a member that has not been asked yet, because the spare may be cut off too. The third
-   * pick of every four is an elector, because all nodes may be cut off. If the node holds an
-   * elector's record that there is no leader, an elector is the fourth pick instead, a minute
-   * later. Such a record shows that the node still hears the electors, and that the electors'
-   * trouble is with etcd.
+   * Picks a member for a new connection, because the spare may be partitioned too. Of every four picks, the third is
+   * an elector, in case all nodes are partitioned. If the watched node holds a vacancy or a retraction, the elector
+   * is picked fourth instead, a minute later. Such a record shows that the node still receives gossip from the
+   * electors, so the problem is with etcd.
    */
   #dialFor({ watch }: Subject, nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     if (nowMs - watch.leaderlessAtMs < monitorTuning.changeMs) return undefined;
-    // P5.10: if earlier trouble has used up the first connections, the seeds' turn must not come minutes later.
+    // P5.10: skip ahead to the seeds. If an earlier outage has drained `#dials`, they would be tried minutes late.
     if (nowMs - this.#sinceMs > tuning.seedAfterMs)
       this.#turn = Math.max(this.#turn, firstSeedsTurn);
     const record = watch.answer.carried?.sealed.record;
-    // A leader that loses its lease withdraws its record by a renewal without validity.
+    // A leader that loses its lease retracts its record by publishing a renewal with `validityMs` 0.
     const electorsTurn = record?.kind === 'vacancy' || record?.validityMs === 0 ? 3 : 2;
     const isElectorsTurn = this.#turn % 4 === electorsTurn || endpoints.isElector(watch.endpoint);
-    // P5.10: the client may reach nobody but its seeds. Their turn comes late, because all clients have the same ones.
+    // P5.10: try the seeds too, because they may be the only reachable members. They are tried late, because all
+    // clients share the same seeds.
     const isSeedsTurn = this.#turn >= firstSeedsTurn && (this.#turn - firstSeedsTurn) % 4 === 0;
     const seed = isSeedsTurn ? endpoints.pickNew(nowMs, 'seed') : undefined;
     const elector = isElectorsTurn ? endpoints.pickNew(nowMs, 'elector') : undefined;

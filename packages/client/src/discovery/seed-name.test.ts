@@ -1,4 +1,4 @@
-/** A seed's name stands for several members, and its channel leads to the first. */
+/** Tests for a seed whose DNS name resolves to several members. The channel connects to the first of them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAddress, type Role } from '@herald/core';
@@ -8,12 +8,12 @@ import type { OwnTransport } from '../transport.ts';
 
 interface First {
   readonly role: Role;
-  /** It has a record, which expires 3 s later. */
+  /** The member holds a leader record, which expires after 3 s. */
   readonly knowsLeader?: true;
   readonly listsElector?: true;
 }
 
-/** Whether a new client finds epoch 8, which only the member at the name's other address knows. */
+/** Whether a new client finds epoch 8, which only the member at the seed's second IP address knows. */
 async function triesOther({ knowsLeader, listsElector, role }: First): Promise<boolean> {
   const clock = new VirtualClock();
   const network = new MemoryNetwork(clock);
@@ -38,16 +38,16 @@ async function triesOther({ knowsLeader, listsElector, role }: First): Promise<b
   return (await lookUp()) === 8n;
 }
 
-test('if the first member is cut off, the client finds the leader at another address', async () => {
+test("if the seed's first IP address leads to a partitioned member, the client tries the next address", async () => {
   assert.equal(await triesOther({ role: 'node' }), true);
   assert.equal(await triesOther({ role: 'node', knowsLeader: true }), true);
   assert.equal(await triesOther({ role: 'elector' }), true);
 });
 
-test('a balancer stays one endpoint while nobody leads', async () => {
+test("the client does not try a healthy seed's other IP addresses just because there is no leader", async () => {
   assert.equal(await triesOther({ role: 'node', listsElector: true }), false);
 });
 
-test('a lone elector stays one endpoint when its record expires', async () => {
+test('the client does not try the other IP addresses of a lone elector when its record expires', async () => {
   assert.equal(await triesOther({ role: 'elector', knowsLeader: true }), false);
 });

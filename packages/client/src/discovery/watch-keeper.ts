@@ -1,7 +1,7 @@
 /**
- * Holds the watch of one election, and decides when it moves: away from a node that fell silent or
- * knows less than others, from an elector to a node, and from a provisional watch (see
- * `NodeWatch.isProvisional`) to a better one. The monitor runs the searches.
+ * Holds the watch of one election, and decides when it moves: away from a node that fell silent or has an older
+ * record than other members, from an elector to a node, and from a provisional watch (see `NodeWatch.isProvisional`)
+ * to a better one. The monitor runs the searches.
  */
 import { Backoff, isNewer, type Address } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
@@ -12,13 +12,13 @@ import { endStream, type Found } from './search.ts';
 import type { Subject } from './second-opinions.ts';
 import { monitorTuning as tuning } from '../base/tuning.ts';
 
-/** What the keeper needs of its monitor. */
+/** The callbacks that `Monitor` passes to `WatchKeeper`. */
 interface WatchOwner {
   /** The node fell silent, answered again, or was left. `hasFailed` is true if its watch has ended. */
   onChange(hasFailed: boolean): void;
   /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
   onStable(): void;
-  /** There may be a better place for the watch. */
+  /** The watch may need to move to another member. */
   onMove(): void;
   askForOpinion(endpoint: Address, watched: Address): Promise<Found | undefined>;
 }
@@ -36,7 +36,7 @@ export class WatchKeeper {
   #overdueAtMs = -Infinity;
   /** The watch is not opened again before this time. */
   reopenAtMs = 0;
-  /** Why the last node was left, or the last search failed; for people. */
+  /** A human-readable reason why the last watch ended or the last search failed. */
   trouble: string | undefined;
 
   constructor(parts: DiscoveryParts, cache: LeaderCache, owner: WatchOwner) {
@@ -56,8 +56,8 @@ export class WatchKeeper {
   }
 
   /**
-   * The member at which the watch should be opened again, or `undefined` if the watch should stay.
-   * P13.2, P13.4: a watch moves to the client's home, but not from a node to an elector.
+   * The member at which the watch should be opened again, or `undefined` if the watch should stay. P13.2, P13.4: a
+   * watch moves to the client's preferred member (the home), but not from a node to an elector.
    */
   betterPlace(nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
@@ -70,8 +70,8 @@ export class WatchKeeper {
   }
 
   /**
-   * Called when a search for a watch has ended. Switches to `found`, unless the watched node is responsive and better
-   * informed.
+   * Called when a search for a watch has ended. Switches to `found`, unless the watched node is responsive and more
+   * up to date.
    */
   offer(found: Found | undefined, nowMs: number): void {
     const { responsiveWatch } = this;
@@ -84,15 +84,12 @@ export class WatchKeeper {
     this.reopenAtMs = nowMs + this.#reopenBackoff.nextMs();
   }
 
-  /**
-   * Reports that a call failed at the leader that the watched node names. The node may be behind,
-   * or may be lying.
-   */
+  /** Reports that a call to the leader failed, so the watched node's record may be outdated or false. */
   leaderFailed(): void {
     if (this.#subject !== undefined) this.#parts.opinions.leaderFailed(this.#subject);
   }
 
-  /** @param trouble Why the node is left; `undefined` if it has done nothing wrong. */
+  /** @param trouble Why the watch is closed; `undefined` if the node is not at fault. */
   leave(trouble?: string): void {
     if (this.#subject !== undefined) this.#drop(this.#subject, trouble);
     this.#subject = undefined;
@@ -111,7 +108,7 @@ export class WatchKeeper {
     this.#subject = this.#open(found);
     opinions.add(this.#subject);
     if (former !== undefined) this.#drop(former, isReopened ? undefined : 'fell silent');
-    // Only failures to improve this watch delay the next attempt, not the searches that led to it.
+    // The back-off keeps growing only while reopening the watch yields another provisional watch.
     if (!isReopened || !this.#subject.watch.isProvisional) this.#reopenBackoff.reset();
     if (isReopened) return;
     const silent = former?.watch.endpoint;
@@ -166,7 +163,10 @@ function knowsMore({ carried }: LeaderAnswer, other: LeaderAnswer): boolean {
   return version !== undefined && isNewer(version, other.carried?.sealed.record.version);
 }
 
-/** Renewals are not compared, because a node hears of each a moment after an elector. */
+/**
+ * Whether a member is as up to date as the watched one. Renewals are ignored, because they always reach a node
+ * slightly later than an elector.
+ */
 function isAsGood({ answer, isBehind }: Found, watch: NodeWatch): boolean {
   return !isBehind && (answer.status === 'current' || watch.answer.status !== 'current');
 }

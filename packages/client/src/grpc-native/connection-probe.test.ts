@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { status, type experimental } from '@grpc/grpc-js';
 import { withProbes } from './connection-probe.ts';
 
-/** A connection as the probe sees it, to a server that counts pings as gRPC's servers do (gRFC A8). */
+/** A fake HTTP/2 session whose server counts ping strikes as gRPC servers do (gRFC A8). */
 class Connection extends EventEmitter {
   readonly socket = { bytesRead: 0, bytesWritten: 0 };
   destroyed = false;
@@ -63,7 +63,7 @@ function start(t: TestContext) {
   };
 }
 
-test('a connection that falls silent is ended within 40 s, whatever is sent on it', (t) => {
+test('a dead connection is closed within 40 s, even while new calls are sent on it', (t) => {
   const { call, connection, pass } = start(t);
   call()(status.OK);
   pass(7);
@@ -75,7 +75,7 @@ test('a connection that falls silent is ended within 40 s, whatever is sent on i
   assert.ok(connection.destroyed);
 });
 
-test('a single call that has waited for its connection is not cut, however long its server blocks', (t) => {
+test('the probe does not cancel the first call of a new connection while the server is blocked', (t) => {
   const { connection, pass } = start(t);
   let transport: object | null = null;
   const subchannel = { getRealSubchannel: () => ({ transport }) };
@@ -89,7 +89,7 @@ test('a single call that has waited for its connection is not cut, however long 
   assert.equal(connection.destroyed, false);
 });
 
-test('no server is pinged so often that it ends the connection, however slow its answers are', (t) => {
+test('pings to a slow server stay within the gRPC limit on ping strikes', (t) => {
   const { call, connection, pass } = start(t);
   for (let minute = 0; minute < 60; minute++) {
     call();
@@ -105,7 +105,7 @@ test('no server is pinged so often that it ends the connection, however slow its
   assert.ok(!connection.destroyed);
 });
 
-test('P5: a call that was sent just before the connection died is not left waiting', (t) => {
+test('P5: the probe detects a connection that died right after a call was sent', (t) => {
   const { call, connection, pass } = start(t);
   call()(status.OK);
   call();
@@ -114,7 +114,7 @@ test('P5: a call that was sent just before the connection died is not left waiti
   assert.ok(connection.destroyed);
 });
 
-test('an idle connection is not pinged again and again', (t) => {
+test('an idle connection is pinged at most once', (t) => {
   const { call, connection, pass } = start(t);
   for (let calls = 0; calls < 100; calls++) call()(status.OK);
   pass(3_600);

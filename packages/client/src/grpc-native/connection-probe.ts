@@ -19,11 +19,11 @@ const checkEveryMs = 6_000;
  * the last data from the server.
  */
 const answerMs = 20_000;
-/** How many pings may be sent without a pause between them. Servers would tolerate one more. */
+/** How many pings may be sent before `pauseChecks` applies. gRPC servers would tolerate one more. */
 const quickPingsMax = 2;
 /**
- * The number of checks to wait before each further ping. They take five minutes, plus a margin for
- * varying network delay.
+ * The number of checks between pings once `quickPingsMax` is reached. 52 checks take five minutes, plus a margin for
+ * network jitter.
  */
 const pauseChecks = 52;
 
@@ -40,8 +40,9 @@ export function withProbes(picker: experimental.Picker): experimental.Picker {
       const picked = picker.pick(args);
       const session = sessionOf(picked.subchannel);
       if (session === undefined) {
-        // grpc-js picks a new connection for the waiting calls before it stores the session. They get no pings, because
-        // a single call may rely on waiting for a server that blocks for longer than a ping may take.
+        // For calls that were queued while connecting, grpc-js runs the picker before it stores the session. Such
+        // calls get only TCP keep-alive and no pings, because a lone call may need to wait for a server that blocks
+        // for longer than the ping timeout.
         const onCallStarted = (): void => {
           const opened = sessionOf(picked.subchannel);
           if (opened !== undefined) startKeepAlive(opened);

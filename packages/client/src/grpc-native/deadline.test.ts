@@ -6,7 +6,7 @@ import { timeLeftMs } from './deadline.ts';
 
 type ServerSurfaceCall = NonNullable<CallOptions['parent']>;
 
-test("the time left is that of the call's own deadline, or of its parent's", () => {
+test("timeLeftMs uses the earlier of the call's deadline and its parent's deadline", () => {
   const method_definition = undefined as unknown as InterceptorOptions['method_definition'];
   const parent = { getDeadline: () => deadlineIn(500) } as unknown as ServerSurfaceCall;
   assert.equal(timeLeftMs({ method_definition }), Infinity);

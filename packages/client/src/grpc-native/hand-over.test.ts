@@ -6,7 +6,7 @@ import { eventually } from '@herald/testbed';
 import { draw, leaderAt, newStub, startTicketServer, startWorld } from '../test-support/tickets.ts';
 import { leaderChannel } from './leader-channel.ts';
 
-/** A stub whose leader has retracted its record that long ago. */
+/** Creates a stub whose leader retracted its record `agoMs` ago. */
 async function retracted(t: TestContext, agoMs: number) {
   const [world, server] = [startWorld(), await startTicketServer('a')];
   const { options, target } = leaderChannel(world.client);
@@ -27,7 +27,7 @@ async function retracted(t: TestContext, agoMs: number) {
   return { server, stub, world };
 }
 
-test('P5.11: a call waits for the successor, and does not reach the former leader', async (t) => {
+test('P5.11: after the leader retracts its record, a call waits and goes to the successor', async (t) => {
   const { server, stub, world } = await retracted(t, 0);
   const drawing = draw(stub);
   await new Promise(setImmediate);
@@ -37,12 +37,12 @@ test('P5.11: a call waits for the successor, and does not reach the former leade
   assert.equal(server.seen.length, 1);
 });
 
-test('P5.11: a waiting call fails 5 s after the retraction', async (t) => {
+test('P5.11: a call that waits for a successor fails 5 s after the leader retracted its record', async (t) => {
   const { stub } = await retracted(t, 4_700);
   await assert.rejects(draw(stub), { code: status.UNAVAILABLE, details: /has not been renewed/ });
 });
 
-test('P5.11: a waiting call fails as soon as nobody leads', async (t) => {
+test('P5.11: a call that waits for a successor fails as soon as a vacancy is published', async (t) => {
   const { stub, world } = await retracted(t, 0);
   const drawing = draw(stub);
   world.resign(1);

@@ -68,7 +68,7 @@ async function setUp(t: TestContext, ...later: Interceptor[]) {
   return { draw, stub, successor };
 }
 
-test('P5.6: a repeat has the message, metadata and deadline of the first attempt', async (t) => {
+test('P5.6: a retry uses the original message, metadata and deadline even if the caller mutates them', async (t) => {
   const { draw, successor } = await setUp(t);
   const [payment, metadata, key, call] = [
     { amounts: [0] },
@@ -90,7 +90,7 @@ test('P5.6: a repeat has the message, metadata and deadline of the first attempt
   assert.deepEqual(keys.sort(), [10, 20]);
 });
 
-test('P5.6: a stream is repeated as it was written', async (t) => {
+test('P5.6: a retried stream resends the original messages even if the caller mutates them', async (t) => {
   for (const later of [[], [stamp]]) {
     const { stub } = await setUp(t, ...later);
     const ticket = new Promise<Ticket | undefined>((resolve) => {
@@ -113,7 +113,7 @@ test('P5.6: a stream is repeated as it was written', async (t) => {
   }
 });
 
-/** A copy of it lacks the private field. */
+/** A message that cannot be copied, because it has a private field. */
 class Secret {
   #amount = 10;
   clear(): void {
@@ -124,7 +124,7 @@ class Secret {
   }
 }
 
-test('P5.6: without later interceptors the bytes are repeated, so a message need not be copied', async (t) => {
+test('P5.6: without user interceptors, a retry resends the serialized bytes of an uncopyable message', async (t) => {
   const { draw } = await setUp(t);
   const secret = new Secret();
   const answer = draw(secret, serializeAnew);
@@ -132,7 +132,7 @@ test('P5.6: without later interceptors the bytes are repeated, so a message need
   assert.deepEqual(await answer, { by: 'new', sent: [10] });
 });
 
-test('P5.6: a message that cannot be copied for a later interceptor is repeated only if it is unchanged', async (t) => {
+test('P5.6: with a user interceptor, an uncopyable message is retried only if the caller has not mutated it', async (t) => {
   const kept = await setUp(t, stamp);
   assert.deepEqual(await kept.draw(new Secret(), serializeAnew), { by: 'new', sent: [10] });
   const { draw, successor } = await setUp(t, stamp);

@@ -13,8 +13,8 @@ import type { LowerCall, MessageContext } from './replay-buffer.ts';
 type Method = InterceptorOptions['method_definition'];
 
 /**
- * The last call in the chain of interceptors. It keeps the serializer in a protected field, and has
- * no public way to send bytes.
+ * The innermost call of the grpc-js interceptor chain. It has no public way to send raw bytes, so we replace the
+ * serializer in its protected `methodDefinition`.
  */
 type SerializingCall = LowerCall & { methodDefinition?: Method };
 
@@ -26,12 +26,9 @@ export class KeptMessage {
    * interceptor may still convert the message into a valid one.
    */
   readonly #bytes: Buffer | Error;
-  /** For interceptors after Herald's, which run for each attempt and expect a message, not its bytes. */
+  /** A deep copy for the user's interceptors, which run again on each attempt and need the message as an object. */
   readonly #copy: unknown;
-  /**
-   * True once the caller's write has returned, because the caller may have changed the message
-   * since.
-   */
+  /** True once the caller's write has returned. From then on the caller may mutate the original message. */
   #isLate = false;
 
   /** @param call Any attempt of the call, because all have the same interceptors. */
@@ -47,7 +44,7 @@ export class KeptMessage {
     this.#isLate = true;
   }
 
-  /** Sends what the caller wrote, or cancels `call`. */
+  /** Sends the message as it was at the time of the write. Cancels `call` if that is impossible. */
   sendTo(call: SerializingCall, context: MessageContext): void {
     const bytes = this.#bytes;
     const fail = (reason: string): void => {
@@ -60,7 +57,8 @@ export class KeptMessage {
     } else if (!this.#isLate) {
       call.sendMessageWithContext(context, this.#message);
     } else {
-      // A new copy each time, because an interceptor may change it. Private fields are not copied.
+      // Copy again for each attempt, because an interceptor may mutate the message. A copy lacks private fields, so
+      // the original is the fallback.
       const intact = [copyOf(this.#copy), this.#message].filter((each) => this.#isIntact(each));
       if (intact.length === 0) fail('the message was changed before it reached the leader');
       else call.sendMessageWithContext(context, intact[0]);

@@ -10,7 +10,7 @@ import { draw, newStub, startTicketServer, startWorld } from '../test-support/ti
 import { leaderChannel } from './leader-channel.ts';
 
 for (const closed of ['stub', 'client'] as const) {
-  test(`closing the ${closed} ends a dial to a leader that never answers`, async (t) => {
+  test(`closing the ${closed} cancels a pending connection to an unresponsive leader`, async (t) => {
     const server = createServer();
     t.after(() => server.close());
     await listenOnLoopback(server);
@@ -27,13 +27,13 @@ for (const closed of ['stub', 'client'] as const) {
     socket.on('error', () => undefined).resume();
     if (closed === 'stub') stub.close();
     else await world.client.close();
-    // Less than the limit of a dial, which would end the socket as well.
+    // The timeout is below the connect timeout, which would also close the socket.
     await eventually('the end of the socket', () => socket.closed, { timeoutMs: 15_000 });
     await failed;
   });
 }
 
-test('a stub sends no IP address as the TLS server name, which Node 26 refuses', async (t) => {
+test('a stub does not send an IP address as the TLS server name (Node 26 rejects that)', async (t) => {
   const names: string[] = [];
   const server = createTlsServer({
     SNICallback: (name, done) => {
@@ -50,12 +50,12 @@ test('a stub sends no IP address as the TLS server name, which Node 26 refuses',
   t.after(() => {
     stub.close();
   });
-  // The server has no certificate, so it fails the handshake after it has read the greeting.
+  // The server has no certificate, so it fails the handshake after it has read the ClientHello.
   await Promise.all([once(server, 'tlsClientError'), assert.rejects(draw(stub))]);
   assert.deepEqual(names, []);
 });
 
-test("a stub's connection has TCP keep-alive from its first call on, which needs the private session of grpc-js", async (t) => {
+test('a stub enables TCP keep-alive on its first call', async (t) => {
   const { mock } = t.mock.method(Socket.prototype, 'setKeepAlive');
   await using server = await startTicketServer('leader');
   await using world = startWorld();

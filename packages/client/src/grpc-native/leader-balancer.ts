@@ -20,7 +20,7 @@ type Subchannel = ReturnType<Helper['createSubchannel']>;
 
 export const policyName = 'herald_leader';
 
-/** How a service config names the policy. */
+/** The service config entry that selects this policy. */
 export const loadBalancingConfig = [{ [policyName]: {} }];
 
 /** The attribute of an address that holds the version of the leader's record, as text. */
@@ -44,7 +44,7 @@ export class LeaderPolicyConfig implements experimental.TypedLoadBalancingConfig
   }
 }
 
-/** The one address that is called now. */
+/** The child policy for the current leader's address. */
 interface Following {
   readonly key: string;
   readonly leaf: experimental.LeafLoadBalancer;
@@ -130,10 +130,7 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     following.leaf.startConnecting();
   }
 
-  /**
-   * Creates the helper of a child policy. The helper passes on the child's state only while the
-   * child's address is the one that calls go to.
-   */
+  /** Creates the `ChannelControlHelper` of a child policy. It drops state updates once the child has been replaced. */
   #helperOf(owner: () => Following): Helper {
     const helper = this.#helper;
     return experimental.createChildChannelControlHelper(helper, {

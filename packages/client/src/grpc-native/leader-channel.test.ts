@@ -104,7 +104,7 @@ test('P5: calls of an ordinary stub go to the leader', async () => {
   }
 });
 
-test('P5: calls end at the leader while it changes, whether servers or nodes name the successor', async () => {
+test('P5: calls succeed across leader changes, whether a node or a refusal reports the new leader', async () => {
   await using office = await openOffice({ waitForReady: true });
   const { a, b, c, stub, world } = office;
   const servers = [a, b, c];
@@ -153,7 +153,7 @@ test('each call carries the newest epoch that its client knows', async () => {
   assert.deepEqual(readCaller(a.seen.at(-1)!), { election: 'payments', lineage: 0, epoch: 17n });
 });
 
-test('P5: NOT_LEADER with a newer leader is followed, and the client learns from it', async () => {
+test('P5: a NOT_LEADER refusal with a newer leader redirects the call and updates the client', async () => {
   await using office = await openOffice();
   const { a, b, stub, world } = office;
   world.elect(1, a.address);
@@ -167,7 +167,7 @@ test('P5: NOT_LEADER with a newer leader is followed, and the client learns from
   assert.equal(readCaller(b.seen[0]!)?.epoch, 2n);
 });
 
-test('P2: NOT_LEADER with an older leader is not followed', async () => {
+test('P2: a NOT_LEADER refusal with an older leader does not redirect the call', async () => {
   await using office = await openOffice();
   const { a, b, stub, world } = office;
   world.elect(5, a.address);
@@ -180,7 +180,7 @@ test('P2: NOT_LEADER with an older leader is not followed', async () => {
   assert.equal(world.client.leader?.epoch, 5n);
 });
 
-test('P5: a call that was refused while nobody leads goes to the successor', async () => {
+test('P5: a refused call waits through a vacancy and goes to the next leader', async () => {
   await using call = await refusedOnce();
   const { a, b, clock, world } = call;
   world.resign(1);
@@ -194,14 +194,14 @@ test('P5: a call that was refused while nobody leads goes to the successor', asy
 
 const limitsOfCalls = [
   {
-    title: 'with a deadline ends there, and names the refusal',
+    title: 'with a deadline fails with DEADLINE_EXCEEDED and quotes the refusal',
     options: {},
     limitMs: patienceMs,
     code: status.DEADLINE_EXCEEDED,
     details: (sent: string) => RegExp(`\\(sent ${sent}, refused last with: not the leader of`),
   },
   {
-    title: 'without a deadline ends with its refusal after 5 s',
+    title: 'without a deadline fails with the last refusal after 5 s',
     options: { deadline: Infinity },
     limitMs: 5_000,
     code: status.FAILED_PRECONDITION,
@@ -210,7 +210,7 @@ const limitsOfCalls = [
 ];
 
 for (const { title, options, limitMs, code, details } of limitsOfCalls) {
-  test(`P5: a refused call ${title}, if it waits for a leader`, async () => {
+  test(`P5: while there is no leader, a refused call ${title}`, async () => {
     await using call = await refusedOnce(options);
     call.world.resign(1);
     assert.equal(await Promise.race([call.error, call.clock.advance(0.5 * limitMs)]), undefined);
@@ -219,7 +219,7 @@ for (const { title, options, limitMs, code, details } of limitsOfCalls) {
     assert.match(error.details, details('once'));
   });
 
-  test(`P5: a refused call ${title}, if its last attempt is refused late`, async () => {
+  test(`P5: if its last retry is refused after the time limit, a call ${title}`, async () => {
     await using call = await refusedOnce(options);
     const { a, clock } = call;
     const gate = new EventEmitter();
@@ -234,7 +234,7 @@ for (const { title, options, limitMs, code, details } of limitsOfCalls) {
   });
 }
 
-test('while nobody leads calls fail at once with the reason, even if the old leader is connected', async () => {
+test('without a leader, calls fail at once with NO_LEADER even if the old leader is still connected', async () => {
   await using office = await openOffice();
   const { a, stub, world } = office;
   world.elect(7, a.address);
@@ -268,7 +268,7 @@ test('waitForReady of the channel applies to all its calls', async () => {
   assert.equal((await call).by, 'b');
 });
 
-test('a stub that outlives etcd names the cause', async () => {
+test("after etcd lost its history, a stub's error explains that the epochs have gone back", async () => {
   await using office = await openOffice();
   const { stub, world } = office;
   world.network.at('node:1').hold(vacancy(12));
@@ -282,7 +282,7 @@ test('a stub that outlives etcd names the cause', async () => {
   });
 });
 
-test('P4: a leader whose record has expired is not called, unless that is allowed', async () => {
+test('P4: a stub calls a leader with an expired record only if allowExpired is set', async () => {
   await using strict = await openOffice();
   const expired = (at: TicketServer): [LeaderClaim, number] => [leaderAt(3, at.address), 120_000];
   strict.world.network.at('node:1').hold(...expired(strict.a));
@@ -295,7 +295,7 @@ test('P4: a leader whose record has expired is not called, unless that is allowe
   assert.equal((await draw(lenient.stub)).by, 'a');
 });
 
-test('unreachable nodes end calls with UNAVAILABLE and the reason, and are asked again later', async () => {
+test('calls fail with UNAVAILABLE while no node is reachable, and succeed once a node is back', async () => {
   await using office = await openOffice({ timeoutMs: 300 });
   const { a, stub, world } = office;
   const node = world.network.at('node:1');
@@ -326,7 +326,7 @@ test('a running call stays at its server while new ones go to the new leader', a
   assert.equal((await early).by, 'a');
 });
 
-test('a leader elected anew at an address that failed is dialled at once', async () => {
+test('a new epoch at the same address resets the reconnect back-off', async () => {
   const never = 60_000;
   await using office = await openOffice({
     channel: {
@@ -351,7 +351,7 @@ test('a leader elected anew at an address that failed is dialled at once', async
   );
 });
 
-test('the error names an address that gRPC cannot call', async () => {
+test("if the leader's address is not host:port, the error quotes it", async () => {
   await using office = await openOffice();
   office.world.elect(1, 'somewhere');
   const error = await refused(draw(office.stub));
@@ -374,7 +374,7 @@ test('a call that is cancelled after a refusal ends at once', async () => {
   assert.equal(error?.code, status.CANCELLED);
 });
 
-test('a refused call ends with its refusal if the client is closed', async () => {
+test('closing the client fails a call that awaits a retry with its last refusal', async () => {
   await using call = await refusedOnce();
   await call.world.client.close();
   assert.equal((await call.error)?.code, status.FAILED_PRECONDITION);
@@ -404,7 +404,7 @@ test('calls of a closed client fail with the reason CLOSED', async () => {
   assert.equal(reasonOf(error), 'CLOSED');
 });
 
-test('a retry policy of the user works beside the policy of Herald', async () => {
+test("a retryPolicy in serviceConfig works together with Herald's load balancer", async () => {
   const methodConfig = [
     {
       name: [{ service: 'tickets.Tickets' }],
@@ -435,7 +435,7 @@ test('the constructor refuses a target whose election differs from that of the c
   });
 });
 
-test('the error for a target without nodes explains how to give them', () => {
+test('the error for a target without nodes explains how to specify nodes', () => {
   registerHeraldResolver();
   assert.throws(() => newStub('herald:///payments', {}), {
     code: 'INVALID_ARGUMENT',
@@ -451,7 +451,7 @@ test('the error for a target without nodes explains how to give them', () => {
   }
 });
 
-test('P2: hear takes only newer records of its own election', async () => {
+test('P2: client.hear ignores older records and records of other elections', async () => {
   await using world = startWorld();
   const known = () => world.client.leader;
   const hear = (epoch: number, about: Partial<LeaderClaim> = {}) => {

@@ -57,7 +57,7 @@ async function readAll(stream: AsyncIterable<unknown>): Promise<Outcome> {
 
 const soon = () => ({ deadline: deadlineIn(patienceMs) });
 
-test('P5: a server stream that is refused before its first message is opened at the leader', async () => {
+test('P5: a server stream that is refused before its first message is retried at the new leader', async () => {
   await using pair = await deposedLeader();
   const stream = pair.stub.listen('news', new Metadata(), soon());
   assert.deepEqual(await readAll(stream), {
@@ -67,7 +67,7 @@ test('P5: a server stream that is refused before its first message is opened at 
   assert.equal(pair.old.seen.length, 1);
 });
 
-test('a stream that has delivered a message ends with the refusal, and the client learns from it', async () => {
+test('a refusal after the first message fails the stream, but still updates the known leader', async () => {
   await using pair = await deposedLeader();
   pair.old.refusesLate = true;
   const { error, tickets } = await readAll(pair.stub.listen('news', new Metadata(), soon()));
@@ -84,7 +84,7 @@ test('P5: a refused bidirectional stream sends its messages again to the leader'
   assert.deepEqual((await readAll(stream)).tickets, [{ by: 'new', sent: ['hello'] }]);
 });
 
-test('P5: a client stream is sent again, in order, as long as all of it is kept', async () => {
+test('P5: a refused client stream that fits the replay buffer is resent in order', async () => {
   await using pair = await deposedLeader();
   const texts = Array.from({ length: replayMessagesMax }, (_, index) => `m${index}`);
   const { error, ticket } = await upload(pair.stub, texts);

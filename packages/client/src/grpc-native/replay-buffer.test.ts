@@ -8,7 +8,7 @@ import {
   type MessageContext,
 } from './replay-buffer.ts';
 
-/** A call that takes messages when the test says so. */
+/** A fake call whose writes complete only when the test calls `take`. */
 class SlowCall {
   readonly received: unknown[] = [];
   isClosed = false;
@@ -82,7 +82,7 @@ test('after any refusals, the last attempt gets every message once and in order,
   );
 });
 
-test('an accepted call gets further messages, and none of them is kept', () => {
+test('after stopKeeping, messages are still sent but cannot be replayed', () => {
   const buffer = new ReplayBuffer();
   const call = new SlowCall();
   buffer.attach(call.lower);

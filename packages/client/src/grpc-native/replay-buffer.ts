@@ -11,11 +11,11 @@ import type { NextCall } from '@grpc/grpc-js';
  */
 export const replayMessagesMax = 32;
 
-/** A call of grpc-js, below an interceptor. */
+/** The next call in the grpc-js interceptor chain. */
 export type LowerCall = ReturnType<NextCall>;
 export type MessageContext = Parameters<LowerCall['sendMessageWithContext']>[0];
 
-/** Where messages go: one attempt of a call. */
+/** One attempt of a call, to which the buffer sends its messages. */
 interface Receiver<Message> {
   sendMessageWithContext(context: MessageContext, message: Message): void;
   halfClose(): void;
@@ -24,7 +24,7 @@ interface Receiver<Message> {
 interface Outgoing<Message> {
   readonly context: MessageContext;
   readonly message: Message;
-  /** Tells the writer, once, that the next message may come. */
+  /** The caller's write callback. It runs only once, even if the message is resent. */
   readonly written: (error?: Error | null) => void;
 }
 
@@ -90,7 +90,7 @@ export class ReplayBuffer<Message> {
         this.#isWriting = false;
         this.#pump();
       };
-      // Not a spread, because Node 20 is slow to add a field to one.
+      // Uses `Object.assign`, because `{ ...context, callback }` is slow on Node 20.
       call.sendMessageWithContext(Object.assign({}, next.context, { callback }), next.message);
     }
     // There is no need to wait for the last write, because grpc-js half-closes after it.

@@ -46,7 +46,7 @@ test('the certificate must name the host of the leader, unless the user override
   }
 });
 
-test('the resolver reports nothing synchronously, while no record is known, or after destroy', async () => {
+test('the resolver never calls its listener synchronously, before a record is known, or after destroy', async () => {
   await using world = startWorld();
   const { reports, resolver } = resolve(world);
   resolver.updateResolution();
@@ -68,7 +68,7 @@ test('the resolver reports nothing synchronously, while no record is known, or a
   assert.equal(reports.length, atEnd);
 });
 
-test('a destroyed resolver starts again when grpc-js asks it', async () => {
+test('updateResolution restarts a destroyed resolver', async () => {
   await using world = startWorld();
   world.elect(1, 'a:1');
   const { reports, resolver } = resolve(world);

@@ -90,7 +90,7 @@ class LeaderResolver implements experimental.Resolver {
     this.#following ??= this.#follow();
     const { election, stopping } = this.#following;
     if (election.leader === undefined) void this.#ask(election, stopping.signal);
-    // grpc-js expects a report, but it must not come synchronously.
+    // grpc-js expects the listener to be called after `updateResolution`, but not synchronously.
     process.nextTick(() => {
       if (!stopping.signal.aborted) this.#report(election);
     });
@@ -173,7 +173,7 @@ class LeaderResolver implements experimental.Resolver {
     const { host, port } = address;
     const attributes = {
       [versionAttribute]: formatVersion({ ...leader.version, renewal: 0 }),
-      // The certificate to expect is that of the leader's host, not of the election.
+      // Verify the TLS certificate against the leader's host name. The channel's default is the election name.
       'grpc.ssl_target_name_override': this.#options['grpc.ssl_target_name_override'] ?? host,
     };
     this.#notifyListener({ ok: true, value: [{ addresses: [{ host, port }] }] }, attributes);

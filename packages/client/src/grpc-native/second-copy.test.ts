@@ -15,7 +15,7 @@ function loadSecondCopy(): typeof grpc {
 }
 
 for (const waitForReady of [false, true]) {
-  test(`a stub of a second copy of grpc-js fails with cause and remedy (waitForReady: ${waitForReady})`, async (t) => {
+  test(`a stub from a second copy of grpc-js fails with advice to deduplicate (waitForReady: ${waitForReady})`, async (t) => {
     await using world = startWorld();
     const { Client, credentials } = loadSecondCopy();
     assert.notEqual(Client, grpc.Client);

@@ -26,7 +26,7 @@ function nodeThatNames(address: string) {
   return startNode({ answer: () => answerOf(leaderAt(1, address)) });
 }
 
-test('channels of one target share one client and one watch, which end with the last of them', async () => {
+test('channels with the same target share one watch until the last channel closes', async () => {
   await using server = await startTicketServer('a');
   await using node = await nodeThatNames(server.address);
   const target = heraldTarget('payments', [node.address]);
@@ -42,7 +42,7 @@ test('channels of one target share one client and one watch, which end with the 
   await eventually('the watch to end', () => node.watching() === 0);
 });
 
-test('channels of the same nodes share one client, whatever election they follow', async () => {
+test('channels with the same nodes can follow different elections', async () => {
   await using server = await startTicketServer('a');
   await using node = await startNode({
     watchLeader: (call) => {
@@ -54,7 +54,7 @@ test('channels of the same nodes share one client, whatever election they follow
     const target = heraldTarget(election, [node.address]);
     return newStub(target, leaderChannelOptions(target));
   });
-  // The first call of each begins before anything is known.
+  // Each stub calls twice, because its first call starts before the leader is known and so lacks Herald's metadata.
   for (const stub of [...stubs, ...stubs]) assert.equal((await draw(stub)).by, 'a');
   assert.deepEqual(
     server.seen.slice(2).map((metadata) => metadata.get('herald-election')[0]),
@@ -63,7 +63,7 @@ test('channels of the same nodes share one client, whatever election they follow
   for (const stub of stubs) stub.close();
 });
 
-test('a bare target finds the leader through the registered nodes, and passes refusals to the caller', async () => {
+test('a stub without leaderChannelOptions finds the leader through the registered nodes, but does not retry refusals', async () => {
   await using server = await startTicketServer('a');
   await using node = await nodeThatNames(server.address);
   registerHeraldResolver({ nodes: [node.address], client });
@@ -77,7 +77,7 @@ test('a bare target finds the leader through the registered nodes, and passes re
   await eventually('the watch to end', () => node.watching() === 0);
 });
 
-test('P5: a target that names its nodes follows refusals, too', async () => {
+test('P5: a stub whose target lists the nodes retries a refused call at the new leader', async () => {
   await using old = await startTicketServer('old');
   await using successor = await startTicketServer('new');
   await using node = await nodeThatNames(old.address);

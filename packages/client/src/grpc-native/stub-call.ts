@@ -45,14 +45,17 @@ type State = 'new' | 'running' | 'accepted' | 'refused' | 'ended';
 interface Attempt {
   readonly call: LowerCall;
   readonly number: number;
-  /** Tells the search of a refusal, or without one of any other outcome. The first attempt precedes the search. */
+  /**
+   * Reports this attempt's outcome to the retry loop, with an error if it was refused. Unset on the first attempt,
+   * which starts before the loop.
+   */
   readonly report?: (refusal?: NotLeaderError) => void;
   sentAtMs: number;
   /** Set if a unary call got no answer. grpc-js signals this with a `null` message. */
   lacksAnswer?: true;
 }
 
-/** The search for the leader, which the first refusal begins. */
+/** The state of the retry loop, which starts at the first NOT_LEADER refusal. */
 interface Search {
   readonly controller: AbortController;
   lastRefusal: StatusObject;
@@ -86,7 +89,7 @@ export class StubCall implements LowerCall {
   /** The current attempt, or the previous one between two attempts. */
   #attempt: Attempt;
   #search: Search | undefined;
-  // What the caller has given and asked for, which holds for all attempts.
+  // The caller's metadata, listener and pending read or cancellation, which apply to every attempt.
   #metadata = new Metadata();
   #listener: Partial<InterceptingListener> = {};
   #isReadDue = false;
@@ -164,7 +167,8 @@ export class StubCall implements LowerCall {
     const { source, waitForReady } = this.#settings;
     const metadata = this.#metadata.clone();
     if (waitForReady) metadata.setOptions({ ...metadata.getOptions(), waitForReady });
-    // A channel of another copy of grpc-js never becomes ready, and a missed deadline would hide why.
+    // Fail fast if the stub uses another copy of grpc-js. Its channel never becomes ready, and DEADLINE_EXCEEDED
+    // would hide the cause.
     if (isOfAnotherCopy(metadata))
       metadata.setOptions({ ...metadata.getOptions(), waitForReady: false });
     const election = source.peek();
@@ -244,7 +248,7 @@ export class StubCall implements LowerCall {
     const timeoutMs = hasDeadline ? Math.max(1, leftMs) : limitWithoutDeadline(election);
     const work: Work<void> = async ({ address }, { attempt, signal }) => {
       if (attempt === 1 && address === peer) throw refusal;
-      // After one turn of the event loop, all channels have switched to this leader.
+      // Wait one event loop iteration, so that all channels have switched to this leader.
       await nextTurn();
       // The leader may have resigned meanwhile, and a channel without a leader would fail the call.
       if (signal.aborted) throw new NotLeaderError();
@@ -297,8 +301,8 @@ export class StubCall implements LowerCall {
   }
 
   /**
-   * Adds a slow name server and the last refusal to the details of a DEADLINE_EXCEEDED status. The status may come from
-   * gRPC or from the search for the leader, whichever noticed the deadline first.
+   * Adds a pending DNS lookup and the last refusal to the details of a DEADLINE_EXCEEDED status. The status may come
+   * from gRPC or from the search for the leader, whichever noticed the deadline first.
    */
   #explained(ended: StatusObject): StatusObject {
     if (ended.code !== status.DEADLINE_EXCEEDED) return ended;

@@ -1,4 +1,7 @@
-/** A node that hangs, resets, answers garbage, or lies costs one hedge, never the call: over real sockets. */
+/**
+ * Tests on real sockets that a node which hangs, resets or sends bad data causes one extra request and no failed
+ * call.
+ */
 import assert from 'node:assert/strict';
 import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
@@ -56,7 +59,7 @@ for (const [how, what] of [
   ['garbage', 'answers garbage'],
   ['lies', 'lies about the address'],
 ] as const) {
-  test(`P5: a node that ${what} costs one more question, never the call`, async () => {
+  test(`P5: if a node ${what}, the call succeeds after one extra request`, async () => {
     await using bad = await startBadNode(how);
     await using good = await startNode();
     await using client = createClient({
@@ -66,7 +69,7 @@ for (const [how, what] of [
       allowTargets: ['leader-*:80'],
       // Makes the client pick the first candidate.
       random: () => 0,
-      // Nothing but the hedge can help within the deadline.
+      // With these long timeouts, only a hedged request can get past a hanging node.
       attemptTimeoutMs: patienceMs,
       timeoutMs: patienceMs,
     });
@@ -80,7 +83,7 @@ for (const [how, what] of [
   });
 }
 
-test('a client leaves no connection open at a node that never answered', async () => {
+test('closing a client closes its connection to a node that never answered', async () => {
   const accepted: Socket[] = [];
   await using silent = await startSockets((socket) => accepted.push(socket.resume()));
   const client = createClient({ insecure: true, seeds: [silent.address], election });

@@ -3,7 +3,7 @@
  * one that has no open request. A channel whose credentials were replaced gets no new requests, and is closed when its
  * last request ends.
  *
- * An address has one channel, and further ones only for the watches that do not fit into it.
+ * Each address normally has one channel. More are opened if its watches exceed `watchesPerChannelMax`.
  */
 import type { ChannelCredentials, Client } from '@grpc/grpc-js';
 import type { Address } from '@herald/core';
@@ -44,7 +44,7 @@ export class ChannelPool<Stub extends Client> {
     this.#open = open;
   }
 
-  /** Lends the channel to `address`. The caller must call `giveBack` exactly once. */
+  /** Returns a stub that is connected to `address`. The caller must call `giveBack` exactly once. */
   borrow(
     address: Address,
     use: 'request' | 'watch' = 'request',

@@ -2,7 +2,7 @@
 import { Conditions, warnOnce, watchExpiries, type TlsKeeper } from '@herald/wire';
 import { systemClock } from '../base/clock.ts';
 
-/** Watches until the result is disposed of, or until a client that was never closed is collected. */
+/** Monitors the certificate's expiry until the result is disposed of or `tls` is garbage-collected. */
 export function warnOfExpiry(tls: TlsKeeper): Disposable {
   const held = new WeakRef(tls);
   const conditions: Conditions = new Conditions({

@@ -29,7 +29,7 @@ export function fromServiceError(thrown: unknown): HeraldClientError {
   const code = numberOf(thrown);
   const name = code === undefined ? undefined : status[code];
   const reason = explained(detailsOf(thrown));
-  // The name UNAVAILABLE would add nothing to the reason.
+  // The message omits the prefix `UNAVAILABLE`, which adds no information.
   const isNamed = name !== undefined && code !== status.UNAVAILABLE;
   const message = isNamed ? `${name}: ${reason}` : reason;
   const isRejected = code !== undefined && rejections.has(code);
@@ -76,7 +76,7 @@ function numberOf(thrown: unknown): number | undefined {
 
 const refusedPeer = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resolution note|$)`, 's');
 
-/** Explains a wrong port and trouble with TLS in plain words; the libraries' own message is in the cause. */
+/** Rewrites wrong-port and TLS errors in plain words. The original message remains in the error's `cause`. */
 function explained(reason: string): string {
   if (wrongPort.test(reason)) return wrongPortAdvice;
   const trouble = tlsFailureOf(reason);

@@ -46,7 +46,7 @@ async function startTcp(
 const never = new AbortController().signal;
 const anyAddress = parseAddress('127.0.0.1:1');
 
-test('a lookup, a list of members and a watch come through as they were sent', async () => {
+test("getLeader, listMembers and watchLeader return the server's data over gRPC", async () => {
   await using node = await startNode();
   await using client = createClient({ ...patient, seeds: [node.address], election });
   const leader = await client.getLeader();
@@ -100,7 +100,7 @@ function pagesOf(count: number, size: number): Partial<NodeHandlers> {
   };
 }
 
-test('a list of members that comes in pages is read to its end', async () => {
+test('the transport reads all pages of a member list', async () => {
   await using node = await startNode(pagesOf(25, 10));
   await using transport = createGrpcTransport({ insecure: true });
   const { members } = await transport.members(node.address, { signal: never });
@@ -109,7 +109,7 @@ test('a list of members that comes in pages is read to its end', async () => {
   assert.deepEqual([ids.length, ids.at(-1)], [25, 'm-0024']);
 });
 
-test('each page of a long list of members has the time limit of one request', async () => {
+test('attemptTimeoutMs restarts with each page of a member list', async () => {
   const clock = new VirtualClock();
   const { listMembers } = pagesOf(50, 10);
   let pages = 0;
@@ -126,7 +126,7 @@ test('each page of a long list of members has the time limit of one request', as
   assert.deepEqual([members.length, pages], [50, 5]);
 });
 
-test('a list of members that never ends is abandoned', async () => {
+test('endless pagination of a member list fails with UNREACHABLE', async () => {
   let asked = 0;
   await using node = await startNode({
     listMembers: (_call, callback) => {
@@ -197,7 +197,7 @@ test('a gRPC status becomes REJECTED if a retry cannot help, and otherwise UNREA
   }
 });
 
-test('a port that is closed, one that hangs, one that resets and one that answers garbage cost one hedge or retry', async () => {
+test('getLeader succeeds with one extra request if a seed is down, hangs, resets or sends garbage', async () => {
   await using node = await startNode();
   await using hanging = await startTcp(() => undefined);
   await using resetting = await startTcp((socket) => socket.destroy());
@@ -211,7 +211,7 @@ test('a port that is closed, one that hangs, one that resets and one that answer
       insecure: true,
       seeds: [bad.address, node.address],
       election,
-      // Draws the first of two: the bad one is asked first.
+      // Makes the client pick the bad seed first.
       random: () => 0,
       attemptTimeoutMs: patienceMs,
       timeoutMs: patienceMs,
@@ -223,7 +223,7 @@ test('a port that is closed, one that hangs, one that resets and one that answer
   }
 });
 
-test('a node that dies under a watch, and returns at its port, is watched again', async () => {
+test('a watch resumes after its node restarts on the same port', async () => {
   const first = await startNode();
   await using client = createClient({ ...patient, seeds: [first.address], election });
   const watch = client.watchLeader();
@@ -242,16 +242,17 @@ test('a node that dies under a watch, and returns at its port, is watched again'
   await second[Symbol.asyncDispose]();
 });
 
-test('1,024 watches leave room for other requests at a node that allows only as many streams', async (t) => {
+test('1,024 watches do not block other requests at a node that allows 1,024 streams per connection', async (t) => {
   const streams = 1_024;
   await using node = await startNode({}, undefined, { 'grpc.max_concurrent_streams': streams });
   await using transport = createGrpcTransport({ insecure: true });
   const request = { election, minVersion: undefined, includeRenewals: true };
-  // The first watches have to outlast the opening of all others.
+  // No timeout, because the first watches must stay open until the last one has opened.
   const lasting = { signal: t.signal };
   const watch = () =>
     transport.watch(node.address, request, lasting)[Symbol.asyncIterator]().next();
-  // Both ends share this event loop. All calls in one turn could block it for longer than a ping may take.
+  // Open the watches in batches. Client and server share this event loop, and opening all at once could block it
+  // beyond the keep-alive timeout.
   const batch = 32;
   for (let count = 0; count < streams; count += batch)
     await Promise.all(Array.from({ length: batch }, watch));
@@ -260,7 +261,7 @@ test('1,024 watches leave room for other requests at a node that allows only as 
   assert.equal(node.watching(), streams);
 });
 
-test('an operator asks an elector', async () => {
+test('an operator calls status and stepDown on an elector over gRPC', async () => {
   const server = new Server(channelOptions.server);
   const reasons: string[] = [];
   addElectorService(server, {
@@ -305,7 +306,7 @@ test('an operator asks an elector', async () => {
   assert.match(error.message, /^the elector at 127\.0\.0\.1:\d+ could not be reached/);
 });
 
-test('disposing leaves no socket and no timer', async () => {
+test('closing a client frees its sockets and timers', async () => {
   await using node = await startNode();
   const resources = (): string[] =>
     process.getActiveResourcesInfo().filter((each) => /Timeout|TCPSocketWrap|TTY/.test(each));
@@ -314,7 +315,7 @@ test('disposing leaves no socket and no timer', async () => {
     const client = createClient({ ...patient, seeds: [node.address], election, cacheMs: 0 });
     const watch = client.watchLeader();
     await Promise.all([client.getLeader(), watch.next()]);
-    // From the second question on there is a stream.
+    // Make further calls while the watch stream is open.
     for (let call = 0; call < 3; call++) await client.getLeader();
     await client.close();
   }
@@ -331,7 +332,7 @@ test('a disposed transport fails requests with CLOSED', async () => {
   assert.equal(error.code, 'CLOSED');
 });
 
-test('clients that share a transport go on when one of them closes', async () => {
+test('closing one client does not affect another client on the same transport', async () => {
   await using node = await startNode();
   await using transport = createGrpcTransport({ insecure: true });
   const first = createClient({ seeds: [node.address], election, transport });
@@ -354,7 +355,7 @@ test('a program that forgets to close its client exits soon after its last call'
   assert.equal(exit, 0, stderr);
 });
 
-test('a node that refuses further watches is still asked by lookups', async () => {
+test('the client falls back to unary lookups if a node rejects its watch', async () => {
   await using node = await startNode({
     watchLeader: (call) => {
       call.emit('error', { code: status.RESOURCE_EXHAUSTED, details: 'too many watches' });
@@ -386,7 +387,7 @@ test('the error reports a lack of file descriptors, and does not blame the seeds
   for (const message of messages) assert.match(message, /file descriptors.*ulimit -n[^;]*$/);
 });
 
-test('a seed at the port of another server is named as the cause', async () => {
+test('if a seed points to a non-Herald server, the error reports a wrong port', async () => {
   await using web = await startTcp((socket) => {
     socket.on('data', () => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n'));
   });

@@ -93,7 +93,7 @@ async function listen(server: TcpServer): Promise<string> {
   return `127.0.0.1:${await listenOnLoopback(server)}`;
 }
 
-test('a refused connection proves that nothing was sent, if the error names the address of the leader', async () => {
+test("ECONNREFUSED counts as not sent only if the error contains the leader's address", async () => {
   const server = createServer();
   const address = await listen(server);
   await new Promise((resolve) => server.close(resolve));
@@ -105,7 +105,7 @@ test('a refused connection proves that nothing was sent, if the error names the 
     assert.equal(await provesNotSent(error, other), false, other);
 });
 
-test('a name that cannot be resolved proves that nothing was sent', async () => {
+test("a DNS failure for the leader's host counts as not sent", async () => {
   // The error is constructed, because a real name server may take any time. The text is that of grpc-js.
   const details = 'Name resolution failed for target dns:no-such-host.invalid:80';
   const facts = { code: status.UNAVAILABLE, details, metadata: new Metadata() };
@@ -125,7 +125,7 @@ test('work may have run if the connection breaks during the call', async () => {
   assert.deepEqual(readGrpcFailure(error, address), { kind: 'lost', retryAfterMs: 0 });
 });
 
-test('work may have run if the service passes on the UNAVAILABLE of another service', async () => {
+test('an UNAVAILABLE that the service forwards from its backend does not count as not sent', async () => {
   const details =
     'No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. Resolution note: ';
   await using service = await startService(failing(status.UNAVAILABLE, details));
@@ -134,7 +134,7 @@ test('work may have run if the service passes on the UNAVAILABLE of another serv
   assert.equal(await provesNotSent(error, service.address), false);
 });
 
-test('the delay of a push-back is honoured, and a push-back of "do not retry" prevents a retry', async () => {
+test('grpc-retry-pushback-ms sets the retry delay, and a negative or malformed value prevents a retry', async () => {
   const pushback = (text: string): Metadata => {
     const metadata = new Metadata();
     metadata.set('grpc-retry-pushback-ms', text);
@@ -154,7 +154,7 @@ test('the delay of a push-back is honoured, and a push-back of "do not retry" pr
   assert.equal(readGrpcFailure(await errorOf(service.address), service.address), undefined);
 });
 
-test('other statuses, and errors that are not from grpc-js, count as errors of the work', async () => {
+test('readGrpcFailure ignores application statuses and errors that are not from grpc-js', async () => {
   for (const code of [status.FAILED_PRECONDITION, status.INTERNAL, status.ABORTED]) {
     await using service = await startService(failing(code, 'no'));
     assert.equal(readGrpcFailure(await errorOf(service.address), service.address), undefined);
@@ -164,7 +164,7 @@ test('other statuses, and errors that are not from grpc-js, count as errors of t
   }
 });
 
-test('withLeader over gRPC follows the refusal of a guard to the leader', async () => {
+test('withLeader retries at the leader that a gRPC NOT_LEADER refusal names', async () => {
   await using leader = await startService((_call, callback) => {
     callback(null, Buffer.from('done'));
   });
@@ -188,7 +188,7 @@ test('withLeader over gRPC follows the refusal of a guard to the leader', async 
   assert.deepEqual(seen, [former.address, leader.address]);
 });
 
-test('a refusal about another election counts as an error of the work', async () => {
+test('withLeader rethrows a NOT_LEADER refusal of another election without a retry', async () => {
   const other = 'billing' as typeof election;
   const refusal = notLeaderStatus({ election: other, known: undefined, retryAfterMs: 100 });
   await using service = await startService((_call, callback) => {

@@ -38,7 +38,7 @@ export const readGrpcFailure: Reader = (thrown) => {
   }
 };
 
-/** The `host:port` that grpc-js failed to resolve or to connect to. It reports this in words only. */
+/** The `host:port` that grpc-js failed to resolve or to connect to. It is available only in the error text. */
 function addressNotReached(details: unknown): string | undefined {
   if (typeof details !== 'string') return undefined;
   const match =

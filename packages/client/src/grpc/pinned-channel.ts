@@ -1,4 +1,4 @@
-/** A channel that reaches one elector or none, although its address may be that of a balancer (K3). */
+/** Pins a channel to one elector, even if the channel's address is a load balancer (K3). */
 import {
   connectivityState,
   InterceptingCall,
@@ -7,7 +7,7 @@ import {
 } from '@grpc/grpc-js';
 import { addresseeKey } from '@herald/wire';
 
-/** Names the elector in each request, because a balancer that understands HTTP/2 routes each one by itself. */
+/** Adds the elector's id to the metadata of each request, because an HTTP/2 load balancer routes per request. */
 export function addressedTo(electorId: string): Interceptor {
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
@@ -18,7 +18,10 @@ export function addressedTo(electorId: string): Interceptor {
     });
 }
 
-/** Electors of earlier builds ignore that name, so the channel must not connect a second time. */
+/**
+ * Closes the channel when its first connection ends. A reconnect could reach another elector, and older electors do
+ * not check the id that `addressedTo` sends.
+ */
 export function closeWithFirstConnection(channel: ChannelInterface): void {
   const state = channel.getConnectivityState(false);
   if (state === connectivityState.SHUTDOWN) return;

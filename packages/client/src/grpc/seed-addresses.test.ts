@@ -1,4 +1,4 @@
-/** A seed's name stands for the addresses of a balancer that routes by name. */
+/** Tests for a seed whose DNS name resolves to a load balancer that routes by `:authority`. */
 import assert from 'node:assert/strict';
 import { promises as dns } from 'node:dns';
 import { createServer } from 'node:http2';
@@ -8,7 +8,7 @@ import { listenOnLoopback } from '@herald/testbed';
 import type { OwnTransport } from '../transport.ts';
 import { createGrpcTransport } from './grpc-transport.ts';
 
-test("a request to an address behind a seed carries the seed's name", async (t) => {
+test("a request to one of a seed's IP addresses sends the seed's host name as :authority", async (t) => {
   const names: string[] = [];
   const balancer = createServer(({ authority }, response) => {
     names.push(authority);

@@ -1,4 +1,7 @@
-/** The addresses that a seed's name stands for, which the client dials if the first one leads to a member that is cut off. */
+/**
+ * Resolves a seed's DNS name to all its IP addresses. The client dials them if the first one leads to a partitioned
+ * member.
+ */
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { joinAddress, limits, splitAddress, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';
@@ -7,7 +10,7 @@ import { countMachines, lookUpHost } from '@herald/wire/look-up-host';
 export class SeedAddresses {
   readonly #seeds = new Map<Address, Address>();
 
-  /** None if the name stands for one machine. */
+  /** The IP addresses of `seed`, or an empty list if its name resolves to a single machine. */
   async behind(seed: Address): Promise<readonly Address[]> {
     const { host: name, port } = splitAddress(seed);
     const hosts = await lookUpHost(name).catch(() => []);
@@ -20,7 +23,10 @@ export class SeedAddresses {
     return addresses;
   }
 
-  /** Requests still carry the seed's name, because a balancer may route by it, and lead to another cluster without it. */
+  /**
+   * Keeps the seed's host name as `:authority`. A load balancer may route by that header, and could otherwise pick
+   * another cluster.
+   */
   optionsFor(address: Address): ChannelOptions {
     const seed = this.#seeds.get(address);
     return seed === undefined ? {} : { 'grpc.default_authority': seed };

@@ -7,7 +7,7 @@ import { ReplayBody } from './replay-body.ts';
 
 type Given = NonNullable<RequestInit['body']>;
 
-/** A promise stands for a body of known length that is still being encoded. */
+/** A captured request body. It is a promise while a body of known length is still being encoded. */
 export type Body = null | string | Blob | Uint8Array | Promise<Blob | ArrayBuffer> | ReplayBody;
 
 /**

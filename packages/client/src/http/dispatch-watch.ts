@@ -8,10 +8,13 @@ import { copyOf } from './response-copy.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
 const misdirectedRequest = 421;
-/** The status that replaces a hidden one: 300 Multiple Choices, which `fetch` returns as it is. */
+/**
+ * The status that `fetch` sees instead of a 421 or a redirect that it must not act on. `fetch` returns 300 Multiple
+ * Choices unchanged.
+ */
 const inertStatus = 300;
 
-/** What a handler gets before the first write, to abort the request with. */
+/** The abort function or controller that undici passes to a handler before the first write. */
 type Exchange = ((reason: unknown) => void) | { abort(reason: unknown): void };
 
 type Handler = Partial<Record<string, (...args: unknown[]) => unknown>>;
@@ -39,9 +42,12 @@ const generations = [
 const shared = globalThis as Partial<Record<symbol, FetchDispatcher>>;
 
 export class DispatchWatch {
-  /** `unknown`: nothing was dispatched here, because the arguments are invalid or `fetch` is not Node's own. */
+  /**
+   * How far the request got. It stays `unknown` if our dispatcher is never called, because the arguments are invalid
+   * or `fetch` is not Node's own.
+   */
   progress: 'unknown' | 'connecting' | 'sent' = 'unknown';
-  /** The status of the answer, which `fetch` does not show if it takes the answer for an error. */
+  /** The HTTP status of the response. It is recorded here because `fetch` does not expose it when it rejects. */
   status: unknown;
   /** To be passed to `fetch`. */
   readonly init: { readonly dispatcher?: FetchDispatcher; readonly redirect: 'error' | 'manual' };
@@ -57,9 +63,9 @@ export class DispatchWatch {
    * only when one of the classes of `fetch` is first used.
    */
   constructor(given: FetchDispatcher | undefined, isStreamed: boolean, isForLeader: boolean) {
-    // Two answers are hidden from `fetch`. After a 421 it would send the request to the same server again. And it would
-    // drop a redirect if `redirect` is `error`, the only mode in which it does not keep a whole upload in memory
-    // (Fetch Standard, "HTTP-network-or-cache fetch").
+    // Hide two kinds of status from `fetch`. On a 421, `fetch` would resend the request to the same server. On a
+    // redirect, it would discard the response, because streamed uploads use `redirect: 'error'`. Every other mode
+    // buffers the whole upload in memory (Fetch Standard, "HTTP-network-or-cache fetch").
     const isHidden = (status: unknown): boolean =>
       status === misdirectedRequest ? isForLeader : isStreamed && redirectStatuses.has(status);
     const fallback = given ?? shared[generations[0].key] ?? shared[generations[1].key];
@@ -82,7 +88,7 @@ export class DispatchWatch {
       const target = given ?? (known[0] && shared[known[0].key]) ?? fallback;
       return target?.dispatch(options, handler as never) ?? false;
     };
-    // `fetch` passes bodies in another form to undici's `MockAgent`.
+    // Forward `isMockActive`, because `fetch` checks it to pass the body in the form that undici's `MockAgent` needs.
     const { isMockActive } = (fallback ?? {}) as { isMockActive?: boolean };
     const dispatcher = { dispatch, isMockActive } as FetchDispatcher;
     // In Jest's sandbox the default dispatcher is not accessible, so `fallback` can be undefined.
@@ -109,7 +115,7 @@ export class DispatchWatch {
   }
 }
 
-/** Calls `before` ahead of a method, with arguments that it may change. */
+/** Patches `handler[name]` to call `before` first. `before` may modify the arguments. */
 function intercept(handler: Handler, name: string, before: (args: unknown[]) => void): void {
   const method = handler[name];
   handler[name] = (...args) => {

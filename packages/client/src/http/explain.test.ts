@@ -7,13 +7,14 @@ import { createTestTier } from '../memory/test-tier.ts';
 import { closedPort, startServer } from '../test-support/http-leaders.ts';
 import type { LeaderFetch } from './request.ts';
 
-// Node has to create its default dispatcher first. Otherwise the other tests of this process would run on undici's.
+// Make Node create its default dispatcher before undici is imported. Otherwise undici would install its own for all
+// tests in this process.
 new Headers();
 const { Agent, ProxyAgent } = await import('undici');
 
 type Failure = Error & { readonly code?: string };
 
-/** The error of a POST. A call that would go on until its deadline is ended by closing the client. */
+/** Sends a POST and returns its error. If the leader is unreachable, the client is closed to stop the retries. */
 async function failureAt(
   address: string,
   init: Parameters<LeaderFetch>[1] = {},
@@ -38,7 +39,7 @@ async function failureAt(
   return error;
 }
 
-test('a web proxy that refuses the tunnel is named', async (t) => {
+test('the error mentions an HTTP proxy that refused the tunnel', async (t) => {
   const proxy = createServer().on('connect', (_request, socket) => {
     socket.on('error', () => undefined).end('HTTP/1.1 403 Forbidden\r\n\r\n');
   });
@@ -49,7 +50,7 @@ test('a web proxy that refuses the tunnel is named', async (t) => {
   assert.match(message, /Proxy response \(403\)/);
 });
 
-test('if all addresses of a name fail, each is named', async () => {
+test('if all IP addresses of a host fail, the error lists each of them', async () => {
   const both = [
     { address: '127.0.0.1', family: 4 },
     { address: '::1', family: 6 },
@@ -61,7 +62,7 @@ test('if all addresses of a name fail, each is named', async () => {
   assert.match(message, /connect E\w+ 127\.0\.0\.1:\d+, connect E\w+ ::1/);
 });
 
-test('a port that the standard blocks stays a TypeError with the exact text of fetch', async () => {
+test('a port that the Fetch Standard blocks causes the usual TypeError "fetch failed"', async () => {
   const tier = createTestTier({ election: 'payments' });
   tier.elect({ address: '127.0.0.1:6000' });
   await using client = tier.createClient({ timeoutMs: patienceMs });
@@ -72,7 +73,7 @@ test('a port that the standard blocks stays a TypeError with the exact text of f
   });
 });
 
-test('the error of a mock or a bad argument is not changed', async (t) => {
+test('errors from a mocked fetch or from invalid arguments are passed on unchanged', async (t) => {
   const tier = createTestTier({ election: 'payments' });
   tier.elect({ address: `127.0.0.1:${await closedPort()}` });
   await using client = tier.createClient({ timeoutMs: patienceMs });
@@ -86,7 +87,7 @@ test('the error of a mock or a bad argument is not changed', async (t) => {
   await assert.rejects(client.fetch('/'), isUnchanged);
 });
 
-test('a failed handshake is named', async () => {
+test('the error mentions a failed TLS handshake', async () => {
   using server = await startServer(() => undefined);
   assert.match((await failureAt(server.address, {}, 'https://payments/')).message, /SSL/);
 });
@@ -109,13 +110,13 @@ const answers: readonly (readonly [string, RequestListener, RegExp])[] = [
 ];
 
 for (const [what, answer, cause] of answers) {
-  test(`${what} is named`, async () => {
+  test(`the error message reports ${what}`, async () => {
     using server = await startServer(answer);
     assert.match(String(await failureAt(server.address)), cause);
   });
 }
 
-test('a call that ends while it waits for a connection says so', async () => {
+test('if a call ends while connecting, its error reports that no connection was made', async () => {
   const tier = createTestTier({ election: 'payments' });
   tier.elect({ address: '127.0.0.1:8080' });
   await using client = tier.createClient({ timeoutMs: patienceMs });

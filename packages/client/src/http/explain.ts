@@ -1,22 +1,25 @@
-/** Completes the error of `client.fetch`, so that it has a code, and names the leader and the innermost cause. */
+/** Adds details to the errors of `client.fetch`: a code, the leader's address and the root cause. */
 import { hostOf, messageOf } from '@herald/core';
 import { lateLookUpOf } from '@herald/wire/look-up-host';
 import { causesOf, fieldsOf } from '../base/thrown.ts';
 import type { LeaderResult } from '../leader/results.ts';
 import type { DispatchWatch } from './dispatch-watch.ts';
 
-/** The tries at the last leader of a call. */
+/** The state of a call's attempts at the most recent leader. */
 export interface LastTries {
   readonly leader: LeaderResult;
   watch?: DispatchWatch;
-  /** Why the last one that ended has failed. The call can end for another reason, such as its deadline. */
+  /** The error message of the last finished attempt. The call may fail for another reason, such as its deadline. */
   failure: string | undefined;
 }
 
-/** Node's `fetch` reports only "fetch failed", and a proxy's refusal lies two causes below that. */
+/**
+ * The message of the root cause. Node's `fetch` reports only "fetch failed", and a proxy's error, for example, is in
+ * `error.cause.cause`.
+ */
 export function innermostMessage(thrown: unknown): string {
   const texts = causesOf(thrown).map((cause) => {
-    // If all addresses of a name refuse, their common error has no message.
+    // If connecting fails for every IP address of a host, Node throws an `AggregateError` with an empty message.
     const { errors, message } = cause;
     return message === '' && Array.isArray(errors) ? errors.map(messageOf).join(', ') : message;
   });
@@ -37,22 +40,22 @@ export function addLeader(error: Error, { failure, leader, watch }: LastTries): 
   if (slowName !== undefined) addTo(error, slowName);
 }
 
-/** The standard blocks the leader's port, or undici's proxy agent was asked to sign in. */
+/** The messages for a port that the Fetch Standard blocks, and for a proxy that requires authentication. */
 const refusals = /^(?:bad port|Proxy Authentication Required \(407\))$/;
 
 /**
- * Completes a `TypeError` with which `fetch` refused a request or a redirect. Other errors come from the caller's arguments
- * or mocks, and are not changed.
+ * Adds a code and the leader's address to a `TypeError` with which `fetch` refused a request or a redirect. Other
+ * errors come from the caller's arguments or mocks, and are not changed.
  */
 export function explainRefusal(thrown: unknown, tries: LastTries): void {
   const error = fieldsOf(thrown);
   const isOwn = error['mayHaveRun'] === true || refusals.test(innermostMessage(thrown));
   if (!isOwn || error['name'] !== 'TypeError' || !Reflect.set(error, 'code', 'REJECTED')) return;
-  // Libraries recognise this one by its exact text.
+  // Leave the message "fetch failed" unchanged, because libraries match it exactly.
   if (error['message'] !== 'fetch failed') addLeader(thrown as Error, tries);
 }
 
-/** Node prints the stack of an uncaught error, which has its own copy of the message. */
+/** Appends `text` to the message. Also updates `error.stack`, because Node prints that for an uncaught error. */
 export function addTo(error: Error, text: string): void {
   const { message, stack } = error;
   error.message = `${message}; ${text}`;

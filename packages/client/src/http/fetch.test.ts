@@ -54,7 +54,7 @@ function streamOf(...chunks: (string | Buffer)[]): ReadableStream {
   return Readable.toWeb(Readable.from(chunks.map((chunk) => Buffer.from(chunk))));
 }
 
-test('a path, a URL and a Request go to the leader with the headers of Herald', async (t) => {
+test("fetch accepts a path, a URL or a Request, and sends it to the leader with Herald's headers", async (t) => {
   const { client, requests, seen } = await setUp(t, (_request, response) => response.end());
   const detached: typeof fetch = client.fetch;
   const headers = { 'x-own': 'kept', 'herald-epoch': '99' };
@@ -98,7 +98,7 @@ for (const [name, send] of Object.entries(bodies)) {
   });
 }
 
-test('a refusal costs no connection if the server leaves it open', async (t) => {
+test('retries after a 421 reuse the connection if the server leaves it open', async (t) => {
   const { fetch, first, requests } = await setUp(t, (_request, response) => {
     response.writeHead(requests.length <= 3 ? 421 : 200).end('a body');
   });
@@ -107,7 +107,7 @@ test('a refusal costs no connection if the server leaves it open', async (t) => 
   assert.equal(new Set(requests.map(({ socket }) => socket)).size, 1);
 });
 
-test('P5.6: each leader gets the same bytes, as they were at the call', async (t) => {
+test('P5.6: a retry sends the original body, URL and headers even if the caller mutates them', async (t) => {
   const form = new FormData();
   form.append('note', 'order');
   form.append('file', new Blob(['order']), 'a.txt');
@@ -144,7 +144,7 @@ test('P5.6: each leader gets the same bytes, as they were at the call', async (t
   }
 });
 
-test("a dispatcher like undici's MockAgent gets the body as text, so that it can match it", async (t) => {
+test("a mock dispatcher like undici's MockAgent receives the body as a string", async (t) => {
   const { fetch } = await setUp(t, (_request, response) => response.end());
   let body: unknown;
   const dispatcher = {
@@ -158,7 +158,7 @@ test("a dispatcher like undici's MockAgent gets the body as text, so that it can
   assert.equal(body, 'order');
 });
 
-test('the first request of a process is observed by the dispatcher like any other', async () => {
+test("even the first fetch of a process goes through Herald's dispatcher", async () => {
   const program = `
     import { createTestTier } from '${new URL('../memory/index.js', import.meta.url).href}';
     const tier = createTestTier({ election: 'payments' });
@@ -196,14 +196,14 @@ test('a streamed upload is not held in memory', async (t) => {
   assert.ok(grown < 24, `${grown} MiB of 48 are held`);
 });
 
-test('a 425 or 503 that is not the guard’s is returned', async (t) => {
+test('a 425 or 503 without NOT_LEADER headers is returned to the caller', async (t) => {
   const { fetch } = await setUp(t, ({ url }, response) =>
     response.writeHead(Number(url?.slice(1))).end(),
   );
   for (const status of [425, 503]) assert.equal((await fetch(`/${status}`, post)).status, status);
 });
 
-test('the connection of a refusal that never ends is closed', async (t) => {
+test('fetch closes the connection of a refusal whose body never ends', async (t) => {
   let closed: Promise<unknown> | undefined;
   const { failOver, fetch } = await setUp(t, (_request, response) => {
     closed = once(response, 'close');
@@ -214,7 +214,7 @@ test('the connection of a refusal that never ends is closed', async (t) => {
   await closed;
 });
 
-test('P5.5: a body above the limit is sent once in full, and never again', async (t) => {
+test('P5.5: a streamed body above the buffer limit is sent in full, but is not retried', async (t) => {
   const body = Buffer.alloc(clientLimits.fetchBodyBytesMax + 1, 'x');
   const { failOver, fetch, seen } = await setUp(t, (_request, response) => {
     failOver();
@@ -226,7 +226,7 @@ test('P5.5: a body above the limit is sent once in full, and never again', async
   assert.equal(await (await send()).text(), body.toString());
 });
 
-test('P5.5: a stream that was read before, or that fails, is not sent as complete', async (t) => {
+test('P5.5: fetch rejects if the body stream is already consumed or fails, instead of truncating the body', async (t) => {
   const { fetch, seen } = await setUp(t, (_request, response) => response.end());
   const used = new Request('http://payments/', post);
   await used.text();
@@ -242,7 +242,7 @@ test('P5.5: a stream that was read before, or that fails, is not sent as complet
   assert.deepEqual(seen, []);
 });
 
-test('P5.5: a POST continues if the leader exits right after its 421', async (t) => {
+test('P5.5: a POST is retried at the successor if the leader exits right after its 421', async (t) => {
   const { failOver, fetch, first } = await setUp(t, (_request, response) => {
     response.on('finish', first.kill);
     failOver();
@@ -251,7 +251,7 @@ test('P5.5: a POST continues if the leader exits right after its 421', async (t)
   assert.equal(await (await fetch('/', post)).text(), 'order');
 });
 
-test('P5.5: a POST whose connection is still being made continues, and is not sent late', async (t) => {
+test('P5.5: a POST that is still connecting during a failover goes only to the new leader', async (t) => {
   let connect: (() => void) | undefined;
   const { failOver, fetch, first, seen, tier } = await setUp(t, (_request, response) =>
     response.end(),
@@ -289,7 +289,7 @@ test('P5.5: after a lost connection only an idempotent request is repeated', asy
   }
 });
 
-test('P5.5: a redirect of a POST is followed by a GET, which alone goes to the successor', async (t) => {
+test('P5.5: if a POST is redirected and the GET is refused, only the GET is retried at the successor', async (t) => {
   const { failOver, fetch, requests, seen } = await setUp(t, ({ method }, response) => {
     if (method === 'POST') return void response.writeHead(303, { location: '/receipt' }).end();
     failOver();
@@ -309,7 +309,7 @@ test('P5.5: a redirect to a server that is down does not repeat the POST', async
   assert.deepEqual(seen, ['first POST /']);
 });
 
-test('P5.5: a 307 is followed only if the request is idempotent, and without credentials', async (t) => {
+test('P5.5: a 307 to another server is followed only for an idempotent request, and drops its credentials', async (t) => {
   const { fetch, requests, second, seen } = await setUp(t, (_request, response) =>
     response.writeHead(307, { location: `http://${second.address}/` }).end(),
   );
@@ -321,7 +321,7 @@ test('P5.5: a 307 is followed only if the request is idempotent, and without cre
   assert.deepEqual([authorization, epoch], [undefined, undefined]);
 });
 
-test('`redirect` and the limit of redirects are those of the standard', async (t) => {
+test('the redirect option and the redirect limit follow the Fetch Standard', async (t) => {
   const { fetch, seen } = await setUp(t, (_request, response) =>
     response.writeHead(302, { location: '/' }).end(),
   );
@@ -349,7 +349,7 @@ test('a body stays readable after a change of leader, until the caller’s signa
 });
 
 test(
-  'the response to a stream can be aborted after a garbage collection',
+  'the response to a streamed upload can still be aborted after a garbage collection',
   { timeout: patienceMs },
   async (t) => {
     const { fetch } = await setUp(t, (_request, response) => response.write('a'));
@@ -370,7 +370,7 @@ test('an abort rejects with the reason of the signal', async (t) => {
   await assert.rejects(fetch(request), (error) => error === reason);
 });
 
-test('a request for TLS is never sent in plain text', async (t) => {
+test('an HTTPS request is never sent in plain text', async (t) => {
   for (const [scheme, url] of [
     ['https', '/'],
     ['https', 'http://payments/'],
@@ -391,7 +391,7 @@ test('a request for TLS is never sent in plain text', async (t) => {
   }
 });
 
-test('bad input is rejected with its field', async (t) => {
+test('invalid arguments are rejected with an error that names the field', async (t) => {
   const { client, fetch, tier } = await setUp(t, (_request, response) => response.end());
   await assert.rejects(fetch('file:///a'), { code: 'INVALID_ARGUMENT', message: /^input:/ });
   await assert.rejects(fetch('/', { timeoutMs: 0 }), { message: /^timeoutMs:/ });

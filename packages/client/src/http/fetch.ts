@@ -54,7 +54,7 @@ type WithLeader = (
   limit: TimeLimit,
 ) => Promise<Response>;
 
-/** What a request and its redirects share. */
+/** The state that a request shares with its redirects. */
 interface FetchCall {
   readonly limit: TimeLimit;
   tries?: LastTries;
@@ -184,8 +184,8 @@ async function tryAt(
 const startsWithIP = /^(?:\[|[\d.]+:)/;
 
 /**
- * The global `fetch` looks a name up by itself, and does not show what it waits for. So if the connection is late, a
- * look-up of our own lets the error name the name server.
+ * Starts our own DNS lookup if connecting is slow, so that a timeout error can mention a slow DNS server. The lookup
+ * inside the global `fetch` cannot be observed.
  */
 function lookUpIfLate(address: string, watch: DispatchWatch): NodeJS.Timeout | undefined {
   if (startsWithIP.test(address)) return undefined;
@@ -238,7 +238,7 @@ async function sendElsewhere(
   }
 }
 
-/** The caller's signal can abort the reading of a body until that body is garbage-collected. */
+/** Removes the abort listener from the caller's signal once the response body is garbage-collected. */
 const heldBodies = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
@@ -254,7 +254,7 @@ async function send(
   watch: DispatchWatch,
 ): Promise<Response> {
   const { body, method } = request;
-  // No spread comes first, because Node 20 takes about ten times as long to add fields to a copy.
+  // The literal does not start with a spread, because adding fields after one is about ten times slower on Node 20.
   const init = {
     method,
     body: body instanceof ReplayBody ? body.open() : await body,
@@ -267,7 +267,7 @@ async function send(
   } as RequestInit;
   if (request.signal === undefined) return watch.reveal(await fetch(url, init));
 
-  // Not `AbortSignal.any`: on Node 20 each use leaves an entry in a signal that outlives the call.
+  // Avoids `AbortSignal.any`, which on Node 20 leaks an entry in a long-lived signal on each use.
   const either = new AbortController();
   onAbort(context.signal, () => either.abort(context.signal.reason));
   const stopListening = onAbort(request.signal, abortWith(request, either, watch));
@@ -321,7 +321,7 @@ function locationOf(response: Response): URL | undefined {
   throw badRedirect(response, 'its location is no HTTP URL');
 }
 
-/** A `TypeError`, as in the standard. */
+/** The error for a redirect that cannot be followed. The Fetch Standard requires a `TypeError`. */
 function badRedirect(response: Response, reason: string): TypeError {
   discard(response);
   const message = `the redirect of ${response.url} (HTTP ${response.status}) is not followed: ${reason}`;

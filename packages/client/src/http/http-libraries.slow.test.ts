@@ -74,7 +74,7 @@ for (const [name, post] of Object.entries(libraries)) {
   const postAt = (address: string, idempotent = false): Promise<unknown> =>
     failOver(address, (_leader, { signal }) => post(`http://${address}/`, signal), idempotent);
 
-  test(`P5.3: ${name}: a POST that the leader refused continues at the successor`, async () => {
+  test(`P5.3: ${name}: a POST that the leader refused is retried at the successor`, async () => {
     const port = String(await closedPort());
     for (const host of ['127.0.0.1', 'localhost', '[::1]'])
       assert.equal(await postAt(`${host}:${port}`), atSuccessor, host);
@@ -82,7 +82,7 @@ for (const [name, post] of Object.entries(libraries)) {
     assert.equal(await postAt(former.address), atSuccessor);
   });
 
-  test(`P5.3: ${name}: a refusal by another server or election proves nothing`, async () => {
+  test(`P5.3: ${name}: work is not retried after a refusal from another server or election`, async () => {
     using leader = await startServer((_request, response) => response.end());
     using ledger = await startServer(refuse('ledger'));
     const payThenCall = (address: string) =>
@@ -100,7 +100,7 @@ for (const [name, post] of Object.entries(libraries)) {
     assert.equal(leader.requests, 3);
   });
 
-  test(`P5.3: ${name}: a lost connection is repeated only for idempotent work`, async () => {
+  test(`P5.3: ${name}: only idempotent work is retried after a lost connection`, async () => {
     for (const [when, answer] of Object.entries(breaks)) {
       // In this case the library throws nothing, and waits until its signal aborts.
       if (name === 'node-fetch 2' && when === 'within its answer') continue;
@@ -110,7 +110,7 @@ for (const [name, post] of Object.entries(libraries)) {
     }
   });
 
-  test(`${name}: idempotent work at a leader that hangs continues at the successor`, async () => {
+  test(`${name}: idempotent work is retried at the successor if the leader hangs`, async () => {
     let onRequest = (): void => undefined;
     using leader = await startServer(() => onRequest());
     const outcome = await failOver(
@@ -127,7 +127,7 @@ for (const [name, post] of Object.entries(libraries)) {
   // This library follows no redirects.
   if (name === 'request of undici') continue;
 
-  test(`P5.3: ${name}: a refusal after a redirect proves nothing`, async () => {
+  test(`P5.3: ${name}: a POST that is refused after a redirect fails with mayHaveRun`, async () => {
     using standby = await startServer(refuse('payments'));
     for (const target of [standby.address, `127.0.0.1:${String(await closedPort())}`]) {
       using leader = await startServer(redirectTo(target));
@@ -141,7 +141,7 @@ for (const [name, post] of Object.entries(libraries)) {
   });
 }
 
-test("a 500 that axios or got throws is the work's own error", async () => {
+test('withLeader rethrows the error that axios or got throws for a 500', async () => {
   using leader = await startServer((_request, response) => response.writeHead(500).end());
   for (const send of [axios, got]) {
     const work = () => send(`http://${leader.address}/`, { method: 'POST' });

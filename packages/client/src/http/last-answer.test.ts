@@ -46,7 +46,7 @@ async function postThatWaits(t: TestContext, send: Post = (client) => client.fet
   return { clock, node, renew, answerAfterChange };
 }
 
-test('P5.8: a POST waits for a leader that has handed over', async (t) => {
+test("P5.8: a POST waits for the old leader's response after a hand-over", async (t) => {
   const { clock, renew, answerAfterChange } = await postThatWaits(t);
   await clock.advance(2_000);
   renew();
@@ -56,7 +56,7 @@ test('P5.8: a POST waits for a leader that has handed over', async (t) => {
   assert.equal(await answerAfterChange(5_000), 'booked');
 });
 
-test('P5.8: that wait ends with the limit of the call', async (t) => {
+test("P5.8: a POST stops waiting for the old leader's response at the call's deadline", async (t) => {
   const { answerAfterChange } = await postThatWaits(t);
   assert.equal(await answerAfterChange(10_000), 'DEADLINE_EXCEEDED');
 });
@@ -67,7 +67,7 @@ test('P5.8: a POST waits only 500 ms for a leader whose record had expired', asy
   assert.equal(await answerAfterChange(510), 'ABORTED');
 });
 
-test('P5.8: a POST waits if the client has missed the renewals, because its member was away', async (t) => {
+test('P5.8: a POST waits for the old leader if its record expired only because the watched node was down', async (t) => {
   const { clock, node, renew, answerAfterChange } = await postThatWaits(t);
   const { behaviour } = node;
   node.behaviour = 'refuses';
@@ -78,7 +78,7 @@ test('P5.8: a POST waits if the client has missed the renewals, because its memb
   assert.equal(await answerAfterChange(5_000), 'booked');
 });
 
-test('P5.8: a POST waits for a leader that retracted its record in time, however late its successor is', async (t) => {
+test('P5.8: a POST waits for an old leader that retracted its record before expiry, even if the successor is late', async (t) => {
   const { clock, renew, answerAfterChange } = await postThatWaits(t);
   await clock.advance(1_000);
   renew(0);
@@ -86,7 +86,7 @@ test('P5.8: a POST waits for a leader that retracted its record in time, however
   assert.equal(await answerAfterChange(3_000), 'booked');
 });
 
-test('P5.8: a retraction is no sign of life after the record has expired, or others have vouched', async (t) => {
+test('P5.8: a POST waits only 500 ms if the leader retracted its record after it expired or a standby renewed it', async (t) => {
   for (const isVouchedFor of [false, true]) {
     const { clock, renew, answerAfterChange } = await postThatWaits(t);
     if (isVouchedFor) renew(3_000, { issuer: parseNodeId('standby') });
@@ -105,7 +105,7 @@ const withLeader =
       options,
     );
 
-test('P5.8: nothing waits for more than 500 ms after a failed health check', async (t) => {
+test('P5.8: fetch and withLeader wait at most 500 ms for a leader that failed its health check', async (t) => {
   for (const send of [undefined, withLeader({ lastAnswerMs: 8_000 })]) {
     const { clock, renew, answerAfterChange } = await postThatWaits(t, send);
     renew(0, { hasFailedCheck: true });
@@ -114,7 +114,7 @@ test('P5.8: nothing waits for more than 500 ms after a failed health check', asy
   }
 });
 
-test('P5.8: the work of withLeader waits for lastAnswerMs, which is 500 by default', async (t) => {
+test('P5.8: withLeader waits lastAnswerMs (default 500) for the response of a replaced leader', async (t) => {
   for (const [options, delayMs, expected] of [
     [{}, 490, 'booked'],
     [{}, 510, 'ABORTED'],
@@ -126,7 +126,7 @@ test('P5.8: the work of withLeader waits for lastAnswerMs, which is 500 by defau
   }
 });
 
-test('running work keeps the watch open, which ends soon after the work', async (t) => {
+test('the watch stays open while work runs, and closes soon afterwards', async (t) => {
   const { client, clock, network } = fixture({ seeds: ['a:1'], timeoutMs: 600_000 });
   t.after(() => client.close());
   const node = network.at('a:1');
@@ -149,7 +149,7 @@ test('running work keeps the watch open, which ends soon after the work', async 
   assert.equal(clock.pendingTimers, 0);
 });
 
-test('a client that is never closed holds nothing once work has outlasted its watch', async (t) => {
+test('an unclosed client leaves no timers after long-running work has ended', async (t) => {
   for (const workMs of [2_100, 4_300, 100_000]) {
     const { client, clock, network } = fixture({ seeds: ['a:1'], timeoutMs: 600_000 });
     t.after(() => client.close());
@@ -161,7 +161,7 @@ test('a client that is never closed holds nothing once work has outlasted its wa
   }
 });
 
-test('a call beside long work keeps the watch for its own time, and no longer', async (t) => {
+test('getLeader during long-running work keeps the watch open only for the usual idle period', async (t) => {
   const { client, clock, network } = fixture({ seeds: ['a:1'], timeoutMs: 600_000 });
   t.after(() => client.close());
   network.at('a:1').hold(claim(7, { validityMs: 60_000 }));

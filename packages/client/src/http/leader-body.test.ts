@@ -1,4 +1,4 @@
-/** Responses that end with their leadership. The sockets are real, and the client's time is virtual. */
+/** Tests of `endWithLeader`. The sockets are real, and the client's time is virtual. */
 import assert from 'node:assert/strict';
 import type { ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';
@@ -36,7 +36,7 @@ async function subscribe(
   return { address, client, clock, node, read, reader, response, sending };
 }
 
-test('P5.12: a silent body fails after its leader was replaced, and its connection closes', async (t) => {
+test('P5.12: an idle response body fails and closes its connection after the leader is replaced', async (t) => {
   const { clock, node, read, sending } = await subscribe(t);
   const next = read();
   // A client that makes no call stops watching after a minute at most.
@@ -50,7 +50,7 @@ test('P5.12: a silent body fails after its leader was replaced, and its connecti
   await eventually('the connection closes', () => sending.destroyed);
 });
 
-test('P5.12: a goodbye that comes after the news still arrives', async (t) => {
+test("P5.12: the old leader's last chunk is delivered if it arrives just after the leader change", async (t) => {
   const { clock, node, read, sending } = await subscribe(t);
   const next = read();
   node.hold(claim(8));
@@ -59,7 +59,7 @@ test('P5.12: a goodbye that comes after the news still arrives', async (t) => {
   assert.deepEqual([await next, await read()], ['goodbye', 'the end']);
 });
 
-test('P5.12: a body fails if its frozen leader has no successor', async (t) => {
+test('P5.12: a response body fails with EXPIRED if the leader freezes and has no successor', async (t) => {
   const { clock, read } = await subscribe(t, undefined, 3_000);
   const next = read();
   await clock.advance(7_900);
@@ -68,7 +68,7 @@ test('P5.12: a body fails if its frozen leader has no successor', async (t) => {
   assert.match(await Promise.race([next, Promise.resolve('silent')]), /^EXPIRED/);
 });
 
-test('P5.12: a body outlives an outage of the members', async (t) => {
+test('P5.12: a response body stays readable while no member answers', async (t) => {
   const { clock, node, read, sending } = await subscribe(t, undefined, 3_000);
   const next = read();
   node.behaviour = 'hangs';
@@ -77,7 +77,7 @@ test('P5.12: a body outlives an outage of the members', async (t) => {
   assert.equal(await next, 'second');
 });
 
-test('without the option, a download outlives its leader', async (t) => {
+test('without endWithLeader, a response body stays readable after a leader change', async (t) => {
   const { clock, node, read, sending } = await subscribe(t, {});
   const next = read();
   node.hold(claim(8));
@@ -95,7 +95,7 @@ test('the response keeps its status, headers and URL', async (t) => {
   );
 });
 
-test("the caller's signal, a cancel and a closed client each end the body", async (t) => {
+test('a response body ends when the signal aborts, the reader cancels or the client closes', async (t) => {
   const stop = new AbortController();
   const aborted = await subscribe(t, { endWithLeader: true, signal: stop.signal });
   stop.abort(Object.assign(new Error('enough'), { code: 'OWN' }));

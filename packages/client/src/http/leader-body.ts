@@ -1,9 +1,9 @@
 /**
- * The body of a response that ends with its leadership. A lost machine closes no connection, so its stream would
- * otherwise just fall silent.
+ * Wraps a response body so that it fails when the server stops being the leader. A crashed machine does not close its
+ * connections, so the stream would otherwise hang.
  *
- * Rule P5.12: With `endWithLeader`, a response's body fails 500 ms after a read finds that its leader has resigned or
- * was replaced, or that nobody has led for the client's time limit.
+ * Rule P5.12: With `endWithLeader`, a response body fails 500 ms after a read detects that the leader has resigned or
+ * was replaced, or that there has been no leader for the client's `timeoutMs`.
  */
 import type { Version } from '@herald/core';
 import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
@@ -13,9 +13,9 @@ import { HeraldClientError } from '../errors.ts';
 import { endOfLeadership, leaderlessMs } from '../leader/leadership.ts';
 import type { Followed } from '../work/followed.ts';
 
-/** The news of a successor can overtake the former leader's last event. */
+/** A grace period, because the client may learn of the new leader before the old leader's last chunk arrives. */
 const goodbyeMs = defaults.lastAnswerMs;
-/** No news marks the expiry of a record, so a waiting read looks this often. */
+/** How often a pending read checks whether the leader's record has expired. No event signals that. */
 const lookMs = 1_000;
 
 export function leaderBody(
@@ -25,7 +25,7 @@ export function leaderBody(
 ): ReadableStream<Uint8Array> {
   const { cache, monitor, name, parts } = followed;
   const { clock, closing } = parts;
-  // Taken at the first read, because `fetch` frees the connection of an abandoned body only if it is not locked.
+  // Acquired lazily, because `fetch` frees the connection of an abandoned body only if the stream is not locked.
   let reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
   let cancelEnding: CancelTimer | undefined;
   let isOver = false;
@@ -54,7 +54,8 @@ export function leaderBody(
     };
     reader ??= source.getReader();
     keepLooking();
-    // Only a waiting read follows the leader, so a body that nobody reads keeps neither the watch nor itself alive.
+    // Subscribe only while a read is pending, so that an unread body can be garbage-collected and the watch can
+    // close.
     const cleanups = [
       monitor.keepFreshForWork(clock.nowMs()),
       cache.onChange(look),

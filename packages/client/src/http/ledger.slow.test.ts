@@ -40,7 +40,7 @@ const ways: Record<string, (client: Client, id: string) => Promise<Response>> = 
 };
 
 for (const [way, send] of Object.entries(ways)) {
-  test(`P5.3, P5.5: none of ${posts} POSTs runs twice, or runs although its error denies it: ${way}, seed ${seed}`, async (t) => {
+  test(`P5.3, P5.5: under random faults, none of ${posts} POSTs runs twice or wrongly reports mayHaveRun false (${way}, seed ${seed})`, async (t) => {
     const random = seededRandom(seed);
     const planned = Array.from({ length: posts }, () =>
       random() < faultShare ? faults[Math.floor(random() * faults.length)] : undefined,

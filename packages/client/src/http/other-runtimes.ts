@@ -16,11 +16,14 @@ const { Bun, Deno } = globalThis as {
 
 let clientWithoutPool: unknown;
 
-/** The options that keep the runtime from repeating this request; undefined if it may repeat it. */
+/**
+ * The `fetch` options that stop Bun or Deno from resending this request. `undefined` if a resend is harmless or
+ * cannot be prevented.
+ */
 export function sendOnceOptions({ idempotent, method, rest }: LeaderRequest): object | undefined {
   if (idempotent) return undefined;
   if (Bun !== undefined) return /^(?:POST|PATCH)$/i.test(method) ? {} : { keepalive: false };
-  // The caller's own client may have certificates or a proxy, so it cannot be replaced.
+  // Do not replace a `Deno.HttpClient` that the caller passed, because it may configure certificates or a proxy.
   if (Deno?.createHttpClient === undefined || (rest as { client?: unknown }).client)
     return undefined;
   return { client: (clientWithoutPool ??= Deno.createHttpClient({ poolMaxIdlePerHost: 0 })) };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ReplayBody } from './replay-body.ts';
 
-test('a kept chunk takes no more memory than its own bytes', async () => {
+test('a buffered chunk does not retain a larger ArrayBuffer', async () => {
   const source = new ReadableStream<Uint8Array>({
     pull: (stream) => stream.enqueue(Buffer.from('a small chunk')),
   });

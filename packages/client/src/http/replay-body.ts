@@ -1,6 +1,6 @@
 /**
- * A body that can be read only once, kept up to a limit so that it can be sent to the next leader. Each try gets all of
- * it or an error, never a part that looks complete.
+ * Buffers a streamed request body up to a limit, so that it can be resent to the next leader. Each attempt gets the
+ * whole body or an error, never a silently truncated body.
  */
 import { messageOf } from '@herald/core';
 import { ownedCopy } from '@herald/wire';
@@ -18,14 +18,14 @@ export class ReplayBody {
    */
   #kept: Promise<Chunk>[] = [];
   #keptBytes = 0;
-  /** Only the newest try may read. */
+  /** The number of the current attempt. Streams of earlier attempts fail when they are read. */
   #tries = 0;
 
   constructor(source: ReadableStream<Uint8Array>) {
     this.#reader = source.getReader();
   }
 
-  /** The body for one more try, from its first byte. */
+  /** Returns a new stream of the whole body, for the next attempt. */
   open(): ReadableStream<Uint8Array> {
     if (this.obstacle !== undefined) throw new TypeError(this.obstacle);
     const own = ++this.#tries;
@@ -43,9 +43,7 @@ export class ReplayBody {
     return new ReadableStream({ pull }, { highWaterMark: 0 });
   }
 
-  /**
-   * Stops the current attempt from reading, because it might otherwise read more than can be kept.
-   */
+  /** Stops the current attempt from reading, so that it cannot overflow the buffer. */
   detach(): void {
     this.#tries++;
   }
@@ -53,7 +51,7 @@ export class ReplayBody {
   /** Frees the source. */
   cancel(reason: unknown): void {
     this.detach();
-    // The call has failed already, and reports its own error.
+    // Errors are ignored, because the call has already failed with its own error.
     this.#reader.cancel(reason).catch(() => undefined);
   }
 

@@ -50,7 +50,7 @@ export interface LeaderRequest {
   readonly dispatcher: FetchDispatcher | undefined;
   /** Options that are passed on as they are. */
   readonly rest: object;
-  /** Held because the signal of a `Request` stops following the caller's once the `Request` is collected. */
+  /** Keeps the caller's `Request` alive. Once it is garbage-collected, aborts no longer propagate to its signal. */
   readonly source: Request | undefined;
 }
 
@@ -110,7 +110,7 @@ export function parseRequest(
 
 const redirectModes = ['follow', 'manual', 'error'] as const;
 
-/** `undefined` if the address would change more of the URL than its host. */
+/** The request's URL with `address` as its host. `undefined` if `address` contains more than a host and a port. */
 export function urlAt(address: string, { url }: LeaderRequest): string | undefined {
   if (!/^[^\s/\\?#@]+$/.test(address)) return undefined;
   return `${url.protocol}//${address}${targetOf(url)}`;
@@ -135,7 +135,7 @@ export function redirected(
   if (!becomesGet && !isRepeatable) return undefined;
 
   const isSameOrigin = location.origin === new URL(answeredAt).origin;
-  // A service may also redirect to the name that its caller used.
+  // A redirect to the origin of the caller's original URL also goes to the leader.
   const isForLeader = request.isForLeader && (isSameOrigin || location.origin === url.origin);
   const headers = new Headers(request.headers);
   if (becomesGet) for (const name of bodyHeaders) headers.delete(name);
@@ -172,12 +172,12 @@ function targetOf({ href, protocol }: URL): string {
 }
 
 const textOptions = ['cache', 'credentials', 'integrity', 'mode', 'referrer', 'referrerPolicy'];
-/** The standard drops the referrer of a `Request` that comes with options. */
+/** The Fetch Standard resets the referrer of a `Request` if `fetch` also gets a non-empty `init`. */
 const noReferrer = { referrer: undefined, referrerPolicy: undefined };
 
 /**
- * Reads the options by name, because those of a `Request` are inherited. They are copied as text, because a referrer
- * may be a `URL` that changes later.
+ * Copies the `textOptions` of `given`. A spread would miss them on a `Request`, where they are inherited getters.
+ * They are converted to strings, because the caller may later mutate a referrer that is a `URL`.
  */
 function optionsOf(given: object): Record<string, string> | undefined {
   const fields = fieldsOf(given);

@@ -1,4 +1,4 @@
-/** A response of `fetch` is immutable, so another body or status needs a copy. */
+/** Copies a `Response` with a different body or status, because a `Response` is immutable. */
 
 const original = Symbol('original');
 
@@ -8,7 +8,7 @@ export function copyOf(
 ): Response {
   const { body = response.body, status = response.status } = change;
   const { headers, redirected, statusText, url } = response;
-  // The constructor refuses a status above 599 and some texts, which servers can send.
+  // The constructor rejects a status above 599 and some `statusText` values that servers send, so both are set below.
   const copy = new Response(body, { headers, status: Math.min(status, 599) });
   // The copy keeps a reference to the original, because undici cancels the body when the original
   // is garbage-collected.

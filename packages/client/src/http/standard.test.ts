@@ -82,11 +82,11 @@ const bodies: Record<string, (text: string) => NonNullable<RequestInit['body']>>
   'another object': (text) => [text] as never,
 };
 
-/** One body for each way in which a long one is held or read. */
+/** The body types that are also tested above the buffer limit, one for each way of storing or reading a body. */
 const alsoLong = ['a Buffer', 'a Blob', 'FormData', 'a web stream', 'a stream of Node'];
 
 for (const [name, bodyOf] of Object.entries(bodies)) {
-  test(`a body is sent as the standard sends it: ${name}`, async () => {
+  test(`client.fetch sends the same body as the global fetch: ${name}`, async () => {
     const long = alsoLong.includes(name) ? [clientLimits.fetchBodyBytesMax + 1] : [];
     for (const size of [0, 5, ...long]) {
       const init = () =>
@@ -97,10 +97,10 @@ for (const [name, bodyOf] of Object.entries(bodies)) {
   });
 }
 
-test('methods, URLs, headers and options are sent as the standard sends them', async () => {
+test('client.fetch sends the same methods, URLs and headers as the global fetch', async () => {
   const headers = { 'X-Own': 'a', Accept: 'text/csv', 'Content-Type': 'text/csv' };
   const options = { headers, cache: 'no-store', referrer: 'http://shop.test/a' } as const;
-  // Without a referrer, because Node 24 drops that of a Request.
+  // The referrer is empty, because Node 24 drops the referrer of a `Request`.
   const put = () =>
     new Request(at('/'), { ...options, referrer: '', method: 'PUT', body: 'order' });
   const table: Record<string, () => Arguments> = {
@@ -123,19 +123,19 @@ test('methods, URLs, headers and options are sent as the standard sends them', a
   for (const [name, make] of Object.entries(table)) await compare(name, make);
 });
 
-test('redirects are followed as the standard follows them', async () => {
+test('client.fetch follows redirects like the global fetch', async () => {
   const headers = { authorization: 'secret', 'content-language': 'en' };
   for (const status of [301, 302, 303, 307, 308]) {
     for (const to of ['/ä?b#c', `http://${other.address}/`]) {
       const url = at(`/${status}?to=${encodeURIComponent(to)}`);
       for (const redirect of ['follow', 'manual', 'error'] as const) {
-        // The target matters only if it is followed.
+        // The redirect's target matters only with `redirect: 'follow'`.
         if (redirect !== 'follow' && to.startsWith('http:')) continue;
         const name = `${status} to ${to}, ${redirect}`;
         const init = { headers, redirect, body: 'order', duplex: 'half' } as const;
         await compare(`GET, ${name}`, () => [url, { headers, redirect }]);
         await compare(`PUT, ${name}`, () => [new Request(url, { ...init, method: 'PUT' })]);
-        // The README lists the differences that are left out here.
+        // Skip the cases in which `client.fetch` differs from the standard. The README lists them.
         if (redirect !== 'follow' || status < 307)
           await compare(`POST, ${name}`, () => [url, { ...init, method: 'POST' }]);
         if (redirect !== 'follow' || status === 303)

@@ -5,7 +5,7 @@ import { Targets } from './targets.ts';
 import { claim, fixture } from '../test-support/fixture.ts';
 import { WatchedFleet } from '../test-support/fleet.ts';
 
-test('a map is an object, a Map or a text', () => {
+test('addressMap accepts an object, a Map or a string', () => {
   const map = new Map([
     ['a:1', 'b:2'],
     ['[::1]:3', 'c:4'],
@@ -16,7 +16,7 @@ test('a map is an object, a Map or a text', () => {
     assert.equal(parseAddressMap(none).size, 0);
 });
 
-test('an invalid map is refused with its entry', () => {
+test('the error for an invalid addressMap names the bad entry', () => {
   for (const [given, message] of [
     ['a:1', /host:port=host:port/],
     [{ a: 'b:2' }, /a key of addressMap/],
@@ -27,7 +27,7 @@ test('an invalid map is refused with its entry', () => {
     assert.throws(() => parseAddressMap(given as never), { code: 'INVALID_ARGUMENT', message });
 });
 
-test('a client whose map names a member asks only its seed and that member', async () => {
+test('if addressMap contains a member, the client contacts only its seeds and the mapped members', async () => {
   await using fleet = new WatchedFleet({ seedCount: 1, addressMap: { 'node-5:1': 'node-6:1' } });
   await fleet.start();
   fleet.stop(fleet.watched);
@@ -37,7 +37,7 @@ test('a client whose map names a member asks only its seed and that member', asy
   assert.deepEqual([...asked], ['node-0:1', 'node-6:1']);
 });
 
-test('work goes to the mapped address, and allowTargets judges the advertised one', async () => {
+test('work goes to the mapped address, while allowTargets checks the advertised address', async () => {
   await using plain = new WatchedFleet();
   await plain.start();
   const { address } = await plain.client.getLeader();
@@ -65,7 +65,7 @@ test('a redirect goes to the mapped address', async () => {
   assert.ok(f.network.questions.every(({ endpoint }) => endpoint !== advertised));
 });
 
-test('a key in another letter case is not applied, and causes one warning', (context) => {
+test('an addressMap key that differs only in letter case is ignored with one warning', (context) => {
   const warnings = context.mock.method(process, 'emitWarning', () => undefined).mock;
   const targets = new Targets([], undefined, parseAddressMap('Web:1=x:1,b:1=x:2,B:1=x:3'));
   assert.deepEqual(
@@ -76,7 +76,7 @@ test('a key in another letter case is not applied, and causes one warning', (con
   assert.match(String(warnings.calls[0]?.arguments[0]), /Web:1 is ignored.*write web:1$/);
 });
 
-test('false counts as not given for other options too', async () => {
+test('client options that are set to false use their defaults', async () => {
   const names = 'addressMap allowTargets timeoutMs hedgeDelayMs lastAnswerMs http'.split(' ');
   await using fleet = new WatchedFleet(Object.fromEntries(names.map((name) => [name, false])));
   await fleet.start();

@@ -2,7 +2,7 @@
 import { refuse, takeAddress, takeList, takeObject, takeText, type Address } from '@herald/core';
 import { checked } from '../errors.ts';
 
-/** From an advertised `host:port` to the one that is dialled. As a text: `FROM=TO,FROM=TO`. */
+/** Maps each advertised `host:port` to the address to dial instead. The string form is `FROM=TO,FROM=TO`. */
 export type AddressMap = Readonly<Record<string, string>> | ReadonlyMap<string, string> | string;
 
 type Pair = readonly [from: unknown, to: unknown];

@@ -35,7 +35,7 @@ function observation(record: LeaderRecord, ageMs: number, receivedAtMs: number):
   return { carried: { sealed, ageMs, hops: 1 }, receivedAtMs, transitMs: 1, source };
 }
 
-test('P2: any sequence of records leaves the newest, and never steps back', () => {
+test('P2: the cache always holds the newest record, in whatever order records arrive', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(records, fc.nat(5_000)), { minLength: 1 }), (sequence) => {
       const cache = newCache();
@@ -94,7 +94,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ kind: fc.constant('wait' as const), forMs: fc.nat(400) }),
 );
 
-test('P2, P5: whatever nodes and electors do, calls and watches go forward and calls end in time', async () => {
+test('P2, P5: under random faults, calls meet their deadlines and returned versions never decrease', async () => {
   await fc.assert(
     fc.asyncProperty(fc.integer(), fc.boolean(), fc.array(steps, { maxLength: 30 }), run),
     { numRuns: 150 },

@@ -35,7 +35,7 @@ test('P4: receiving the same record again never lowers its age', () => {
   assert.equal(cache.known.sealed.record.version.renewal, 3);
 });
 
-test('P4: a client does not treat an answer that waited during its pause as fresh', async () => {
+test('P4: an answer that was delayed by a stall of the client is not treated as fresh', async () => {
   await using f = fixture({ seeds: ['a:1'], cacheMs: 0, attemptTimeoutMs: 10_000 });
   const node = f.network.at('a:1');
   node.hold(claim(7));
@@ -54,7 +54,7 @@ test('P4: a client does not treat an answer that waited during its pause as fres
   assert.ok(leader.validForMs <= 102, String(leader.validForMs));
 });
 
-test('P2.3: an older record, or one of another election, neither replaces nor confirms the known one', () => {
+test('P2.3: the cache ignores older records and records of other elections', () => {
   const cache = newCache();
   cache.recheckTrust();
   assert.equal(cache.confirmedAtMs, -Infinity);
@@ -65,7 +65,7 @@ test('P2.3: an older record, or one of another election, neither replaces nor co
   assert.deepEqual([cache.known?.sealed.record, cache.confirmedAtMs], [claim(7), 100]);
 });
 
-test('P4.2: a record expires at the end of its validity, and may be exactly as old as a call allows', () => {
+test('P4.2: a record is expired at exactly validityMs, but still accepted at exactly maxAgeMs', () => {
   const cache = newCache();
   cache.observe(arrivalOf(claim(7), 98));
   const at = (nowMs: number, maxAgeMs = Infinity) =>
@@ -74,7 +74,7 @@ test('P4.2: a record expires at the end of its validity, and may be exactly as o
   assert.deepEqual([at(0, 100), at(1, 100)], [undefined, 'too-old']);
 });
 
-test('a bare epoch means the former lineage only until the new one has nearly reached it', () => {
+test('lineageOf assigns an old epoch to the previous lineage until the new lineage nearly reaches that epoch', () => {
   const cache = newCache();
   const lineages = [
     version(900),
@@ -88,7 +88,7 @@ test('a bare epoch means the former lineage only until the new one has nearly re
   assert.deepEqual(lineages, [0, 0, 0, 1]);
 });
 
-test('P5.8: signs of life add up within one leadership, and do not pass to the next', () => {
+test('P5.8: signs.validUntilMs keeps its maximum within a leadership, and resets for the next leader', () => {
   for (const [next, expectedMs] of [
     [version(7, 7, 1), 2_998],
     [version(8), 498],
@@ -101,7 +101,7 @@ test('P5.8: signs of life add up within one leadership, and do not pass to the n
   }
 });
 
-test('a listener that was removed is not called, and a refusal is announced once', () => {
+test('the cache reports a repeated rejection only once, and does not call removed listeners', () => {
   const cache = newCache();
   const calls: string[] = [];
   const stops = [
@@ -118,7 +118,7 @@ test('a listener that was removed is not called, and a refusal is announced once
   assert.deepEqual(calls, ['change', 'refusal']);
 });
 
-test('only an older leader that still issues records shows that the epochs have gone back', () => {
+test('the cache reports lost etcd history only for a newly issued leader record with an older epoch', () => {
   const cache = newCache();
   cache.observe(arrivalOf(claim(7)));
   const kinds = [vacancy(5), claim(7), claim(5)].map((record) => {

@@ -1,6 +1,6 @@
 /**
- * The client's view of one election: the newest record that it has seen, and when a node last confirmed it. There is
- * one for each election, because several would disagree on what is fresh.
+ * The client's view of one election: the newest record that it has seen, and when a node last confirmed it. Each
+ * election has a single cache, so that all calls agree on whether the record is fresh.
  *
  * Rule P2.3: Only `observe` stores a record, and it never replaces a record with an older one.
  *
@@ -50,7 +50,7 @@ export interface Observation {
   readonly source: Source;
 }
 
-/** Why a record is rejected: the outcome to log for the request that brought it, and a text for people. */
+/** Why a record is rejected: the outcome for the attempt log, and a human-readable detail. */
 interface Objection {
   readonly outcome: 'rejected' | 'untrusted';
   readonly detail: string;
@@ -92,12 +92,12 @@ export class LeaderCache {
     return this.#known;
   }
 
-  /** Why a record was refused since `known` arrived, if one was. */
+  /** Why the client last rejected a record. Cleared when a newer record is accepted. */
   get refusal(): RecordRefusal | undefined {
     return this.#refusal;
   }
 
-  /** What the records have shown of the leader that `known` names. */
+  /** The evidence on whether the leader in `known` is still alive. */
   get signs(): SignsOfLife {
     return this.#signs;
   }
@@ -108,8 +108,8 @@ export class LeaderCache {
   }
 
   /**
-   * How old `known` was when a member last had nothing newer. The time that its answer spent on the
-   * way does not count, because the answer may have waited in the socket of this paused process.
+   * The age of `known` when a member last confirmed that it is the newest record. Transit time is excluded, because
+   * the answer may have sat in our socket while this process was paused.
    */
   get reportedAgeMs(): number {
     return this.#reportedAgeMs;
@@ -140,8 +140,8 @@ export class LeaderCache {
   }
 
   /**
-   * The lineage to assume for an epoch that came without one, as a caller's `minEpoch` can. It is `undefined` while no
-   * record is known.
+   * Infers the lineage of an epoch that was given without one, such as a numeric `minEpoch`. Returns `undefined`
+   * while no record is known.
    *
    * Normally this is the current lineage. But a restore of etcd can set epochs back, say from 900 to 5. A caller that
    * still asks for 900, or for its successor with 901, would then wait until the new lineage got that far. So these
@@ -238,7 +238,7 @@ export class LeaderCache {
     const known = this.#known;
     const { version } = carried.sealed.record;
     if (known === undefined || !isSameChange(version, known.sealed.record.version)) return;
-    // The age of an earlier renewal says nothing about the known one.
+    // If the member sent an earlier renewal, its age is irrelevant, so use the time since `known` arrived.
     const isEarlier = isNewer(known.sealed.record.version, version);
     const reportedMs = isEarlier ? receivedAtMs - transitMs - known.appliedAtMs : carried.ageMs;
     this.#reportedAgeMs = Math.max(this.#reportedAgeMs, reportedMs);

@@ -32,7 +32,7 @@ function read(watch: AsyncIterable<LeaderUpdate>): {
   return { updates, ended };
 }
 
-test('P4: a watch yields the known leader, then each change, each expiry and each renewal after one', async () => {
+test('P4: a watch yields the current leader, and then each change of leader or status', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const node = f.network.at('a:1');
   node.hold(claim(7));
@@ -86,7 +86,7 @@ test('a slow reader gets only the latest update', async () => {
   assert.equal(step.value?.epoch, 50n);
 });
 
-test('all watches share one stream to one node, and it ends with the last of them', async () => {
+test('all watches share one stream, which closes when the last watch ends', async () => {
   await using f = fixture({ seeds });
   for (const seed of seeds) f.network.at(seed).hold(claim(7));
   const controller = new AbortController();
@@ -134,7 +134,7 @@ test('a pending getLeader is answered by a record from the watch', async () => {
   assert.equal(leader.source.via, 'watch');
 });
 
-test('a watch continues at another node if its own goes away', async () => {
+test('a watch fails over to another node if the watched node goes down', async () => {
   await using f = fixture({ seeds });
   for (const seed of seeds) f.network.at(seed).hold(claim(7));
   const { updates } = read(f.client.watchLeader());
@@ -178,7 +178,7 @@ test('P4: a node that falls silent is replaced before its record has expired', a
   assert.match(f.client.stats().watchTrouble ?? '', /fell silent/);
 });
 
-test('a node that pauses keeps its clients, so others are not flooded', async () => {
+test('a client keeps watching a stalled node that resumes before another node answers', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'] });
   for (const seed of ['a:1', 'b:1']) {
     f.network.at(seed).hold(claim(7, { validityMs: 60_000 }));
@@ -214,7 +214,7 @@ test('P7: watches are notified at once when the key that signed the record is re
   assert.deepEqual(updates, ['current 7.0', 'vacant 7.0']);
 });
 
-test('a node that is cut off from the leader is replaced', async () => {
+test('a watch moves away from a node that is partitioned from the leader', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'] });
   f.network.at('a:1').hold(claim(7), 10_000);
   f.network.at('b:1').hold(claim(9, { validityMs: 60_000 }));
@@ -223,7 +223,7 @@ test('a node that is cut off from the leader is replaced', async () => {
   assert.equal(updates.at(-1), 'current 9.0');
 });
 
-test('P6: while no node can be watched, attempts are paced', async () => {
+test('P6: the client backs off while it cannot open a watch at any node', async () => {
   await using f = fixture({ seeds });
   for (const seed of seeds) f.network.at(seed).behaviour = 'refuses';
   read(f.client.watchLeader());
@@ -233,7 +233,7 @@ test('P6: while no node can be watched, attempts are paced', async () => {
   assert.match(f.client.stats().watchTrouble ?? '', /connection to .* refused/);
 });
 
-test('a watch has one reader at a time, and its return ends it', async () => {
+test('a watch rejects concurrent next() calls, and return() ends it', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const watch = f.client.watchLeader();
   const first = watch.next();
@@ -266,7 +266,7 @@ test('P4: a watch yields an expiry even if the clock moves while readers are not
   }
 });
 
-/** A client that gets each answer only after it has waited in a socket. */
+/** A client whose answers are delayed by `socket.waitsMs`, as if they sat unread in its socket. */
 function withSocket(): Fixture & { readonly socket: { waitsMs: number } } {
   const clock = new VirtualClock();
   const network = new MemoryNetwork(clock);
@@ -291,7 +291,7 @@ function withSocket(): Fixture & { readonly socket: { waitsMs: number } } {
   return { clock, network, client, socket, [Symbol.asyncDispose]: () => client.close() };
 }
 
-test('P4: an answer of a watch that waited 8 s in a socket is 8 s older', async () => {
+test('P4: a watch update that sat in the socket for 8 s has 8 s added to its age', async () => {
   await using f = withSocket();
   const { client, clock, network, socket } = f;
   const node = network.at('a:1');
@@ -311,7 +311,7 @@ test('P4: an answer of a watch that waited 8 s in a socket is 8 s older', async 
   assert.deepEqual([client.leader?.version.renewal, client.leader?.ageMs], [2, 0]);
 });
 
-test('P4: the time that the first answer of a watch waited counts towards its age', async () => {
+test("P4: a delay of the first watch update is added to the record's age", async () => {
   await using f = withSocket();
   const { client, clock, network, socket } = f;
   const node = network.at('a:1');
@@ -325,7 +325,7 @@ test('P4: the time that the first answer of a watch waited counts towards its ag
   node.hold(claim(8));
   read(client.watchLeader());
   await clock.advance(830);
-  // 2 ms at the node, 800 in the socket, and half the round trip; watched anew after up to 20 ms.
+  // The age is 2 ms at the node, 800 ms in the socket, half a round trip, and up to 20 ms to reopen the watch.
   assert.equal(client.leader?.epoch, 8n);
   assert.ok(client.leader.ageMs >= 803 && client.leader.ageMs <= 840, String(client.leader.ageMs));
   socket.waitsMs = 500;

@@ -1,7 +1,7 @@
 /**
  * The iterator of one `watchLeader`. It has no queue: each update is built from the current record when the reader
- * asks, so a slow reader gets only the latest. An update is due if the change or its status differs from the last one
- * that was yielded.
+ * asks, so a slow reader gets only the latest. An update is yielded if the status or the version (by default ignoring
+ * renewals) differs from the previous update.
  */
 import { isNewer, isSameChange, withJson } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';

@@ -5,7 +5,7 @@ import { encodeRecord } from '@herald/wire';
 import { claim, newCache } from '../test-support/fixture.ts';
 import { leaderlessMs } from './leadership.ts';
 
-/** Records are valid for 3 s. Each answer is followed by the time for which nobody seems to have led. */
+/** Feeds the answers to a cache, and returns `leaderlessMs` after each one. Records are valid for 3 s. */
 function leaderlessAfter(
   ...answers: { renewal: number; ageMs: number; sentAtMs: number; receivedAtMs?: number }[]
 ): number[] {
@@ -18,7 +18,7 @@ function leaderlessAfter(
   });
 }
 
-test('P5.12: answers that waited for a paused client are no evidence against the leader', () => {
+test('P5.12: leaderlessMs stays 0 if answers were delayed only by a stall of the client', () => {
   const seen = leaderlessAfter(
     { renewal: 0, ageMs: 0, sentAtMs: 0 },
     { renewal: 0, ageMs: 900, sentAtMs: 900, receivedAtMs: 60_000 },
@@ -28,7 +28,7 @@ test('P5.12: answers that waited for a paused client are no evidence against the
   assert.deepEqual(seen, [0, 0, 0, 0]);
 });
 
-test('P5.12: a vacancy counts in full, also if it began while the client was paused', () => {
+test('P5.12: leaderlessMs includes time without a leader that passed while the client was stalled', () => {
   const seen = leaderlessAfter(
     { renewal: 1, ageMs: 0, sentAtMs: 1_000, receivedAtMs: 60_000 },
     { renewal: 1, ageMs: 59_000, sentAtMs: 60_000 },
@@ -36,7 +36,7 @@ test('P5.12: a vacancy counts in full, also if it began while the client was pau
   assert.deepEqual(seen, [0, 56_000]);
 });
 
-test('P5.12: a member that has missed a renewal shows only the time since that renewal', () => {
+test('P5.12: if a member sends an outdated renewal, leaderlessMs counts from the newest known renewal', () => {
   const seen = leaderlessAfter(
     { renewal: 9, ageMs: 0, sentAtMs: 9_000 },
     { renewal: 0, ageMs: 10_000, sentAtMs: 10_000 },

@@ -1,4 +1,4 @@
-/** What the known record shows of a leadership that some work or response depends on. Pure. */
+/** Pure functions that tell running work or a response body whether its leader still leads. */
 import type { ElectionName, Version } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
 import type { LeaderCache, KnownRecord } from './leader-cache.ts';
@@ -26,8 +26,8 @@ export function endOfLeadership(
 }
 
 /**
- * For how long nobody had led when a member last answered. Later time does not count, because the
- * client's copy of a record also expires while the client is paused or reaches no member.
+ * How long the election had been without a leader at the time of the last answer from a member. The time since that
+ * answer is excluded, because the cached record also expires if the client is merely paused or disconnected.
  */
 export function leaderlessMs({
   known,

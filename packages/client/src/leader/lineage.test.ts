@@ -1,4 +1,4 @@
-/** `minEpoch` when epochs begin anew, after `herald lineage raise`. */
+/** Tests of `minEpoch` when epochs restart after `herald lineage raise`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GetLeaderOptions } from '../options/client-options.ts';
@@ -20,7 +20,7 @@ async function ask(f: Fixture, options: GetLeaderOptions = {}): Promise<string> 
   return answer;
 }
 
-test('a leader of a later lineage ends the wait for an epoch', async () => {
+test('a leader of a later lineage satisfies a pending minEpoch call', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   elect(f, 0, 500);
   assert.equal(await ask(f), 'l500');
@@ -29,7 +29,7 @@ test('a leader of a later lineage ends the wait for an epoch', async () => {
   assert.equal(await waiting, 'l3');
 });
 
-test('the epoch of the last leader before a raise is older than the new lineage', async () => {
+test('after a lineage raise, the new leader satisfies a minEpoch taken from the previous leader', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   elect(f, 0, 500);
   assert.equal(await ask(f), 'l500');
@@ -41,7 +41,7 @@ test('the epoch of the last leader before a raise is older than the new lineage'
   assert.match(await ask(f, { minEpoch: 9n }), /epoch 9 of lineage 1 or newer/);
 });
 
-test('a token as minEpoch is compared by lineage first', async () => {
+test('a fencing token passed as minEpoch is compared by lineage first', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   elect(f, 1, 3);
   assert.equal(await ask(f, { minEpoch: version(500) }), 'l3');

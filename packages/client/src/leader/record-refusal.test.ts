@@ -1,4 +1,4 @@
-/** The errors of a client that refuses the records which nodes send it. */
+/** Tests of the error messages when the client rejects the records that nodes send. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LeaderRecord } from '@herald/core';
@@ -14,7 +14,7 @@ import {
 const setBack =
   /refuses the leader l\d+ at epoch .*etcd was wiped.*herald lineage raise --at-least/;
 
-/** A client that has followed `record` for 5 s, and what its watch has reported. */
+/** Watches `record` for 5 s, and returns the list that collects the `onTrouble` reports. */
 async function follow(f: Fixture, record: LeaderRecord): Promise<string[]> {
   const troubles: string[] = [];
   f.network.at('a:1').hold(record);
@@ -37,7 +37,7 @@ for (const [name, before, after, code, lineage] of [
   ['a former leader of the same epoch', claim(2, { renewal: 90 }), claim(2), 'EXPIRED', 1],
   ['a later lineage', { ...claim(2), version: version(2, 2, 0, 3) }, claim(9), 'EXPIRED', 4],
 ] as const) {
-  test(`a client that knows ${name} from a lost etcd names the cause and the remedy`, async (t) => {
+  test(`after etcd lost its history, errors give the cause and the remedy (cached record: ${name})`, async (t) => {
     const emitWarning = t.mock.method(process, 'emitWarning', () => undefined);
     await using f = fixture({ seeds: ['a:1'], timeoutMs: 5_000 });
     const troubles = await follow(f, before);
@@ -62,7 +62,7 @@ for (const [name, before, after, code, lineage] of [
   });
 }
 
-test('a node that is only behind is not taken for a lost etcd', async () => {
+test('a lagging node is not mistaken for lost etcd history', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'], timeoutMs: 5_000 });
   f.network.at('b:1').hold(claim(11, { validityMs: 60_000 }));
   await follow(f, vacancy(12));
@@ -70,7 +70,7 @@ test('a node that is only behind is not taken for a lost etcd', async () => {
   assert.match(await failure(f, f.client.getLeader()), /nobody leads .*members\)$/);
 });
 
-test('a vacancy does not hide that the next leader was refused', async () => {
+test('NO_LEADER after a vacancy mentions that allowTargets rejected the next leader', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'], timeoutMs: 5_000, allowTargets: ['x:1'] });
   f.network.at('b:1').hold(vacancy(12));
   await follow(f, vacancy(12));

@@ -8,23 +8,23 @@ import type { HeldRecord, LeaderClaim, Version } from '@herald/core';
 export interface RecordRefusal {
   /** `set-back` means that etcd has lost its history. `objection` means that the record itself was not acceptable. */
   readonly kind: 'set-back' | 'objection';
-  /** The cause and the remedy, for people. */
+  /** The cause and the remedy, as human-readable text. */
   readonly text: string;
 }
 
-/** Covers errors in the estimate of a record's age, and a renewal that crossed a change of leader. */
+/** A tolerance for errors in a record's estimated age, and for a renewal that raced with a change of leader. */
 const overlapMs = 1_000;
 
 /**
- * A node that is merely behind repeats a record from the past. But if a leader with an older version issues records
- * after the known one has arrived, then versions have started again.
+ * Detects that etcd has lost its history: `older` has a lower version than `known`, but was issued after `known`
+ * arrived. A node that merely lags would send a record that was issued earlier.
  */
 export function setBackIn(
   older: LeaderClaim,
   issuedAtMs: number,
   known: HeldRecord,
 ): RecordRefusal | undefined {
-  // A leader that has lost its lease withdraws its record by a renewal without validity, which may come late.
+  // Ignore retractions (`validityMs` 0), because a leader that has lost its lease may publish one late.
   if (older.validityMs === 0 || issuedAtMs < known.appliedAtMs + overlapMs) return undefined;
   const seen = known.sealed.record.version;
   const name = ({ epoch, lineage }: Version): string =>
@@ -36,7 +36,10 @@ export function setBackIn(
   return { kind: 'set-back', text };
 }
 
-/** The message for an election without a usable leader. After a set-back, `usual` would be a false diagnosis. */
+/**
+ * The error message for an election without a usable leader. If etcd has lost its history, that explanation replaces
+ * `usual`, which would be misleading.
+ */
 export function explainLeaderless(
   election: string,
   usual: string,

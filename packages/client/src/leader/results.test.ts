@@ -32,7 +32,7 @@ test('leaders, vacancies and versions can be written as JSON, and cloned', async
   assert.match(inspect(cached), /^\{\s+status: 'current'/);
 });
 
-test('a program that defines BigInt.prototype.toJSON gets its own form of epochs', async (t) => {
+test('epochs are serialized with BigInt.prototype.toJSON if the program defines it', async (t) => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   const leader = await f.client.getLeader();
@@ -49,7 +49,7 @@ test('an error prints in a few lines, and its JSON has every attempt', () => {
   const attempts = Array.from({ length: 32 }, () => attempt);
   const cause = new Error('outer', { cause: new Error('inner') });
   const error = new HeraldClientError('UNREACHABLE', 'no', { attempts, cause });
-  // As Node prints an uncaught error.
+  // These are the options with which Node prints an uncaught error.
   assert.ok(inspect(error, { customInspect: false, depth: 5 }).split('\n').length <= 20);
   assert.equal(error.cause, cause);
   const counts = { redirects: 0, retries: 0, mayHaveRun: false, retryAfterMs: 0 };
@@ -57,7 +57,7 @@ test('an error prints in a few lines, and its JSON has every attempt', () => {
   assert.equal(JSON.stringify(error), JSON.stringify(fields));
 });
 
-test('refusals and the results of an operator can be written as JSON', async () => {
+test('NotLeaderError and operator results can be serialized as JSON', async () => {
   assert.equal(throughJson(new NotLeaderError('no', { epoch: 7n }))['epoch'], '7');
   const transport: Partial<OperatorTransport> = {
     stepDown: () => Promise.resolve({ steppedDown: true, epoch: 7n, successor: undefined }),

@@ -133,7 +133,7 @@ class Leader implements LeaderResult {
     return fieldsToJson.call(this);
   }
 }
-// Consoles and test frameworks look at the constructor. Without it they show and compare a plain object.
+// Remove `constructor`, so that consoles and test frameworks print and compare a `Leader` as a plain object.
 Reflect.deleteProperty(Leader.prototype, 'constructor');
 
 /** The leader, if the record names one. */

@@ -1,15 +1,15 @@
 /**
- * Infers from a leadership's records whether its leader is still alive. That decides how long a caller waits for the
- * leader's answer after it was replaced. Pure.
+ * Pure functions that infer from a leader's records whether it is still alive. This determines how long a call waits
+ * for the response of a leader that has been replaced.
  */
 import type { HeldRecord, LeaderClaim } from '@herald/core';
 import { defaults } from '../base/tuning.ts';
 
-/** Times are on the client's clock. */
+/** Evidence that a leader is alive. Times are on the client's clock. */
 export interface SignsOfLife {
-  /** When its records expire, apart from a retraction. */
+  /** The latest expiry time of the leader's records. A retraction does not shorten it. */
   readonly validUntilMs: number;
-  /** Whether another elector issued the last of them, because the leader had fallen silent. */
+  /** Whether another elector issued the latest record on the leader's behalf, because the leader had gone silent. */
   readonly isVouchedFor: boolean;
   /** When the leader retracted a record of its own that was still valid. */
   readonly retractedAtMs?: number | undefined;
@@ -18,7 +18,7 @@ export interface SignsOfLife {
 
 export const noSigns: SignsOfLife = { validUntilMs: -Infinity, isVouchedFor: false };
 
-/** @param before The signs of the same leadership, or `noSigns`. */
+/** @param before The result for the previous record of the same leadership, or `noSigns`. */
 export function withRecord(
   before: SignsOfLife,
   { issuer, leader, validityMs, hasFailedCheck }: LeaderClaim,
@@ -28,12 +28,12 @@ export function withRecord(
   const isOwn = issuer === leader.id;
   const validUntilMs = Math.max(before.validUntilMs, issuedMs + validityMs);
   if (validityMs > 0) return { validUntilMs, isVouchedFor: !isOwn };
-  // A leader that retracts later was blocked, or has lost etcd.
+  // Only a retraction before the expiry shows a healthy leader. A later one means that it stalled or lost etcd.
   const isTimely = isOwn && !before.isVouchedFor && issuedMs < before.validUntilMs;
   return { ...before, retractedAtMs: isTimely ? issuedMs : before.retractedAtMs, hasFailedCheck };
 }
 
-/** The moment at which a client learns that the leader of some work no longer leads. */
+/** The client's state at the moment when it learnt that the leader was replaced during the work. */
 export interface Replacement {
   readonly signs: SignsOfLife;
   readonly atMs: number;
@@ -41,10 +41,11 @@ export interface Replacement {
 }
 
 /**
- * Rule P5.8: After the replacement, work that is not idempotent waits `lastAnswerMs` for its answer. A request that
- * `client.fetch` has sent waits up to the call's limit if the former leader is alive: it was replaced while its record
- * was valid, or retracted it in time. After health checks that timed out, no work waits for more than 500 ms. The
- * elector does not report other failures of a check, because a service that drains still answers.
+ * Rule P5.8: After the leader is replaced, non-idempotent work waits `lastAnswerMs` for its response. A request that
+ * `client.fetch` has already sent waits until the call's deadline if the old leader is alive. It counts as alive if
+ * it was replaced, or retracted its record, before that record expired. If its health checks timed out, no work waits
+ * for more than 500 ms. The elector does not report other health check failures, because a draining service still
+ * responds.
  *
  * @param isSent Whether a request of `client.fetch` may have reached the leader. Undefined for other work.
  */
@@ -56,14 +57,15 @@ export function patienceMs(
   // A request that was not sent is repeated at the successor, so it has nothing to wait for.
   if (signs.hasFailedCheck === true || isSent === false)
     return Math.min(lastAnswerMs, defaults.lastAnswerMs);
-  // A deployment stops the watched member too, so the client's copy can expire although it was renewed.
+  // Without a healthy watch, assume that the leader is alive. A deployment also stops the watched member, so the
+  // client may simply have missed the renewals.
   const isAlive = signs.retractedAtMs !== undefined || atMs < signs.validUntilMs || !seesRenewals;
   return isSent === true && isAlive ? Infinity : lastAnswerMs;
 }
 
 /**
- * Rule P5.11: After a retraction in time, a stub's call that was not sent waits for the successor, for up to 5 s. A
- * vacancy, or a record that has merely expired, fails it at once.
+ * Rule P5.11: If the leader retracts its record before it expires, an unsent gRPC call waits up to 5 s for the
+ * successor. After a vacancy or a plain expiry, the call fails at once.
  */
 export function successorDueInMs(
   { retractedAtMs = -Infinity }: SignsOfLife,

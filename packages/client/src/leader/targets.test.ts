@@ -9,7 +9,7 @@ import { Targets, parseAllowTargets } from './targets.ts';
 
 const address = parseAddress;
 
-test('any address may be asked until members are listed, and then only seeds, members and allowed targets', () => {
+test('once a member list is set, mayAsk allows only seeds, members and allowTargets', () => {
   const targets = new Targets([address('seed:1')], parseAllowTargets(['*.svc:80', '10.0.*:*']));
   assert.ok(targets.mayAsk('stranger:1'));
   targets.setMembers([address('member:1')]);
@@ -23,7 +23,7 @@ test('any address may be asked until members are listed, and then only seeds, me
   assert.ok(!targets.mayAsk('member:1'), 'what is listed replaces what was');
 });
 
-test('a star stands for anything but a colon', () => {
+test('* in an allowTargets pattern matches anything but a colon', () => {
   const targets = new Targets([], parseAllowTargets(['10.*:80']));
   assert.ok(targets.allows('10.1.2.3:80'));
   assert.ok(!targets.allows('10.1.2.3:81:80'));
@@ -57,7 +57,7 @@ function withLiar(f: Fixture, epoch = 7): void {
   f.network.at('a:1').hold({ ...lie, leader: { ...lie.leader, address: 'evil:80' } });
 }
 
-test('with allowTargets, a node that lies about the address costs one request', async () => {
+test('with allowTargets, a node that reports a false leader address causes at most one extra request', async () => {
   for (const epoch of [7, 1_000_000]) {
     for (let seed = 1; seed <= 10; seed++) {
       await using f = fixture({ seed, allowTargets: ['leader-*:80'] });
@@ -86,7 +86,7 @@ test('REJECTED quotes the address that is not allowed', async () => {
   assert.equal(f.client.leader, undefined);
 });
 
-test('a watched node that lies about the address is left, and its record is not adopted', async () => {
+test('a watch ignores a disallowed leader address and moves to another node', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     await using f = fixture({ seed, allowTargets: ['leader-*:80'] });
     withLiar(f);
@@ -98,7 +98,7 @@ test('a watched node that lies about the address is left, and its record is not 
   }
 });
 
-test('without a list of targets, a wrong address costs work a few tries, never the call', async () => {
+test('without allowTargets, work reaches the real leader even if one node reports a false address', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     await using f = fixture({ seed });
     withLiar(f);
@@ -108,14 +108,14 @@ test('without a list of targets, a wrong address costs work a few tries, never t
       throw Object.assign(new Error(message), { code: 'ECONNREFUSED', syscall: 'connect' });
     });
     await f.clock.advance(700);
-    // All nodes pass on renewals, and the dishonest one keeps its false address.
+    // The honest nodes get a renewal, while the dishonest node keeps its false address.
     for (const node of ['b:1', 'c:1']) f.network.at(node).hold(claim(7, { renewal: 1 }));
     await f.clock.advance(2_800);
     assert.equal(await call, 7n);
   }
 });
 
-test('P13.4: a hint that is not in the sample is followed only if the seed that gave it lists it', async () => {
+test("P13.4: a seed's redirect to an unknown address is followed only if that seed lists it as a member", async () => {
   for (const listedBy of ['a:1', 'b:1']) {
     await using f = fixture({ seeds: ['a:1', 'b:1'], cacheMs: 0, random: () => 0 });
     const [a, b, hinted] = [f.network.at('a:1'), f.network.at('b:1'), f.network.at('x:1')];
@@ -133,9 +133,9 @@ test('P13.4: a hint that is not in the sample is followed only if the seed that 
   }
 });
 
-test('an elector that is not a member is not asked, and no work is sent to its leader', async () => {
+test("verify and withLeader fail with REJECTED if the leader's elector is not a member", async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'] });
-  // Only the electors of held records are listed as members, so the one in the lie below is not.
+  // The fake network lists only the electors of stored records as members, so `evil:70` below is not a member.
   f.network.at('b:1').hold(claim(7, { validityMs: 60_000 }));
   f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
   await f.client.getLeader();
@@ -165,7 +165,7 @@ test('an elector that is not a member is not asked, and no work is sent to its l
   assert.ok(f.network.questions.every(({ endpoint }) => endpoint !== 'evil:70'));
 });
 
-test('P13.4: if nobody answers whether an elector is a member, the refusal says so', async () => {
+test('P13.4: if the membership check gets no answer, the REJECTED error reports that', async () => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork(clock);
   const transport = network.transport();

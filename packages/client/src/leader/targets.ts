@@ -18,14 +18,14 @@ export type AllowTargets = readonly string[] | ((address: string) => boolean);
 type Predicate = (address: string) => boolean;
 
 export class Targets {
-  /** The addresses that the user has given to dial. */
+  /** The addresses that the user configured: the seeds and the values of `addressMap`. */
   readonly #chosen: ReadonlySet<string>;
   readonly #isAllowed: Predicate | undefined;
   readonly #map: ReadonlyMap<string, Address>;
-  /** The keys of the map by their lower case, until a warning has named them. */
+  /** The keys of `addressMap`, indexed by their lower-case form. A key is removed after its case-mismatch warning. */
   readonly #unwarned: Map<string, string>;
   #members: Set<string> | undefined;
-  /** The map names a member, so the client is outside the members' network. */
+  /** True if `addressMap` contains a member's address, which means that the client is outside the cluster's network. */
   #isOutside = false;
 
   constructor(
@@ -46,13 +46,16 @@ export class Targets {
     this.#isOutside ||= members.some((address) => this.#map.has(address));
   }
 
-  /** The address to dial for an advertised one. */
+  /** Applies `addressMap` to an advertised address. */
   mapped<Given extends string>(address: Given): Given | Address {
     this.#warnOfCase(address);
     return this.#map.get(address) ?? address;
   }
 
-  /** A key in another letter case is not applied, because that would redirect a program that works without it. */
+  /**
+   * Warns if `address` differs from a key of `addressMap` only in letter case. The entry is not applied, because that
+   * would reroute programs that work today.
+   */
   #warnOfCase(address: string): void {
     if (this.#unwarned.size === 0 || this.#map.has(address)) return;
     const key = this.#unwarned.get(address.toLowerCase());
@@ -74,7 +77,7 @@ export class Targets {
     this.#members?.add(address);
   }
 
-  /** Whether the client may contact `address`, which a node named. Until there is a list, any address is allowed. */
+  /** Whether the client may contact an address that it got from a node. Always true before the first member list. */
   mayAsk(address: string): boolean {
     if (this.#members === undefined || this.#members.has(address)) return true;
     return this.#chosen.has(address) || this.allows(address);

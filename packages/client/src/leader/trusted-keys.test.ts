@@ -64,7 +64,7 @@ function stage(trustedKeys = trusting(ours)): Fixture {
 
 describe('P7: a client with trusted keys', () => {
   for (const [detail, forge] of Object.entries(forgeries)) {
-    it(`asks another node when an answer is ${detail}`, async () => {
+    it(`asks another node if an answer has an untrusted record (${detail})`, async () => {
       await using f = stage();
       f.network.at('a:1').seal = forge;
       f.network.at('a:1').hold(claim(99));
@@ -80,7 +80,7 @@ describe('P7: a client with trusted keys', () => {
       assert.ok(stats.endpoints.some(({ address, ejected }) => address === 'a:1' && ejected));
     });
 
-    it(`ignores a refusal whose record is ${detail}`, async () => {
+    it(`ignores a refusal with an untrusted record (${detail})`, async () => {
       await using f = stage();
       for (const address of ['a:1', 'b:1', 'c:1']) f.network.at(address).hold(claim(7));
       await settled(f, f.client.getLeader());
@@ -92,7 +92,7 @@ describe('P7: a client with trusted keys', () => {
       assert.equal(f.client.leader.epoch, 8n);
     });
 
-    it(`leaves a watched node whose answer is ${detail}`, async () => {
+    it(`stops watching a node that sends an untrusted record (${detail})`, async () => {
       await using f = stage();
       f.network.at('a:1').seal = forge;
       for (const address of ['a:1', 'b:1', 'c:1']) f.network.at(address).hold(claim(7));

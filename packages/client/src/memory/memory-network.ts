@@ -38,7 +38,7 @@ import type { Transport, TransportCall } from '../transport.ts';
  */
 export type MemoryBehaviour = 'answers' | 'hangs' | 'refuses' | 'rejects' | 'busy';
 
-/** A real node repeats its answer after this long without news. */
+/** The heartbeat interval: a real node resends its answer after this long without an update. */
 const repeatMs = 1_050;
 
 const unreachable: MemberStanding = {
@@ -221,8 +221,8 @@ export class MemoryNetwork {
   /** All requests so far, in order. */
   readonly questions: MemoryQuestion[] = [];
   /**
-   * Further electors to list as members. The electors of all known leaders are listed anyway.
-   * Clients ask the further ones if no node answers.
+   * Extra electors to list as members, which clients fall back on if no node answers. The electors of all known
+   * leaders are always listed.
    */
   electors: readonly Address[] = [];
   readonly #clock: Clock;
@@ -232,7 +232,7 @@ export class MemoryNetwork {
     this.#clock = clock;
   }
 
-  /** The endpoint at `address`, made when it is first named. */
+  /** Returns the endpoint at `address`, and creates it on first use. */
   at(address: string): MemoryEndpoint {
     const key = parseAddress(address);
     const electors = (): readonly Address[] => [

@@ -4,7 +4,7 @@ import { NotLeaderError } from '../call/work-failure.ts';
 import { createTestTier } from './test-tier.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
-test('clients of a test tier see its elections and vacancies', async () => {
+test('clients of a TestTier see the effects of elect and vacate', async () => {
   const clock = new VirtualClock();
   const tier = createTestTier({ election: 'payments', clock });
   await using client = tier.createClient();
@@ -28,7 +28,7 @@ test('clients of a test tier see its elections and vacancies', async () => {
   await watch.return?.();
 });
 
-test('work at a leader that was replaced ends at its successor', async () => {
+test('work is retried at the successor if the leader is replaced', async () => {
   const clock = new VirtualClock();
   const tier = createTestTier({ election: 'payments', clock, nodes: 1 });
   await using client = tier.createClient();

@@ -37,7 +37,7 @@ test('P10: the text "false" does not make a client insecure', () => {
   assert.throws(() => createClient({ ...options, insecure: 'ja' } as never), wanted);
 });
 
-test('the text "false" does not make work idempotent', async () => {
+test('idempotent: "false" as a string is treated as false', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   let runs = 0;
@@ -51,7 +51,7 @@ test('the text "false" does not make work idempotent', async () => {
   assert.equal(runs, 1);
 });
 
-test('an ambiguous option is rejected with its name, rule and value before any request is sent', async () => {
+test('an invalid option is rejected before any request, with its name, rule and value in the error', async () => {
   const wrong: readonly (readonly [Readonly<Record<string, unknown>>, string])[] = [
     [{ seeds: undefined }, 'seeds: must be text, got undefined'],
     [{ timeoutMs: 'soon' }, 'timeoutMs: must be a number from 1 to 86400000, got "soon"'],
@@ -80,7 +80,7 @@ test('an ambiguous option is rejected with its name, rule and value before any r
   assert.equal(f.network.questions.length, 0);
 });
 
-test('a test tier accepts the same forms of options as a real one', async () => {
+test('createTestTier converts strings and numbers in options as a real cluster does', async () => {
   const clock = new VirtualClock();
   const tier = createTestTier({ election: 'payments', nodes: '2', clock } as never);
   assert.equal(tier.seeds.length, 2);

@@ -58,7 +58,10 @@ export interface ClientOptions extends SecurityOptions {
   readonly backoffBaseMs?: number;
   /** Longest back-off, in milliseconds. Default: 500. */
   readonly backoffCapMs?: number;
-  /** The default of `lastAnswerMs` for `withLeader`. It also applies to a request of `fetch` to a leader that fell silent. Default: 500. */
+  /**
+   * The default of `lastAnswerMs` for `withLeader`. `fetch` also uses it if the replaced leader had stopped renewing
+   * its record. Default: 500.
+   */
   readonly lastAnswerMs?: number;
   /**
    * The addresses that a leader may have: patterns of `host:port`, with `*` for any characters but a colon, or a
@@ -67,9 +70,10 @@ export interface ClientOptions extends SecurityOptions {
    */
   readonly allowTargets?: AllowTargets;
   /**
-   * For a caller outside the cluster's network: from an advertised `host:port` to the one that is dialled, such as
-   * `{ 'elector-1:8080': '127.0.0.1:8081' }`, or the text `FROM=TO,FROM=TO`. It applies to members, and to the `address`
-   * of a leader. If it names a member, the client watches only its seeds and the members in the map. Default: none.
+   * For a caller outside the cluster's network. Maps each advertised `host:port` to the address to dial instead, such
+   * as `{ 'elector-1:8080': '127.0.0.1:8081' }`, or the text `FROM=TO,FROM=TO`. It applies to members, and to the
+   * `address` of a leader. If it names a member, the client watches only its seeds and the members in the map.
+   * Default: none.
    */
   readonly addressMap?: AddressMap | undefined;
   /** How `fetch` reaches the leader's service: `{ scheme, dispatcher }`. Default: plain HTTP for a path. */
@@ -92,10 +96,10 @@ export interface ClientOptions extends SecurityOptions {
   readonly random?: Random;
 }
 
-/** Only Herald's own commands give these, so the public types of options lack them. */
+/** Options that only the `herald` CLI passes. They are not in the public types. */
 export interface CommandOptions {
   readonly optionNames?: OptionNames;
-  /** For this long after its start, each page of a list of members restarts the call's time limit. Default: 0. */
+  /** During the first `pagingMs` of a call, each page of a member list restarts the call's timeout. Default: 0. */
   readonly pagingMs?: number;
 }
 
@@ -133,8 +137,8 @@ export interface GetLeaderOptions extends CallOptions {
 
 export interface WithLeaderOptions extends GetLeaderOptions {
   /**
-   * How long the call may take, in milliseconds. With `Infinity` the work has no limit, and the call fails only if
-   * nobody leads, or the leader refuses the work, for the client's `timeoutMs`. Running work continues while no member
+   * How long the call may take, in milliseconds. With `Infinity` the work has no limit, and the client's `timeoutMs`
+   * limits only how long the leader may be missing or keep refusing the work. Running work continues while no member
    * answers. Default: the client's `timeoutMs`.
    */
   readonly timeoutMs?: number;
@@ -145,8 +149,8 @@ export interface WithLeaderOptions extends GetLeaderOptions {
   readonly idempotent?: boolean;
   /**
    * How long work that is not idempotent may wait for its answer after the leader was replaced, in milliseconds. Its
-   * signal then aborts. Set it to the call's time limit if a slow leader must not fail the call in a deployment. After
-   * health checks that timed out, the wait is 500 at most. Default: the client's `lastAnswerMs`.
+   * signal then aborts. Set it to the call's time limit if a slow leader must not fail the call in a deployment. If
+   * the leader's health checks timed out, the wait is 500 at most. Default: the client's `lastAnswerMs`.
    */
   readonly lastAnswerMs?: number;
 }

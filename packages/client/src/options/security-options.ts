@@ -1,4 +1,4 @@
-/** The options that say how a client or an operator proves who it is, and whom it trusts. */
+/** The TLS credentials and trusted signing keys of a client or an operator. */
 import type { RecordCheck, TlsKeeper, TlsMaterial } from '@herald/wire';
 
 /** Either `keys`; or `tls` and `trustedKeys`; or `insecure`. */

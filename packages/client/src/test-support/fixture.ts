@@ -30,7 +30,7 @@ export interface ClaimOptions {
   readonly electorAddress?: string | undefined;
 }
 
-/** Leader `l<epoch>` at `leader-<epoch>:80`, its elector at `elector-<epoch>:70`. */
+/** A record for leader `l<epoch>` at `leader-<epoch>:80`, whose elector is at `elector-<epoch>:70`. */
 export function claim(epoch: number, options: ClaimOptions = {}): LeaderClaim {
   const { sequence = epoch, renewal = 0, validityMs = 3_000 } = options;
   const elector = 'electorAddress' in options ? options.electorAddress : electorOf(epoch);
@@ -53,7 +53,7 @@ export function electorOf(epoch: number): string {
   return `elector-${String(epoch)}:70`;
 }
 
-/** Nobody leads, after `epoch`. */
+/** A record that ends the leadership of `epoch` without a successor. */
 export function vacancy(epoch: number, sequence = epoch + 1): Vacancy {
   return {
     kind: 'vacancy',
@@ -75,7 +75,7 @@ export interface Fixture extends AsyncDisposable {
   readonly client: Client;
 }
 
-/** A client of nodes that are at `seeds`. */
+/** Creates a client on an in-memory network. Its default seeds are `a:1`, `b:1` and `c:1`. */
 export function fixture(
   options: Partial<ClientOverOptions> & { readonly seed?: number } = {},
 ): Fixture {

@@ -1,4 +1,4 @@
-/** A fleet in memory with one watching client, whose connections are counted as a gRPC transport would make them. */
+/** An in-memory cluster with one watching client. It counts the connections that a gRPC transport would open. */
 import { parseElectionName, seededRandom, type Address, type ElectionName } from '@herald/core';
 import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
 import { sleep, type Clock } from '../base/clock.ts';
@@ -14,7 +14,7 @@ export interface FleetOptions extends Partial<Omit<ClientOverOptions, 'seeds'>> 
   /** The members that the client gets as seeds. Default: nodes. */
   readonly seeds?: 'nodes' | 'electors';
   readonly seedCount?: number;
-  /** A new connection costs three more round trips. */
+  /** The latency of each request. A new connection adds three round trips. */
   readonly roundTripMs?: number;
 }
 
@@ -22,7 +22,7 @@ export interface FleetOptions extends Partial<Omit<ClientOverOptions, 'seeds'>> 
 export interface Cost {
   readonly questions: number;
   readonly handshakes: number;
-  /** Questions to electors. */
+  /** The number of requests that went to electors. */
   readonly ofElectors: number;
 }
 
@@ -31,14 +31,14 @@ export class WatchedFleet implements AsyncDisposable {
   readonly network = new MemoryNetwork(this.time);
   readonly client: Client;
   readonly elections: readonly ElectionName[];
-  /** The last one leads. In a fleet without electors, the last node stands in for it. */
+  /** The last elector is the leader. Without electors, the leader's record uses the last node's address. */
   electors: readonly MemoryEndpoint[];
   readonly connections = new Set<Address>();
-  /** Includes the members that refuse, because a gRPC channel keeps dialling until it is closed. */
+  /** The open channels, including those to members that refuse connections, because gRPC keeps redialling them. */
   readonly channels = new Set<Address>();
   /** The member whose watch has last delivered an answer, for each election. */
   readonly watchedFor = new Map<ElectionName, Address>();
-  /** Members that hear nothing from the leader. */
+  /** Partitioned members, which receive no records from the leader. */
   readonly cutOff = new Set<MemoryEndpoint>();
   nodes: readonly MemoryEndpoint[];
   /**
@@ -118,7 +118,7 @@ export class WatchedFleet implements AsyncDisposable {
     this.#publish();
   }
 
-  /** An elector publishes that nobody leads. */
+  /** Publishes a vacancy, or a retraction of the leader's record. */
   vacate(how: 'vacancy' | 'withdrawal' = 'vacancy'): void {
     const withdrawal = { renewal: this.#renewal++, validityMs: 0 };
     const record =
@@ -138,7 +138,7 @@ export class WatchedFleet implements AsyncDisposable {
     this.electors = [...this.electors, this.#newMember('elector')];
   }
 
-  /** @param behaviour What its address does afterwards. */
+  /** @param behaviour How connections to the stopped member behave. */
   stop(member: MemoryEndpoint, behaviour: 'refuses' | 'hangs' = 'refuses'): void {
     this.electors = this.electors.filter((each) => each !== member);
     this.nodes = this.nodes.filter((each) => each !== member);

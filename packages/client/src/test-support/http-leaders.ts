@@ -32,7 +32,7 @@ export async function startServer(answer: RequestListener): Promise<CountingServ
   };
 }
 
-/** A port at which nobody listens while this process runs. */
+/** A port that stays closed while this process runs. */
 export async function closedPort(): Promise<number> {
   const [port = 0] = await takeFreePorts(1);
   return port;

@@ -27,7 +27,7 @@ export async function serve(handle: Handler): Promise<HttpService> {
   };
 }
 
-/** Answers as the guard's middleware does. */
+/** Sends the same NOT_LEADER response as the guard's middleware. */
 export function refuse(response: ServerResponse, status = 421): void {
   response.writeHead(status, { 'herald-reason': 'NOT_LEADER', connection: 'close' });
   response.end('this server does not lead\n');

@@ -59,7 +59,7 @@ const definition = {
 
 type Answer = (error: ServiceError | null, ticket?: Ticket) => void;
 
-// What a generator would write for the service above.
+// The stub type that a gRPC code generator would emit for the service above.
 export interface TicketsStub extends GrpcClient {
   draw(text: string, metadata: Metadata, options: CallOptions, answer: Answer): ClientUnaryCall;
   batch(metadata: Metadata, options: CallOptions, answer: Answer): ClientWritableStream<string>;
@@ -105,7 +105,7 @@ export interface TicketServer extends AsyncDisposable {
   readonly address: Address;
   /** The metadata of all calls that arrived, in order, including refused calls. */
   readonly seen: Metadata[];
-  /** The refusal that it answers calls with. If `undefined`, it serves them. */
+  /** If set, the server rejects calls with this refusal. */
   refusal: NotLeader | undefined;
   /** Calls are answered or refused when this resolves. */
   gate: Promise<void>;
@@ -189,13 +189,13 @@ export function refusalWith(record?: LeaderClaim, retryAfterMs?: number): NotLea
 export interface World extends AsyncDisposable {
   readonly client: Client;
   readonly network: MemoryNetwork;
-  /** The one node learns that `address` leads. */
+  /** Tells the fixture's only node that `address` leads. */
   elect(epoch: number, address: string, validityMs?: number): void;
   /** Tells the fixture's only node that the leader with this epoch has stepped down. */
   resign(epoch: number): void;
 }
 
-/** A Herald client of one node, by default on the platform's clock. */
+/** Creates a client and a single in-memory node. They use the real clock by default. */
 export function startWorld(options: Partial<ClientOverOptions> = {}): World {
   const network = new MemoryNetwork(options.clock ?? systemClock);
   // The electors of all leaders in these tests are members, even if only a refusal names the leader.

@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { WatchedFleet } from '../test-support/fleet.ts';
 
 for (const [outcome, hasFailed, epoch] of [
-  ['fails at the former leader finds the new one through the spare', true, 2n],
-  ['succeeds asks no other member', false, 1n],
+  ['fails at the old leader looks up the new leader at another member', true, 2n],
+  ['succeeds causes no extra lookup', false, 1n],
 ] as const) {
-  test(`P13.1: if the watched node is behind, a call that ${outcome}`, async () => {
+  test(`P13.1: if the watched node has an outdated record, a call that ${outcome}`, async () => {
     await using fleet = new WatchedFleet({ nodes: 3 });
     await fleet.start(20_000);
     fleet.cutOff.add(fleet.watched);

@@ -52,7 +52,7 @@ export async function atLeader<Result>(
       known = cache.known;
       continue;
     }
-    // The node that named this leader may be behind, or may be lying.
+    // The node that reported this leader may have an outdated or false record.
     monitor.leaderFailed();
     await untilDue(followed, call, next.delayMs, () => next.endsWithNews && isOvertaken());
     known = await monitor.wait(call);

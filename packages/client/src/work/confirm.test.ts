@@ -14,7 +14,7 @@ import {
 } from '../test-support/fixture.ts';
 import { clientLimits } from '../base/tuning.ts';
 
-/** Node `a:1` and the elector of `epoch` hold its claim; the elector leads for `leadsForMs`. */
+/** Gives the leader record of `epoch` to node `a:1` and to its elector, which then leads for `leadsForMs`. */
 function lead(f: Fixture, epoch: number, leadsForMs = 2_000): void {
   f.network.at('a:1').hold(claim(epoch));
   f.network.at(electorOf(epoch)).hold(claim(epoch));
@@ -41,7 +41,7 @@ test('P4: verify asks the elector of the leader, and marks the result as verifie
   );
 });
 
-test('verify asks the elector each time, and no node while the record is fresh', async () => {
+test('with a fresh cached record, verify sends a request only to the elector, on every call', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   lead(f, 7);
   await f.client.getLeader();
@@ -55,7 +55,7 @@ test('verify asks the elector each time, and no node while the record is fresh',
   assert.equal(f.network.questions.slice(asked).filter(({ what }) => what === 'confirm').length, 2);
 });
 
-test('P5: NOT_LEADER with a newer record is followed at once, and counts as a redirect', async () => {
+test('P5: verify follows a newer record in a NOT_LEADER answer at once, and counts a redirect', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   lead(f, 7, 0);
   f.network.at(electorOf(7)).hold(claim(9));
@@ -69,7 +69,7 @@ test('P5: NOT_LEADER with a newer record is followed at once, and counts as a re
   assert.equal(f.client.leader?.epoch, 9n, 'what an elector said is known from then on');
 });
 
-test('P5: NOT_LEADER without a newer record is repeated after a back-off, until the deadline', async () => {
+test('P5: verify retries with back-off until the deadline if NOT_LEADER carries no newer record', async () => {
   for (const hint of [claim(7), claim(7, { renewal: 5 }), claim(5)]) {
     await using f = fixture({ seeds: ['a:1'] });
     f.network.at('a:1').hold(claim(7));
@@ -83,7 +83,7 @@ test('P5: NOT_LEADER without a newer record is repeated after a back-off, until 
   }
 });
 
-test('P5: a call that was refused ends at the successor as soon as the nodes know it', async () => {
+test('P5: after a refusal, verify returns the successor as soon as the nodes know it', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   lead(f, 7, 0);
   const call = f.client.getLeader({ verify: true });
@@ -108,7 +108,7 @@ test('P5: if the leader is dead, a call asks nodes until there is a successor', 
   assert.equal((await call).epoch, 9n);
 });
 
-test('P5: an elector that refuses connections ends a call with UNREACHABLE, one that hangs with DEADLINE_EXCEEDED', async () => {
+test('P5: verify fails with UNREACHABLE if the elector is down, and with DEADLINE_EXCEEDED if it hangs', async () => {
   for (const [behaviour, code] of [
     ['refuses', 'UNREACHABLE'],
     ['hangs', 'DEADLINE_EXCEEDED'],
@@ -123,7 +123,7 @@ test('P5: an elector that refuses connections ends a call with UNREACHABLE, one 
   }
 });
 
-test('P4: a confirmation that took longer than it is valid ends the call with EXPIRED', async () => {
+test('P4: verify fails with EXPIRED if the confirmation expired in transit', async () => {
   await using f = fixture({ seeds: ['a:1'], random: () => 0.99 });
   lead(f, 7, 600);
   f.network.at(electorOf(7)).latencyMs = 400;
@@ -182,7 +182,7 @@ test('P2: a confirmation is dropped if a newer leader has become known', async (
   assert.equal((await call).epoch, 9n);
 });
 
-test('P5: news of a successor ends the back-off', async () => {
+test('P5: a call stops backing off as soon as a successor is known', async () => {
   await using f = fixture({ seeds: ['a:1'], backoffBaseMs: 400, backoffCapMs: 400 });
   f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
   f.network.at(electorOf(7)).behaviour = 'refuses';
@@ -195,7 +195,7 @@ test('P5: news of a successor ends the back-off', async () => {
   assert.ok(f.clock.nowMs() - asked <= 1);
 });
 
-test('P4: only a leading elector with the newest record and time left verifies it', async () => {
+test('P4: verify succeeds only if the elector leads, has the newest record and has lease time left', async () => {
   for (const [what, held, fields, expected] of [
     ['as it should be', claim(7), {}, 7n],
     ['not leading', claim(7), { leading: false }, 'failed'],
@@ -223,7 +223,7 @@ test('P4: only a leading elector with the newest record and time left verifies i
   }
 });
 
-test('P5.10: a request to an elector is given up for a later leadership, but not for a renewal or a vacancy', async () => {
+test('P5.10: a new leader cancels a pending verify request, but a renewal or a vacancy does not', async () => {
   for (const [update, expected] of [
     [claim(7, { renewal: 1 }), 'leading'],
     [vacancy(7), 'leading'],
@@ -251,7 +251,7 @@ test('P5.10: a request to an elector is given up for a later leadership, but not
   }
 });
 
-test('a busy elector is not asked again before the time that it asked for', async () => {
+test('verify honours the retry delay of an overloaded elector', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   lead(f, 7, 9_000);
   Object.assign(f.network.at(electorOf(7)), { behaviour: 'busy', pushbackMs: 2_000 });
@@ -265,7 +265,7 @@ test('a busy elector is not asked again before the time that it asked for', asyn
   );
 });
 
-test("verify takes turns between the advertised address and the one at which the leader's elector has answered", async () => {
+test("if the elector's advertised address fails, verify also tries the address at which it answered before", async () => {
   for (const [id, atSeed, expected] of [
     ['node-a-1', 'leads', ['elector-7:70', 'a:1', 'a:1']],
     ['node-a-1', 'fails', ['elector-7:70', 'a:1', 'elector-7:70']],
@@ -304,7 +304,7 @@ test('P4: a leader that becomes known right after a confirmation is not returned
     const sealed = f.network.at('a:1').seal(claim(9));
     const hear = (): void =>
       f.client.hear({ carried: { sealed, ageMs: 0, hops: 0 }, endpoint: 'a:1', roundTripMs: 0 });
-    // Only the elector's answer brings this renewal.
+    // Renewal 1 arrives only with the elector's confirmation, so `hear` runs right after that confirmation.
     f.client.follow(() => {
       if (f.client.leader?.version.renewal !== 1) return;
       if (isAtOnce) hear();
@@ -317,7 +317,7 @@ test('P4: a leader that becomes known right after a confirmation is not returned
   }
 });
 
-test('a verification that is under way survives the loss of the known record', async () => {
+test('verify fails with a HeraldClientError if the record becomes untrusted during the request', async () => {
   const { distrust, trust } = revocable();
   await using f = fixture({ seeds: ['a:1'], trustedKeys: trust });
   lead(f, 7);

@@ -64,7 +64,8 @@ export async function confirm(
     },
     judge: ({ leading }) => (leading ? 'leading' : 'not-leading'),
   });
-  // The two addresses take turns until one works. A balancer may lead the detour to another elector.
+  // Alternate between the advertised address and `detour` until one works. "Not leading" from `detour` counts as a
+  // failure, because a load balancer there may have picked another elector.
   if (detour === undefined) hints.unreachedElector = end.kind === 'failed' ? elector : undefined;
   else if (end.kind === 'failed' || !end.answer.leading) hints.unreachedElector = undefined;
   if (end.kind === 'failed') {
@@ -91,7 +92,7 @@ export async function confirm(
     : { kind: 'retry', retryAfterMs: answer.retryAfterMs, isPushback: false };
 }
 
-/** P5.10: aborts when the call ends, or when a later leader is known, because a lost elector would never answer. */
+/** P5.10: a signal that aborts when the call ends or a newer leader is known. A dead elector would never answer. */
 function untilSuccessorKnown(
   { cache }: Followed,
   call: PendingCall,
@@ -115,7 +116,10 @@ function untilSuccessorKnown(
   };
 }
 
-/** The address at which the leader's own elector has sent the record, for example a forwarded port. */
+/**
+ * If the record came directly from the leader's elector, returns the address that the client used for it, such as a
+ * forwarded port.
+ */
 function detourTo({ sealed: { record }, source }: KnownRecord): Address | undefined {
   const isOwn = record.kind === 'leader' && record.leader.id === source.nodeId;
   return isOwn && source.via !== 'refusal' ? parseAddress(source.endpoint) : undefined;

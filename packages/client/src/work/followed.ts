@@ -1,4 +1,4 @@
-/** What a call needs of its client and its election. */
+/** The client state and the election state that a call uses. */
 import type { ElectionName } from '@herald/core';
 import type { LeaderCache, KnownRecord } from '../leader/leader-cache.ts';
 import type { OptionNames } from '../errors.ts';
@@ -7,7 +7,7 @@ import type { Monitor } from '../discovery/monitor.ts';
 import type { DiscoveryParts } from '../discovery/parts.ts';
 import type { Reader } from '../call/work-failure.ts';
 
-/** What all elections that one client follows have in common. */
+/** The dependencies and options that all elections of a client share. */
 export interface ClientParts extends DiscoveryParts {
   /** The client's `timeoutMs`, if the user has set it. */
   readonly givenTimeoutMs: number | undefined;
@@ -27,9 +27,9 @@ export interface Followed {
   readonly hints: Hints;
 }
 
-/** What earlier calls have found out. None of it is signed, so it is not part of the `LeaderCache`. */
+/** Hints from earlier calls. They are not signed, so they are kept out of the `LeaderCache`. */
 interface Hints {
-  /** The record whose leader has refused work and named a later epoch. */
+  /** The record of a leader that has refused work and reported a newer epoch. */
   disowned?: KnownRecord | undefined;
   /** The advertised address at which the last `verify` has failed. */
   unreachedElector?: string | undefined;

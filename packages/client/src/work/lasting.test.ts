@@ -31,7 +31,7 @@ function follow(work: Work<unknown>, validityMs = 3_000, timeoutMs?: number) {
   return { ...f, node, seen };
 }
 
-test('P5.7: lasting work outlives its limit, and follows every change of leader at once', async () => {
+test('P5.7: work with timeoutMs Infinity keeps running, and restarts at each new leader at once', async () => {
   await using f = follow(untilAborted, dayMs);
   for (let epoch = 8; epoch < 20; epoch++) {
     await f.clock.advance(20_000);
@@ -45,7 +45,7 @@ test('P5.7: lasting work outlives its limit, and follows every change of leader 
 });
 
 for (const timeoutMs of [undefined, 20_000]) {
-  test(`P5.7: lasting work fails once nobody has led for ${timeoutMs ?? 5_000} ms`, async () => {
+  test(`P5.7: work with timeoutMs Infinity fails after ${timeoutMs ?? 5_000} ms without a leader`, async () => {
     await using f = follow(untilAborted, dayMs, timeoutMs);
     await f.clock.advance(64_900);
     f.node.hold(vacancy(7));
@@ -56,7 +56,7 @@ for (const timeoutMs of [undefined, 20_000]) {
   });
 }
 
-test('P5.7: lasting work learns that its frozen leader has no successor', async () => {
+test('P5.7: work with timeoutMs Infinity fails with EXPIRED if the leader freezes and has no successor', async () => {
   await using f = follow(untilAborted);
   await f.clock.advance(7_900);
   assert.equal(f.seen.outcome, 'runs');
@@ -64,7 +64,7 @@ test('P5.7: lasting work learns that its frozen leader has no successor', async 
   assert.equal(f.seen.outcome, 'EXPIRED');
 });
 
-test('P5.7: lasting work goes on while no member answers', async () => {
+test('P5.7: work with timeoutMs Infinity continues while no member answers', async () => {
   await using f = follow(untilAborted);
   await f.clock.advance(100);
   f.node.behaviour = 'hangs';
@@ -72,7 +72,7 @@ test('P5.7: lasting work goes on while no member answers', async () => {
   assert.deepEqual([f.seen.outcome, f.seen.starts.length], ['runs', 1]);
 });
 
-test('P5.7: lasting work that keeps losing its connection backs off', async () => {
+test('P5.7: work with timeoutMs Infinity backs off if it keeps losing its connection', async () => {
   await using f = follow(() => Promise.reject(reset()), dayMs);
   await f.clock.advance(60_000);
   assert.equal(f.seen.outcome, 'runs');
@@ -80,7 +80,7 @@ test('P5.7: lasting work that keeps losing its connection backs off', async () =
 });
 
 for (const hasSuccessor of [true, false]) {
-  test(`P5.7: lasting work waits out the long lease of a crashed leader, and ${hasSuccessor ? 'goes on' : 'then fails'}`, async () => {
+  test(`P5.7: work with timeoutMs Infinity waits for a crashed leader's long lease to end, and ${hasSuccessor ? 'goes on' : 'then fails'}`, async () => {
     await using f: ReturnType<typeof follow> = follow(async (leader, context) => {
       if (leader.epoch > 7n) return untilAborted(leader, context);
       if (context.attempt === 1) await sleep(f.clock, 9_900, context.signal);

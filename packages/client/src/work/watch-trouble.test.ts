@@ -11,7 +11,7 @@ const mistakes = [
 ] as const;
 
 for (const [behaviour, code, advice] of mistakes) {
-  test(`a watch reports ${code} once within 2 s, and goes on`, async () => {
+  test(`a watch reports ${code} to onTrouble once within 2 s, and keeps running`, async () => {
     await using f = fixture({ seeds: ['a:1'] });
     const node = f.network.at('a:1');
     node.behaviour = behaviour;
@@ -40,7 +40,7 @@ test('a watch reports records that no trusted key has signed', async () => {
   assert.deepEqual(codes, ['UNTRUSTED']);
 });
 
-test('a watch reports each long vacancy but not a short one, and nothing after it has ended', async () => {
+test('onTrouble is called only for long vacancies, and only while the watch is open', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const node = f.network.at('a:1');
   const codes: string[] = [];
@@ -59,7 +59,7 @@ test('a watch reports each long vacancy but not a short one, and nothing after i
   assert.equal(await reportsAfterVacancy(40, 4_100), 2);
 });
 
-test('without onTrouble, watches that learn nothing give one warning', async (t) => {
+test('without onTrouble, watches that receive no record emit one process warning', async (t) => {
   const warn = t.mock.method(process, 'emitWarning', () => undefined);
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1');
@@ -71,7 +71,7 @@ test('without onTrouble, watches that learn nothing give one warning', async (t)
   assert.equal(f.client.stats().watchTrouble, 'a:1: has not heard of election payments');
 });
 
-test('a closed client keeps no timer for the reports of its watches', async () => {
+test('closing the client cancels the onTrouble timers', async () => {
   const f = fixture();
   f.client.watchLeader({ onTrouble: () => undefined });
   await f.clock.advance(2_500);

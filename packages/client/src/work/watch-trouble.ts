@@ -16,8 +16,9 @@ import { TimeLimit } from '../call/time-limit.ts';
 const patienceMs = 2_000;
 
 /**
- * Reports each code once, if two checks in a row find no current leader. A lost etcd often shows only after its code
- * was reported. Waiting does not cure it, so it then becomes a process warning.
+ * Calls `onTrouble` once per error code, when two checks in a row find no current leader. That etcd has lost its
+ * history is often detected only after the code was reported. It is then emitted as a process warning, because it
+ * needs manual action.
  */
 export function reportTrouble(
   followed: Followed,
@@ -49,7 +50,7 @@ export function reportTrouble(
 
 const warnedOf = new WeakSet<Followed>();
 
-/** For a program without `onTrouble`: one warning for each election, if a watch begins with nothing to yield. */
+/** The default if `onTrouble` is not set: warns once per election if a new watch gets no record in time. */
 export function warnOfSilence(followed: Followed): CancelTimer {
   return followed.parts.clock.startTimer(patienceMs, () => {
     if (followed.cache.known !== undefined || warnedOf.has(followed)) return;

@@ -27,11 +27,11 @@ async function isRepeated(address: string, error: Error): Promise<boolean> {
   return outcome === atSuccessor;
 }
 
-/** Another instance of the module, as a second copy of the package has. */
+/** Imports a second instance of a module, as if the package were installed twice. */
 const copyOf = <Module>(file: string) =>
   import(new URL(`${file}?copy`, import.meta.url).href) as Promise<Module>;
 
-test("P5.3: a failure to connect counts only if it names the leader's own address", async () => {
+test("P5.3: work is retried after a connect error only if the error contains the leader's address", async () => {
   const both = ' (attempted addresses: 127.0.0.1:80, 127.0.0.2:80, timeout: 10ms)';
   const cases: [leader: string, error: Error, isProof: boolean][] = [
     ['10.0.0.7:80', refusedAt('10.0.0.7', 80), true],
@@ -69,7 +69,7 @@ test("P5.3: a failure to connect counts only if it names the leader's own addres
   );
 });
 
-test("P5.3: an attempt at several addresses counts only if each is the leader's", async () => {
+test("P5.3: work is retried after an AggregateError only if every failed address is the leader's", async () => {
   const port = await closedPort();
   const lookup: LookupFunction = (_host, _options, found) => {
     found(null, [
@@ -85,7 +85,7 @@ test("P5.3: an attempt at several addresses counts only if each is the leader's"
   assert.equal(await isRepeated(leader, error), true);
 });
 
-test('P5.3: a 421 counts only if the leader itself sent it', async () => {
+test('P5.3: non-idempotent work is retried after a 421 only if the leader itself sent it', async () => {
   using server = await startServer((_request, response) => response.writeHead(421).end());
   const work = async (): Promise<void> => {
     NotLeaderError.throwIfRefused(await fetch(`http://${server.address}/`));
@@ -95,7 +95,7 @@ test('P5.3: a 421 counts only if the leader itself sent it', async () => {
   assert.equal(await failOver('127.0.0.1:80', work, true), atSuccessor);
 });
 
-test('P5.3: the error of a nested call is not unwrapped, and reports that the work may have run', async () => {
+test('P5.3: the error of a nested call is rethrown with mayHaveRun set, whatever its cause', async () => {
   const copy = await copyOf<{ HeraldClientError: typeof HeraldClientError }>('../errors.js');
   for (const kind of [HeraldClientError, copy.HeraldClientError]) {
     for (const cause of [new NotLeaderError(), refusedAt('10.0.0.7', 80)]) {
@@ -107,7 +107,7 @@ test('P5.3: the error of a nested call is not unwrapped, and reports that the wo
   }
 });
 
-test('P5.3: a read-only error of a nested call is replaced by one that reports the run', async () => {
+test('P5.3: a frozen error of a nested call is wrapped in a new error with mayHaveRun set', async () => {
   const nested = () => new HeraldClientError('NO_LEADER', 'of another election');
   const frozen = Object.freeze(nested());
   for (const inner of [
@@ -135,7 +135,7 @@ test('errors of another realm, and of another copy of Herald or grpc-js, are rec
   assert.equal(readGrpcFailure(unavailable, '10.0.0.7:80')?.kind, 'lost');
 });
 
-test("a library's own error for an abort counts only once the signal has aborted", async () => {
+test("a library's CanceledError causes a retry only if the work's signal has aborted", async () => {
   const canceled = errorWith('canceled', { name: 'CanceledError' });
   assert.equal(await failOver('10.0.0.7:80', () => Promise.reject(canceled), true), canceled);
   const outcome = await failOver(
@@ -151,7 +151,7 @@ test("a library's own error for an abort counts only once the signal has aborted
   assert.equal(outcome, atSuccessor);
 });
 
-test('a stream that the work reads itself moves to the successor', async () => {
+test('idempotent work that is reading a response stream is retried at the successor', async () => {
   using leader = await startServer((_request, response) => response.write('first'));
   const outcome = await failOver(
     leader.address,

@@ -88,7 +88,7 @@ function perform(behaviour: Behaviour, address: string, { signal }: WorkContext)
   }
 }
 
-test('P2, P5: work ends in time, never goes to an older leader, and is repeated after it may have run only if it is idempotent', async () => {
+test('P2, P5: under random faults, withLeader meets its deadline, never uses an older leader and retries only when safe', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(behaviours, { maxLength: 12 }),

@@ -22,7 +22,7 @@ const { lastAnswerMs } = defaults;
 
 const seeds = ['a:1', 'b:1', 'c:1'];
 
-/** A client of a tier whose members are the electors of all leaders in these tests. */
+/** Creates a client whose cluster lists the electors of all leaders in these tests as members. */
 function start(options: Partial<ClientOverOptions> = {}): Fixture {
   const f = fixture(options);
   f.network.electors = Array.from({ length: 80 }, (_, epoch) => parseAddress(electorOf(epoch)));
@@ -51,7 +51,7 @@ function reset(): Error {
   return Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET', syscall: 'read' });
 }
 
-/** Resolves when `signal` aborts, and throws what it aborted with. */
+/** Rejects with `signal.reason` when `signal` aborts. */
 function untilAborted(signal: AbortSignal): Promise<never> {
   return new Promise((_resolve, reject) => {
     signal.addEventListener('abort', () => {
@@ -106,7 +106,7 @@ test('errors of the work itself are rethrown unchanged', async () => {
   assert.equal(f.client.stats().runs, 2);
 });
 
-test('P5: a refusal with a newer record is followed at once, and counts as a redirect', async () => {
+test('P5: withLeader follows a newer record in a refusal at once, and counts a redirect', async () => {
   await using f = start();
   hold(f, claim(7));
   const visited: string[] = [];
@@ -122,7 +122,7 @@ test('P5: a refusal with a newer record is followed at once, and counts as a red
   assert.equal(f.client.leader?.source.via, 'refusal');
 });
 
-test('P5: a refusal without a newer record is repeated after a back-off, and ends in NOT_LEADER', async () => {
+test('P5: if refusals carry no newer record, withLeader retries with back-off and then fails with NOT_LEADER', async () => {
   const hints = [
     refusal(claim(7)),
     refusal(claim(7, { renewal: 9, validityMs: 60_000 })),
@@ -155,7 +155,7 @@ test('P5: a refusal without a newer record is repeated after a back-off, and end
   }
 });
 
-test('the delay that a refusal asks for is honoured, up to the longest back-off', async () => {
+test('withLeader waits for the retryAfterMs of a refusal', async () => {
   await using f = start({ backoffBaseMs: 20, backoffCapMs: 500 });
   hold(f, claim(7, { validityMs: 60_000 }));
   const atMs: number[] = [];
@@ -169,7 +169,7 @@ test('the delay that a refusal asks for is honoured, up to the longest back-off'
   assert.ok((atMs[1] ?? 0) >= 300, `came back after ${String(atMs[1])} ms`);
 });
 
-test('an epoch in a refusal without a record is requested from nodes, but not adopted', async () => {
+test('the client asks nodes for the epoch that a refusal reports, but still accepts a leader below it', async () => {
   await using f = start({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
   const refuse = new NotLeaderError('not here', { epoch: '1000000' });
@@ -185,7 +185,7 @@ test('an epoch in a refusal without a record is requested from nodes, but not ad
   assert.equal(await call, 9n, 'a leader below the epoch that was named is a leader');
 });
 
-test('readFailure may give an epoch as text, and one that is not a number is refused', async () => {
+test('readFailure may return an epoch as a string, which must be numeric', async () => {
   const rest = { election: undefined, known: undefined, retryAfterMs: 0 };
   const readFailure = (thrown: unknown) =>
     typeof thrown === 'string'
@@ -213,7 +213,7 @@ test('readFailure may give an epoch as text, and one that is not a number is ref
   assert.match(error.message, /^epoch: must be a whole number .*, got "ten"$/);
 });
 
-test('P5: refusals that keep naming newer leaders are followed five times at once, and then with back-off', async () => {
+test('P5: withLeader follows five redirects without delay, and then backs off', async () => {
   await using f = start();
   hold(f, claim(1));
   let runs = 0;
@@ -251,7 +251,7 @@ test('P5: work that was never sent is repeated at the successor, idempotent or n
   assert.ok(f.client.stats().repeats > 1);
 });
 
-test('P5: UNREACHABLE has the cause, and reports that the work has not run', async () => {
+test('P5: if the leader refuses connections, the call fails with UNREACHABLE and mayHaveRun false', async () => {
   await using f = start();
   hold(f, claim(7, { validityMs: 60_000 }));
   const cause = refused();
@@ -266,7 +266,7 @@ test('P5: UNREACHABLE has the cause, and reports that the work has not run', asy
   assert.match(error.message, /leader-7:80 \(unreachable\).*ECONNREFUSED/);
 });
 
-test('P5: a connection lost during the work ends it with UNREACHABLE, unless it is idempotent', async () => {
+test('P5: a lost connection fails non-idempotent work with UNREACHABLE, while idempotent work is retried', async () => {
   await using f = start();
   hold(f, claim(7));
   const cause = reset();
@@ -285,7 +285,7 @@ test('P5: a connection lost during the work ends it with UNREACHABLE, unless it 
   assert.equal(await call, 3);
 });
 
-test('P5: mayHaveRun is true if an earlier run was cut off', async () => {
+test('P5: mayHaveRun is true if an earlier attempt lost its connection', async () => {
   await using f = start();
   hold(f, claim(7, { validityMs: 60_000 }));
   const call = failureOf(
@@ -298,7 +298,7 @@ test('P5: mayHaveRun is true if an earlier run was cut off', async () => {
   assert.equal((await call).mayHaveRun, true);
 });
 
-/** Work at leader 7 while leader 9 becomes known, by a watch that the call itself opens. */
+/** Starts `work` at leader 7, and publishes `successor` a second later. The client receives it through its watch. */
 async function overtake(
   f: Fixture,
   work: (leader: LeaderResult, context: WorkContext) => Promise<string>,
@@ -314,7 +314,7 @@ async function overtake(
   return call;
 }
 
-test('P12: an answer or a refusal that arrives after the news of a successor still counts', async () => {
+test("P12: the old leader's response or refusal is still used if it arrives just after the leader change", async () => {
   for (const isRefused of [false, true]) {
     await using f = start();
     const work = async ({ epoch }: LeaderResult, { signal }: WorkContext): Promise<string> => {
@@ -328,7 +328,7 @@ test('P12: an answer or a refusal that arrives after the news of a successor sti
   }
 });
 
-test('P5: a newer epoch aborts the signal; idempotent work is repeated there, other work ends with ABORTED', async () => {
+test('P5: after a leader change, idempotent work is retried and other work fails with ABORTED', async () => {
   const work = async ({ epoch }: LeaderResult, { signal }: WorkContext): Promise<string> =>
     epoch === 7n ? untilAborted(signal) : `done at ${String(epoch)}`;
   {
@@ -345,7 +345,7 @@ test('P5: a newer epoch aborts the signal; idempotent work is repeated there, ot
   }
 });
 
-test('a resignation aborts the signal, and a renewal or another address does not', async () => {
+test("the work's signal aborts when the leader resigns, but not when it renews or updates its record", async () => {
   const work = async (_leader: LeaderResult, { signal }: WorkContext): Promise<string> =>
     untilAborted(signal);
   {
@@ -367,7 +367,7 @@ test('a resignation aborts the signal, and a renewal or another address does not
   }
 });
 
-test('a result from a replaced leader is returned, and an error of the work itself is rethrown', async () => {
+test('work that returns or throws its own error after a leader change is not retried', async () => {
   const own = new RangeError('no funds');
   for (const end of ['returns', 'throws'] as const) {
     await using f = start();
@@ -383,7 +383,7 @@ test('a result from a replaced leader is returned, and an error of the work itse
   }
 });
 
-test('an AbortError of the work counts as a cancellation only if its signal has aborted', async () => {
+test("an AbortError is rethrown if the work's signal has not aborted", async () => {
   await using f = start();
   hold(f, claim(7));
   const own = new DOMException('my own signal', 'AbortError');
@@ -420,7 +420,7 @@ test('P5: work that hangs ends with DEADLINE_EXCEEDED, and its signal aborts', a
   assert.equal(HeraldClientError.from(signals[0].reason).code, 'DEADLINE_EXCEEDED');
 });
 
-test('the caller’s signal and close end the call and abort the work’s signal', async () => {
+test("aborting the call or closing the client aborts the work's signal", async () => {
   const f = start();
   hold(f, claim(7));
   const signals: AbortSignal[] = [];
@@ -446,7 +446,7 @@ test('the caller’s signal and close end the call and abort the work’s signal
   assert.equal(late.code, 'CLOSED');
 });
 
-test('a signal that is first read after the leader was overtaken is aborted', async () => {
+test('context.signal is already aborted if the work first reads it after a leader change', async () => {
   await using f = start();
   const work = async (leader: LeaderResult, context: WorkContext): Promise<string> => {
     if (leader.epoch === 9n) return 'done at 9';
@@ -487,7 +487,7 @@ test('P5: without a leader the work never runs, and the call ends with NO_LEADER
   assert.equal((await call).mayHaveRun, false);
 });
 
-test('the work has one signal, which no longer aborts once the work has returned', async () => {
+test("the work's signal does not abort after the work has returned", async () => {
   await using f = start();
   hold(f, claim(7));
   f.client.follow(() => undefined);
@@ -498,7 +498,7 @@ test('the work has one signal, which no longer aborts once the work has returned
   assert.deepEqual([first === second, first.aborted, f.client.leader?.epoch], [true, false, 9n]);
 });
 
-test('the same epoch in a later lineage is another leader, which the headers name at once', async () => {
+test('a new lineage with the same epoch aborts the work and updates context.headers', async () => {
   await using f = start();
   hold(f, claim(7));
   const call = f.client.withLeader(async (_, context) => {
@@ -513,7 +513,7 @@ test('the same epoch in a later lineage is another leader, which the headers nam
   assert.match(reason!, /was overtaken by epoch 7/);
 });
 
-test('P7.4: work in progress goes on if its record loses the trust of the client', async () => {
+test("P7.4: running work is not aborted when the leader's record becomes untrusted", async () => {
   const { distrust, trust } = revocable();
   await using f = start({ trustedKeys: trust });
   hold(f, claim(7));
@@ -542,7 +542,7 @@ test('P5.3: work that fails with a cancellation after its leader was replaced en
   }
 });
 
-test('P5.3: only idempotent work is repeated at a busy leader, after the time that it asked for', async () => {
+test('P5.3: an overloaded leader gets a retry only for idempotent work, and only after retryAfterMs', async () => {
   for (const [idempotent, expectedMs] of [
     [true, [0, 2_000]],
     [false, [0]],
@@ -559,7 +559,7 @@ test('P5.3: only idempotent work is repeated at a busy leader, after the time th
   }
 });
 
-test('P13.4: work goes to a leader without an elector, and to any that allowTargets allows', async () => {
+test('P13.4: the membership check is skipped if the leader has no elector or matches allowTargets', async () => {
   for (const [electorAddress, options] of [
     [undefined, {}],
     ['stranger:70', { allowTargets: ['leader-9:80'] }],
@@ -578,7 +578,7 @@ test('P13.4: work goes to a leader without an elector, and to any that allowTarg
   }
 });
 
-test('P5: neither a renewal nor a vacancy ends the pause after a refusal, or counts as a redirect', async () => {
+test('P5: a renewal or a vacancy does not cut short the back-off after a refusal', async () => {
   for (const update of [claim(7, { renewal: 1 }), vacancy(7)]) {
     await using f = start({ backoffCapMs: 400 });
     hold(f, claim(7));
@@ -595,7 +595,7 @@ test('P5: neither a renewal nor a vacancy ends the pause after a refusal, or cou
   }
 });
 
-test('P5.9: without a watch, work is sent again to a leader that has refused it and named no later epoch', async () => {
+test('P5.9: without a watch, work is retried at a leader whose refusal reported no newer epoch', async () => {
   await using f = start({ seeds: ['a:1'] });
   hold(f, claim(7));
   await f.client.getLeader();
@@ -612,7 +612,7 @@ test('P5.9: without a watch, work is sent again to a leader that has refused it 
   assert.equal(await call, 3);
 });
 
-test('work that takes its signal only after it was overtaken finds it aborted', async () => {
+test('context.signal is already aborted if the work first reads it after client.hear reported a new leader', async () => {
   await using f = start({ seeds });
   hold(f, claim(7));
   const aborted: boolean[] = [];

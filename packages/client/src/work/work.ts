@@ -49,7 +49,7 @@ export interface WorkContext {
 /** The function that `withLeader` runs. It sends its request to `leader.address`. */
 export type Work<T> = (leader: LeaderResult, context: WorkContext) => Promise<T> | T;
 
-/** The work of `client.fetch`, which knows more about its request than a user's work can tell. */
+/** The internal form of `Work` that `client.fetch` uses. It can also report whether its request was sent. */
 export type OwnWork<T> = (leader: LeaderResult, context: OwnWorkContext) => Promise<T> | T;
 
 export interface OwnWorkContext extends WorkContext {
@@ -65,7 +65,7 @@ interface WorkRules {
   readonly isLasting: boolean;
 }
 
-/** A run of lasting work that fails sooner than this keeps its back-off, so that it cannot spin. */
+/** Work without a timeout must run this long before its back-off is reset. This prevents a tight retry loop. */
 const steadyMs = 1_000;
 
 type WorkEnd<T> =
@@ -103,7 +103,8 @@ export async function runAt<T>(
   }
   if (end.kind === 'left') {
     call.work.trace.noteRun();
-    // Lasting work reaches the deadline only because nobody leads, and the error has to name that.
+    // Work without a timeout hits the deadline only if there is no leader. Logging `overtaken` makes the error report
+    // that, and not slow work.
     log(isLasting && call.endReason === 'deadline' ? 'overtaken' : 'pending');
     return retry;
   }
@@ -137,13 +138,14 @@ export async function runAt<T>(
   const refusal = { epoch: named?.kind === 'leader' ? named.version.epoch : epoch, retryAfterMs };
   if (leader.status === 'current' && announcesHandOver(refusal, leader.epoch))
     call.limit.onHandOver(clock.nowMs());
-  // The refusal may date from any moment of the run, so the whole run is added to the record's age.
+  // The server may have sent the refusal at any time during the run, so the run's duration is added to the record's
+  // age.
   if (carried !== undefined)
     observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
   return { kind: 'retry', retryAfterMs, isPushback: false, startsAnew };
 }
 
-/** A leader that has crashed has no successor before its lease ends, however long that is. */
+/** When the leader's lease ends. If the leader has crashed, no successor is expected before then. */
 function leaseEndMs({ cache: { known }, parts }: Followed): number {
   const nowMs = parts.clock.nowMs();
   return nowMs + (known === undefined ? 0 : validForMs(known, nowMs));
@@ -218,7 +220,7 @@ export function observeRefusal(
   cache.observe({ carried, receivedAtMs: parts.clock.nowMs(), transitMs, source });
 }
 
-/** The elector of a leader that gets no work until a member has confirmed that elector. */
+/** The address of the leader's elector, if it must pass a membership check before work is sent. */
 function unlistedElector({ parts }: Followed, leader: LeaderResult): Address | undefined {
   const { targets } = parts;
   const { electorAddress } = leader;
@@ -243,9 +245,10 @@ async function awaitListing(
 }
 
 /**
- * Rule P5.9: If a leader has refused work and named a later epoch, a client without a working watch sends it only
- * idempotent work, until its record is renewed, replaced or expired. Such a leader may close its server at any moment,
- * and a request that meets the closing connection cannot be repeated. A watch would report the successor long before.
+ * Rule P5.9: After a leader has refused work and reported a newer epoch, a client without a healthy watch sends that
+ * leader only idempotent work, until its record is renewed, replaced or expired. The leader may close its server at
+ * any moment, and a non-idempotent request that loses its connection cannot be retried. A client with a watch learns
+ * of the successor long before that.
  */
 function isLeaving(
   { cache, hints, monitor }: Followed,
@@ -273,14 +276,14 @@ function readFailure(
   const failure = parts.readFailure(error, address);
   switch (failure?.kind) {
     case undefined:
-      // Each library has its own error for an abort, and many drop the signal's reason.
+      // Each library throws its own abort error, often without `signal.reason`, so match the error's text.
       return tryRead(() => causes.some(mentionsAbort)) ? { kind: 'cancelled' } : undefined;
     case 'not-leader':
       // A refusal about another election comes from a call that the work made on its own.
       return (failure.election ?? name) === name || failure.final ? failure : undefined;
     case 'cancelled':
-      // A cancellation is Herald's doing only if the leader was replaced or resigned. Otherwise it
-      // is the work's own error.
+      // Herald caused the cancellation only if the leader was replaced or resigned. Otherwise the error is the work's
+      // own.
       return workRun.isOver ? failure : undefined;
     case 'busy':
       return idempotent ? failure : undefined;
@@ -394,7 +397,7 @@ class WorkRun implements OwnWorkContext, Disposable {
     };
   }
 
-  /** `undefined` unless the work has taken the signal, and the signal has aborted. */
+  /** The signal's abort reason; `undefined` if it has not aborted or the work never read `signal`. */
   get abortReason(): unknown {
     const reason: unknown = this.#controller?.signal.reason;
     return reason;
@@ -404,7 +407,10 @@ class WorkRun implements OwnWorkContext, Disposable {
     for (const cleanUp of this.#cleanups) cleanUp();
   }
 
-  /** P5.8. The patience is asked for in steps, because a request may be sent meanwhile. */
+  /**
+   * P5.8: aborts the work after its grace period. The period is recomputed at each step, because it grows if the
+   * request is sent meanwhile.
+   */
   #abortLater(reason: unknown, replacement: Replacement, lastAnswerMs: number, waitedMs = 0): void {
     const leftMs = patienceMs(replacement, this.awaitsAnswer?.(), lastAnswerMs) - waitedMs;
     if (leftMs <= 0) {
