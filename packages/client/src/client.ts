@@ -30,7 +30,7 @@ import { SecondOpinions } from './discovery/second-opinions.ts';
 import { parseAllowTargets, Targets } from './leader/targets.ts';
 import type { MemberSample, Transport } from './transport.ts';
 import { clientLimits } from './base/tuning.ts';
-import { firstOf, readSocketFailure, tolerant } from './call/work-failure.ts';
+import { firstOf, readSocketFailure, ignoringErrors } from './call/work-failure.ts';
 import { checkNames } from './options/option-names.ts';
 
 /** Counters since the client was created, and its current state. */
@@ -205,9 +205,9 @@ function createParts(
     hooks: safeHooks(options.hooks),
     http: parseHttpOptions(unlessFalse(options.http)),
     readFailure: firstOf(
-      tolerant(readRequestFailure),
+      ignoringErrors(readRequestFailure),
       ...(readFailure === undefined ? [] : [readFailure]),
-      tolerant(readSocketFailure),
+      ignoringErrors(readSocketFailure),
     ),
   };
   const lists = new MemberLists(parts);

@@ -10,7 +10,7 @@ import { createGrpcTransportOver } from './grpc/grpc-transport.ts';
 import { readGrpcFailure } from './grpc/grpc-work-failure.ts';
 import { createOperatorOver, type Operator, type OperatorOptions } from './operator.ts';
 import type { OperatorTransport, Transport } from './transport.ts';
-import { firstOf, tolerant } from './call/work-failure.ts';
+import { firstOf, ignoringErrors } from './call/work-failure.ts';
 import { securityNames } from './options/option-names.ts';
 
 /**
@@ -29,7 +29,7 @@ export function createClient(options: ClientOptions): Client {
     ...options,
     readFailure: firstOf(
       ...(readFailure === undefined ? [] : [readFailure]),
-      tolerant(readGrpcFailure),
+      ignoringErrors(readGrpcFailure),
     ),
   };
   if (transport) {

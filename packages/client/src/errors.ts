@@ -70,8 +70,8 @@ export class HeraldClientError extends Error {
     this.retries = details.retries ?? 0;
     this.mayHaveRun = details.mayHaveRun ?? false;
     this.retryAfterMs = details.retryAfterMs ?? 0;
-    foldAway(this, 'attempts');
-    foldAway(this, 'cause');
+    hideBehindAccessor(this, 'attempts');
+    hideBehindAccessor(this, 'cause');
   }
 
   /** Returns `thrown` if it is a HeraldClientError, and otherwise wraps it in one with `code`. */
@@ -87,7 +87,7 @@ export class HeraldClientError extends Error {
  * an error with all its fields, and ignores a custom `inspect`. But Node prints an accessor as one
  * line, while JSON and loggers still read it like any field.
  */
-function foldAway(error: HeraldClientError, field: 'attempts' | 'cause'): void {
+function hideBehindAccessor(error: HeraldClientError, field: 'attempts' | 'cause'): void {
   if (!Object.hasOwn(error, field)) return;
   let value = error[field];
   Object.defineProperty(error, field, {

@@ -11,7 +11,7 @@ import {
 } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { atLeader, failedCall } from './work/at-leader.ts';
-import type { TryEnd } from './call/retry-policy.ts';
+import type { AttemptResult } from './call/retry-policy.ts';
 import {
   anyLeader,
   LeaderCache,
@@ -44,7 +44,7 @@ import { LeaderWatch } from './leader/leader-watch.ts';
 import { successorDueInMs } from './leader/signs-of-life.ts';
 import { Monitor } from './discovery/monitor.ts';
 import { onAbort } from './base/on-abort.ts';
-import type { ClientParts, Followed } from './work/followed.ts';
+import type { ClientParts, ElectionContext } from './work/followed.ts';
 import {
   fromCache,
   leaderResult,
@@ -54,9 +54,15 @@ import {
 } from './leader/results.ts';
 import { TimeLimit } from './call/time-limit.ts';
 import type { TransportCall } from './transport.ts';
-import { clientLimits, countTuning, defaults } from './base/tuning.ts';
-import { reportTrouble, warnOfSilence } from './work/watch-trouble.ts';
-import { observeRefusal, runAt, type HeardRecord, type OwnWork, type Work } from './work/work.ts';
+import { clientLimits, convergenceTuning, defaults } from './base/tuning.ts';
+import { reportTrouble, warnIfNoRecord } from './work/watch-trouble.ts';
+import {
+  observeRefusal,
+  runAt,
+  type HeardRecord,
+  type InternalWork,
+  type Work,
+} from './work/work.ts';
 import { checkNames } from './options/option-names.ts';
 
 const noOptions: GetLeaderOptions = {};
@@ -90,7 +96,7 @@ export class FollowedElection implements Election {
   }
 
   readonly fetch: LeaderFetch;
-  readonly #followed: Followed;
+  readonly #followed: ElectionContext;
   readonly #parts: ClientParts;
   #watches = 0;
   /** Mirrors `closing.aborted`, because reading that would take longer than the rest of a cached call. */
@@ -108,10 +114,10 @@ export class FollowedElection implements Election {
     onAbort(parts.closing, () => {
       this.#isClosed = true;
     });
-    const stopReconsidering = parts.trust?.onReplaced(() => {
+    const stopWatchingTrust = parts.trust?.onReplaced(() => {
       cache.recheckTrust();
     });
-    if (stopReconsidering !== undefined) onAbort(parts.closing, stopReconsidering);
+    if (stopWatchingTrust !== undefined) onAbort(parts.closing, stopWatchingTrust);
   }
 
   get electionName(): ElectionName {
@@ -157,7 +163,7 @@ export class FollowedElection implements Election {
       counters.failures++;
       return Promise.reject(HeraldClientError.from(error));
     }
-    return this.#lead('getLeader', options, (_call, result) => ({ kind: 'done', result }));
+    return this.#runAtLeader('getLeader', options, (_call, result) => ({ kind: 'done', result }));
   }
 
   async withLeader<T>(work: Work<T>, options: WithLeaderOptions = {}): Promise<T> {
@@ -175,9 +181,9 @@ export class FollowedElection implements Election {
     let cancelExpiry: CancelTimer = () => undefined;
     const arm = (): void => {
       const leftMs = cache.known === undefined ? 0 : validForMs(cache.known, clock.nowMs());
-      if (leftMs > 0 && !this.#isClosed) cancelExpiry = clock.startTimer(leftMs, tell);
+      if (leftMs > 0 && !this.#isClosed) cancelExpiry = clock.startTimer(leftMs, onUpdate);
     };
-    const tell = (): void => {
+    const onUpdate = (): void => {
       cancelExpiry();
       // The timer is set before the listener runs. So a listener that sees a valid record is always
       // called again when the record expires.
@@ -185,7 +191,7 @@ export class FollowedElection implements Election {
       notify();
     };
     arm();
-    const cleanups = [monitor.follow(), cache.onChange(tell), onAbort(closing, tell)];
+    const cleanups = [monitor.follow(), cache.onChange(onUpdate), onAbort(closing, onUpdate)];
     return () => {
       cancelExpiry();
       for (const cleanUp of cleanups.splice(0)) cleanUp();
@@ -211,7 +217,7 @@ export class FollowedElection implements Election {
         if (this.#isClosed) watch.end();
         else watch.offer();
       }),
-      onTrouble ? reportTrouble(this.#followed, onTrouble) : warnOfSilence(this.#followed),
+      onTrouble ? reportTrouble(this.#followed, onTrouble) : warnIfNoRecord(this.#followed),
     ];
     watch.onEnd = () => {
       this.#watches--;
@@ -228,14 +234,14 @@ export class FollowedElection implements Election {
 
   convergence(given: ConvergenceOptions = {}): Promise<ConvergenceAnswer> {
     const options = checkNames.convergence(given);
-    const { timeoutMs = countTuning.timeoutMs } = options;
+    const { timeoutMs = convergenceTuning.timeoutMs } = options;
     const details = parseBoolean(options.details, 'details');
     const request = { election: this.electionName, details };
     return this.askAnyNode(
       { what: 'convergence', about: 'how far the change has spread' },
       { ...options, timeoutMs },
       (endpoint, sent) => this.#parts.transport.convergence(endpoint, request, sent),
-      countTuning.attemptTimeoutMs,
+      convergenceTuning.attemptTimeoutMs,
     );
   }
 
@@ -261,18 +267,18 @@ export class FollowedElection implements Election {
   }
 
   /** @param limit Replaces `timeoutMs`, for calls that share one limit. */
-  #work<T>(work: OwnWork<T>, given: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
-    const isLasting = given.timeoutMs === Infinity;
+  #work<T>(work: InternalWork<T>, given: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
+    const hasNoTimeout = given.timeoutMs === Infinity;
     // With `timeoutMs: Infinity`, the client's default timeout still limits the wait between runs of the work.
-    const options = isLasting ? ({ ...given, timeoutMs: false } as never) : given;
+    const options = hasNoTimeout ? ({ ...given, timeoutMs: false } as never) : given;
     const rules = {
-      isLasting,
+      hasNoTimeout,
       idempotent: parseBoolean(options.idempotent, 'idempotent'),
       lastAnswerMs: parseLastAnswerMs(
         unlessFalse(options.lastAnswerMs) ?? this.#parts.delays.lastAnswerMs,
       ),
     };
-    return this.#lead(
+    return this.#runAtLeader(
       'withLeader',
       options,
       (call, leader, known) => runAt(this.#followed, call, work, rules, leader, known),
@@ -281,14 +287,14 @@ export class FollowedElection implements Election {
   }
 
   /** Finds the leader and runs `act` there. */
-  async #lead<T>(
+  async #runAtLeader<T>(
     what: CallStart['what'],
     options: GetLeaderOptions,
     act: (
       call: PendingCall,
       leader: LeaderResult,
       known: KnownRecord,
-    ) => TryEnd<T> | Promise<TryEnd<T>>,
+    ) => AttemptResult<T> | Promise<AttemptResult<T>>,
     limit?: TimeLimit,
   ): Promise<T> {
     try {

@@ -28,7 +28,7 @@ import {
 } from '@herald/wire';
 import { forgetAddresses, withSlowName } from '@herald/wire/look-up-host';
 import { AttemptLog, type Attempt } from './base/attempts.ts';
-import { ask, type Question } from './call/question.ts';
+import { ask, type RequestSpec } from './call/question.ts';
 import {
   parseCall,
   parseElection,
@@ -149,13 +149,13 @@ const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
   }),
 };
 
-type Send<Answer> = Question<Answer>['ask'];
+type Send<Answer> = RequestSpec<Answer>['ask'];
 
 /** `createOperator` without a default transport. */
 export function createOperatorOver(options: OperatorOptions): Operator {
   const elector = checked(() => takeAddress(takeObject(options, 'options').elector, 'elector'));
   const { clock = systemClock, transport, trustedKeys } = options;
-  const question = { clock, elector, describeProblem: options.describeProblem };
+  const target = { clock, elector, describeProblem: options.describeProblem };
   const checkedStatus = (status: StatusResponse): StatusResponse => {
     for (const { best } of status.elections) checkTrusted(best, trustedKeys);
     return status;
@@ -164,7 +164,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
    * Wraps a request that the elector answers only after a hand-over. The time-out restarts while
    * the elector reports a hand-over, because only the elector knows how long that may take.
    */
-  const patiently =
+  const waitingForHandOver =
     <Answer>(
       { timeoutMs }: CallOptions,
       election: ElectionName | undefined,
@@ -175,7 +175,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
       const watching = new AbortController();
       const { signal } = watching;
       const watch = async (): Promise<void> => {
-        await sleep(clock, handOverTuning.askEveryMs, signal);
+        await sleep(clock, handOverTuning.pollIntervalMs, signal);
         if (signal.aborted) return;
         // A failed status request is ignored. If the elector is gone, the main request fails too,
         // and reports why.
@@ -197,7 +197,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
   const askAboutJob = (what: 'getJob' | 'forgetRuns', call: JobOptions): Promise<JobInfo> => {
     const election = parseElection(takeCall(call).election);
     return askOnce(
-      question,
+      target,
       what === 'getJob' ? 'job' : 'forget-runs',
       call,
       (sent) => transport[what]?.(elector, { election }, sent) ?? refuseJobs(),
@@ -207,12 +207,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     job: async (call) => askAboutJob('getJob', call),
     forgetRuns: async (call) => askAboutJob('forgetRuns', call),
     jobs: (call = {}) =>
-      askOnce(
-        question,
-        'jobs',
-        call,
-        (sent) => transport.listJobs?.(elector, sent) ?? refuseJobs(),
-      ),
+      askOnce(target, 'jobs', call, (sent) => transport.listJobs?.(elector, sent) ?? refuseJobs()),
     orderJob: async (call) => {
       const request = { election: parseElection(takeCall(call).election), order: call.order };
       if (!['run', 'hold', 'release'].includes(request.order)) {
@@ -222,7 +217,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
         );
       }
       return askOnce(
-        question,
+        target,
         'order-job',
         call,
         (sent) => transport.orderJob?.(elector, request, sent) ?? refuseJobs(),
@@ -230,7 +225,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     },
     status: async (call = {}) => {
       const election = ifGiven(takeCall(call).election, 'election', parseElection);
-      return askOnce(question, 'status', call, async (sent) =>
+      return askOnce(target, 'status', call, async (sent) =>
         checkedStatus(await transport.status(elector, { election }, sent)),
       );
     },
@@ -242,15 +237,20 @@ export function createOperatorOver(options: OperatorOptions): Operator {
         to: ifGiven(call.to, 'to', (to, field) => takeName(to, field, parseNodeId)),
       }));
       return askOnce(
-        question,
+        target,
         'step-down',
         call,
-        patiently(call, election, (sent) => transport.stepDown(elector, request, sent)),
+        waitingForHandOver(call, election, (sent) => transport.stepDown(elector, request, sent)),
       );
     },
     pause: async (call = {}) =>
-      askOnce(question, 'pause', call, patiently(takeCall(call), undefined, setPaused(true))),
-    resume: (call = {}) => askOnce(question, 'resume', call, setPaused(false)),
+      askOnce(
+        target,
+        'pause',
+        call,
+        waitingForHandOver(takeCall(call), undefined, setPaused(true)),
+      ),
+    resume: (call = {}) => askOnce(target, 'resume', call, setPaused(false)),
     raiseLineage: async (call = {}) => {
       takeCall(call);
       const lineage = (field: 'knownLineage' | 'atLeast'): number =>
@@ -260,7 +260,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
         knownLineage: lineage('knownLineage'),
         atLeast: lineage('atLeast'),
       };
-      return askOnce(question, 'raise-lineage', call, (sent) =>
+      return askOnce(target, 'raise-lineage', call, (sent) =>
         transport.raiseLineage(elector, request, sent),
       );
     },

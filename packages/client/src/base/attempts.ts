@@ -100,4 +100,4 @@ export class AttemptLog {
 }
 
 /** The `detail` of a `not-listed` attempt when the membership check got no answer at all. */
-export const unansweredListing = 'nobody answered when asked whether the elector is a member';
+export const unansweredCheckDetail = 'nobody answered when asked whether the elector is a member';

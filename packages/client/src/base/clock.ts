@@ -35,7 +35,7 @@ const extensionMaxMs = 1_000;
  * paused or busy, and the answer may already be in our socket. So the timer waits again for as long
  * as it was late. It does this a few times at most.
  */
-export function startPatientTimer(
+export function startStallTolerantTimer(
   clock: Clock,
   delayMs: number,
   callback: () => void,

@@ -28,10 +28,10 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
 function listenTo(signal: AbortSignal): Set<() => void> {
   const callbacks = new Set<() => void>();
   callbacksOf.set(signal, callbacks);
-  const tell = (): void => {
+  const runCallbacks = (): void => {
     for (const callback of callbacks) callback();
   };
-  signal.addEventListener('abort', tell, { once: true });
+  signal.addEventListener('abort', runCallbacks, { once: true });
   return callbacks;
 }
 

@@ -91,10 +91,10 @@ export const handOverTuning = {
    */
   timeoutMaxMs: 15_000,
   /** How often an operator asks the elector whether a hand-over is still in progress. */
-  askEveryMs: 1_000,
+  pollIntervalMs: 1_000,
 } as const;
 
-export const countTuning = {
+export const convergenceTuning = {
   /** A node waits up to 5 s for members that do not answer. */
   attemptTimeoutMs: 6_000,
   /** Long enough to try a second node if the first one hangs. */
@@ -127,26 +127,26 @@ export const endpointTuning = {
    * How often a client retries a seed while no member is reachable. This is cheap, because a refused connection needs
    * no TLS handshake.
    */
-  seedAgainMs: 750,
+  seedRetryMs: 750,
   /**
    * How often the client refreshes its member list and sends a request on its spare connection. Members close idle
    * connections after 300 s.
    */
   upkeepMs: 240_000,
   /** The minimum interval between refreshes of the member list when the client keeps switching members. */
-  sampleAgainMs: 3_000,
+  resampleMinMs: 3_000,
   /**
    * The pause after a failed membership check. It limits each client to one check per second if a node keeps sending
    * false addresses.
    */
-  checkAgainMs: 1_000,
+  recheckDelayMs: 1_000,
 } as const;
 
 export const delayTuning = {
   /** The hedge delay for a new connection: four round trips between continents, or a handshake on a busy machine. */
   connectMs: 500,
   /** The longest that a request stays open, and the longest hedge delay. */
-  questionMaxMs: 8_000,
+  requestMaxMs: 8_000,
   /** After a node was slow, timeouts grow by up to `slackMaxMs`, and stay so for `slackLastsMs`. */
   slackMaxMs: 4_000,
   slackLastsMs: 30_000,
@@ -176,7 +176,7 @@ export const opinionTuning = {
   pauseShare: 0.8,
   pauseSpread: 0.1,
   /** After a second opinion that took t ms, the client opens no new connection for this factor times t ms. */
-  restPerMs: 4,
+  cooldownFactor: 4,
   /**
    * How long the client waits after switching nodes before it opens its spare connection, so that a short script
    * never opens one. Jitter can double the delay.
@@ -217,7 +217,7 @@ export const monitorTuning = {
    * If a leader is overdue again within this time, that counts as the same incident, and the
    * schedule of second opinions does not restart.
    */
-  sameTroubleMs: 5_000,
+  sameIncidentMs: 5_000,
   /**
    * After a watch has lasted this long, the back-off is reset, because watches that last this long
    * cannot cause rapid retries.

@@ -8,7 +8,7 @@ import { concernsCertificates, namesLocalFailure } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import { unmetRequirement, type KnownRecord } from '../leader/leader-cache.ts';
 import { explainLeaderless, withRefusal, type RecordRefusal } from '../leader/record-refusal.ts';
-import { unansweredListing, type Attempt } from '../base/attempts.ts';
+import { unansweredCheckDetail, type Attempt } from '../base/attempts.ts';
 import type { PendingCall } from './call.ts';
 import type { ClientErrorCode, HeraldClientError, OptionNames } from '../errors.ts';
 
@@ -27,7 +27,7 @@ type ErrorDescription = readonly [code: ClientErrorCode, message: string, cause?
 
 export function failureOf(context: FailureContext): HeraldClientError {
   const { call } = context;
-  const [code, message, cause] = judge(context);
+  const [code, message, cause] = describeFailure(context);
   // Attempts of the user's work are skipped, because the work opens its own connections and does its own DNS lookups.
   const hosts = call.log.attempts
     .filter(({ what }) => what !== 'work')
@@ -36,7 +36,7 @@ export function failureOf(context: FailureContext): HeraldClientError {
   return call.error(code, isEnded ? message : withSlowName(message, hosts), cause);
 }
 
-function judge(context: FailureContext): ErrorDescription {
+function describeFailure(context: FailureContext): ErrorDescription {
   const { call, election, nowMs, question } = context;
   if (call.endReason === 'closed') return ['CLOSED', `the client of ${election} was closed`];
   if (call.endReason === 'aborted') {
@@ -47,16 +47,16 @@ function judge(context: FailureContext): ErrorDescription {
   const { attempts, isAnswered } = call.log;
   // If the call contacted an elector or a leader, then a leader was known. So the known record
   // determines the error, even if no node answered this call.
-  const wasLed = attempts.some(({ what }) => what === 'confirm' || what === 'work');
-  if (!isAnswered && !wasLed) return judgeSilence(context);
-  const [code, message, cause] = judgeAnswers(context);
+  const hasTriedLeader = attempts.some(({ what }) => what === 'confirm' || what === 'work');
+  if (!isAnswered && !hasTriedLeader) return describeNoAnswer(context);
+  const [code, message, cause] = describeFromRecord(context);
   const { refusal } = context;
   return code === 'NO_LEADER' || code === 'EXPIRED'
     ? [code, explainLeaderless(election, message, refusal), cause]
     : [code, withRefusal(message, refusal), cause];
 }
 
-function judgeAnswers(context: FailureContext): ErrorDescription {
+function describeFromRecord(context: FailureContext): ErrorDescription {
   const { call, election, known, nowMs, optionNames } = context;
   const within = withinOf(call);
   const last = call.log.attempts.at(-1);
@@ -98,12 +98,12 @@ function judgeAnswers(context: FailureContext): ErrorDescription {
         `the newest record of ${election} is ${age} old, and no newer one became known ${within}; the call allows ${String(call.requirement.maxAgeMs)} ms`,
       ];
     case undefined:
-      return judgeLed(context);
+      return describeLeaderFailure(context);
   }
 }
 
 /** A suitable leader is known, so the call failed at that leader or at its elector. */
-function judgeLed({ call, election }: FailureContext): ErrorDescription {
+function describeLeaderFailure({ call, election }: FailureContext): ErrorDescription {
   const within = withinOf(call);
   const last = call.log.attempts.findLast(({ what }) => what === 'confirm' || what === 'work');
   const cause = call.work.lastFailure;
@@ -122,7 +122,7 @@ function judgeLed({ call, election }: FailureContext): ErrorDescription {
       ];
     }
     if (outcome === 'not-listed') {
-      if (last.detail === unansweredListing) {
+      if (last.detail === unansweredCheckDetail) {
         return ['REJECTED', `${leader} got no work${detailOf(last)}`];
       }
       const advice = 'check who named it, or allow it with allowTargets';
@@ -136,8 +136,8 @@ function judgeLed({ call, election }: FailureContext): ErrorDescription {
     case 'not-leading':
       return ['NOT_LEADER', `${elector} reports that it does not lead ${election}, ${noNewer}`];
     case 'leading': {
-      const says = `${elector} reports that it leads ${election}`;
-      return ['EXPIRED', `${says}, but its answers had expired when they arrived`];
+      const claim = `${elector} reports that it leads ${election}`;
+      return ['EXPIRED', `${claim}, but its answers had expired when they arrived`];
     }
     case 'pending':
     case 'timeout': {
@@ -153,31 +153,31 @@ function judgeLed({ call, election }: FailureContext): ErrorDescription {
 }
 
 /** No node answered, so the code depends on how the requests failed. */
-function judgeSilence({ call, optionNames, question }: FailureContext): ErrorDescription {
+function describeNoAnswer({ call, optionNames, question }: FailureContext): ErrorDescription {
   const { seeds = 'the seeds', trustedKeys = 'trustedKeys' } = optionNames ?? {};
   const { attempts } = call.log;
   const within = withinOf(call);
   const asked = listOf(attempts.map(({ endpoint }) => endpoint));
-  const lastThatWas = (outcome: Attempt['outcome']): Attempt | undefined =>
+  const lastWithOutcome = (outcome: Attempt['outcome']): Attempt | undefined =>
     attempts.findLast((attempt) => attempt.outcome === outcome);
-  const untrusted = lastThatWas('untrusted');
+  const untrusted = lastWithOutcome('untrusted');
   if (untrusted !== undefined) {
     const message = `no node answered the request for ${question} with a record that a trusted key has signed (asked ${asked})`;
     const advice = `check that ${trustedKeys} and its cluster are those of the electors`;
     return ['UNTRUSTED', `${message}${detailOf(untrusted)}; ${advice}`];
   }
-  const unreachable = lastThatWas('unreachable');
+  const unreachable = lastWithOutcome('unreachable');
   if (unreachable !== undefined) {
     const message = `no node could be reached ${within} to ask for ${question} (asked ${asked})`;
     // If this machine itself failed (it ran out of file descriptors, for example), no seed can be
     // reached. So only that failure is reported.
     const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
     if (local !== undefined) return ['UNREACHABLE', `${message}${detailOf(local)}`];
-    const isOfTls = concernsCertificates(unreachable.detail ?? '');
-    const advice = isOfTls ? 'check the keys of this client and of the nodes' : `check ${seeds}`;
+    const isTlsError = concernsCertificates(unreachable.detail ?? '');
+    const advice = isTlsError ? 'check the keys of this client and of the nodes' : `check ${seeds}`;
     return ['UNREACHABLE', `${message}${detailOf(unreachable)}; ${advice}`];
   }
-  const rejected = lastThatWas('rejected');
+  const rejected = lastWithOutcome('rejected');
   if (rejected !== undefined) {
     const message = `the request for ${question} was refused (by ${asked})${detailOf(rejected)}`;
     return ['REJECTED', `${message}; check ${seeds} for addresses that are not Herald nodes`];

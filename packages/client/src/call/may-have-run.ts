@@ -19,7 +19,7 @@ export class WorkTrace {
  * request has already run. The error is modified in place, because callers compare it by identity and may have
  * subclassed it. A read-only error is wrapped instead.
  */
-export function afterWorkRan(error: HeraldClientError): HeraldClientError {
+export function withMayHaveRun(error: HeraldClientError): HeraldClientError {
   if (error.mayHaveRun) return error;
   if (Object.getOwnPropertyDescriptor(error, 'mayHaveRun')?.writable === true)
     return Object.assign(error, { mayHaveRun: true });

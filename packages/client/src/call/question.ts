@@ -1,10 +1,10 @@
 /** Sends one request to one endpoint with a time-out, and logs whether it was answered, failed or timed out. */
 import type { Attempt, AttemptLog, AttemptOutcome } from '../base/attempts.ts';
-import { startPatientTimer, type Clock } from '../base/clock.ts';
+import { startStallTolerantTimer, type Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
 
-export interface Question<Answer> {
+export interface RequestSpec<Answer> {
   readonly clock: Clock;
   readonly endpoint: string;
   readonly what: Attempt['what'];
@@ -15,12 +15,12 @@ export interface Question<Answer> {
   /** @param restart Starts the time-out again. */
   readonly ask: (call: { readonly signal: AbortSignal }, restart: () => void) => Promise<Answer>;
   /** Returns the outcome to log for an answer. Default: `answered`. */
-  readonly judge?: (answer: Answer) => AttemptOutcome;
+  readonly outcomeOf?: (answer: Answer) => AttemptOutcome;
   /** The outcome to log if `signal` ends the request. Default: `pending`. */
-  readonly whenEnded?: AttemptOutcome;
+  readonly outcomeOnAbort?: AttemptOutcome;
 }
 
-export type QuestionEnd<Answer> =
+export type RequestResult<Answer> =
   | { readonly kind: 'answered'; readonly answer: Answer; readonly roundTripMs: number }
   | {
       readonly kind: 'failed';
@@ -34,9 +34,9 @@ const outcomes: Readonly<Record<string, AttemptOutcome>> = {
 };
 
 /** Sends the request and logs its outcome. Never rejects. */
-export async function ask<Answer>(question: Question<Answer>): Promise<QuestionEnd<Answer>> {
-  const { clock, endpoint, log, signal, what, whenEnded = 'pending' } = question;
-  const asking = new AbortController();
+export async function ask<Answer>(request: RequestSpec<Answer>): Promise<RequestResult<Answer>> {
+  const { clock, endpoint, log, signal, what, outcomeOnAbort = 'pending' } = request;
+  const controller = new AbortController();
   const startedAtMs = clock.nowMs();
   const attempt = (outcome: AttemptOutcome): Attempt => {
     return { endpoint, what, durationMs: clock.nowMs() - startedAtMs, outcome };
@@ -51,21 +51,21 @@ export async function ask<Answer>(question: Question<Answer>): Promise<QuestionE
   const endWith = (outcome: AttemptOutcome) => () => {
     endedBy ??= outcome;
     write(outcome);
-    abort(asking);
+    abort(controller);
   };
   log.open.add(pending);
-  const startTimeout = () => startPatientTimer(clock, question.timeoutMs, endWith('timeout'));
+  const startTimeout = () => startStallTolerantTimer(clock, request.timeoutMs, endWith('timeout'));
   let cancelTimeout = startTimeout();
   const restart = (): void => {
     cancelTimeout();
     if (log.open.has(pending)) cancelTimeout = startTimeout();
   };
-  const stopListening = onAbort(signal, endWith(whenEnded));
+  const stopListening = onAbort(signal, endWith(outcomeOnAbort));
   try {
-    const answer = await question.ask({ signal: asking.signal }, restart);
+    const answer = await request.ask({ signal: controller.signal }, restart);
     // An answer that arrives after the time-out or an abort is discarded.
-    asking.signal.throwIfAborted();
-    write(question.judge?.(answer) ?? 'answered');
+    controller.signal.throwIfAborted();
+    write(request.outcomeOf?.(answer) ?? 'answered');
     return { kind: 'answered', answer, roundTripMs: clock.nowMs() - startedAtMs };
   } catch (thrown) {
     const error = HeraldClientError.from(thrown);

@@ -7,7 +7,7 @@ import { clientLimits, defaults, endpointTuning } from '../base/tuning.ts';
 
 const tries = fc.array(
   fc.record({
-    isOvertaken: fc.boolean(),
+    isReplaced: fc.boolean(),
     isPushback: fc.boolean(),
     retryAfterMs: fc.nat(2 * endpointTuning.ejectCapMs),
   }),
@@ -18,16 +18,16 @@ test('P5: a call follows a newer leader at once, a limited number of times, and 
     fc.property(fc.integer(), fc.nat(clientLimits.redirectsMax), tries, (seed, hints, script) => {
       const log = { redirects: hints };
       const policy = new RetryPolicy(defaults, seededRandom(seed), log);
-      for (const { isOvertaken, isPushback, retryAfterMs } of script) {
+      for (const { isReplaced, isPushback, retryAfterMs } of script) {
         const left = clientLimits.redirectsMax - log.redirects;
-        const next = policy.next({ kind: 'retry', isPushback, retryAfterMs }, isOvertaken);
+        const next = policy.next({ kind: 'retry', isPushback, retryAfterMs }, isReplaced);
         if (next.kind === 'follow') {
-          assert.ok(isOvertaken && !isPushback && left > 0);
+          assert.ok(isReplaced && !isPushback && left > 0);
           assert.equal(log.redirects, clientLimits.redirectsMax - left + 1);
           continue;
         }
-        assert.ok(!isOvertaken || isPushback || left === 0);
-        assert.equal(next.endsWithNews, left > 0);
+        assert.ok(!isReplaced || isPushback || left === 0);
+        assert.equal(next.endsOnNewLeader, left > 0);
         const longestMs = isPushback ? endpointTuning.ejectCapMs : defaults.backoffCapMs;
         assert.ok(next.delayMs > 0 && next.delayMs >= Math.min(retryAfterMs, longestMs));
         assert.ok(next.delayMs <= longestMs);

@@ -11,7 +11,7 @@ import { Backoff, type Random } from '@herald/core';
 import { clientLimits, endpointTuning, type Delays } from '../base/tuning.ts';
 
 /** The outcome of one attempt at the leader. */
-export type TryEnd<Result> =
+export type AttemptResult<Result> =
   | { readonly kind: 'done'; readonly result: Result }
   /** The call only waited and sent nothing. The leader may have changed meanwhile, so it must be read again. */
   | { readonly kind: 'waited' }
@@ -24,15 +24,15 @@ export interface Retry {
   /** The server is busy. If false, `retryAfterMs` is only an estimate, and is capped at the longest back-off. */
   readonly isPushback: boolean;
   /** Resets the back-off and the redirect count. Set when work without a timeout ran for a while before it failed. */
-  readonly startsAnew?: boolean;
+  readonly resetsBackoff?: boolean;
 }
 
 export const retry: Retry = { kind: 'retry', retryAfterMs: 0, isPushback: false };
 
-type NextTry =
+type RetryDecision =
   /** Retry at once, at the newer leader. */
   | { readonly kind: 'follow' }
-  | { readonly kind: 'wait'; readonly delayMs: number; readonly endsWithNews: boolean };
+  | { readonly kind: 'wait'; readonly delayMs: number; readonly endsOnNewLeader: boolean };
 
 export class RetryPolicy {
   readonly #backoff: Backoff;
@@ -50,19 +50,19 @@ export class RetryPolicy {
     this.#log = log;
   }
 
-  /** @param isOvertaken Whether the client knows of a newer leader than the one that it tried. */
-  next({ isPushback, retryAfterMs, startsAnew }: Retry, isOvertaken: boolean): NextTry {
-    if (startsAnew === true) {
+  /** @param isReplaced Whether the client knows of a newer leader than the one that it tried. */
+  next({ isPushback, retryAfterMs, resetsBackoff }: Retry, isReplaced: boolean): RetryDecision {
+    if (resetsBackoff === true) {
       this.#backoff.reset();
       this.#log.redirects = 0;
     }
     const mayFollow = this.#log.redirects < clientLimits.redirectsMax;
-    if (isOvertaken && mayFollow && !isPushback) {
+    if (isReplaced && mayFollow && !isPushback) {
       this.#log.redirects++;
       return { kind: 'follow' };
     }
     const askedMs = Math.min(retryAfterMs, isPushback ? endpointTuning.ejectCapMs : this.#capMs);
     const delayMs = Math.max(askedMs, this.#backoff.nextMs());
-    return { kind: 'wait', delayMs, endsWithNews: mayFollow };
+    return { kind: 'wait', delayMs, endsOnNewLeader: mayFollow };
   }
 }

@@ -112,9 +112,9 @@ function refusalIn(response: HttpResponseHead): NotLeaderError | undefined {
 
 /** The server that sent `response`; `undefined` if the response has no URL, as with `node:http`. */
 function sendersOf(response: Fields): Peer[] | undefined {
-  if (wasAnsweredBefore(response)) return [];
-  const ofAxios = fieldsOf(fieldsOf(response['request'])['res'])['responseUrl'];
-  const url = response['url'] ?? ofAxios;
+  if (isRedirectOrRetry(response)) return [];
+  const axiosUrl = fieldsOf(fieldsOf(response['request'])['res'])['responseUrl'];
+  const url = response['url'] ?? axiosUrl;
   return typeof url === 'string' && url !== '' ? peersIn(url) : undefined;
 }
 
@@ -122,7 +122,7 @@ function sendersOf(response: Fields): Peer[] | undefined {
  * Whether a response or an error belongs to a request that the library made on its own, after a redirect or
  * as a retry. The first request may have run. The errors of `fetch` do not show this.
  */
-function wasAnsweredBefore({ redirected, request }: Fields): boolean {
+function isRedirectOrRetry({ redirected, request }: Fields): boolean {
   const { redirectUrls, retryCount, _redirectable } = fieldsOf(request);
   const counts = [
     fieldsOf(redirectUrls)['length'], // got
@@ -171,26 +171,26 @@ export type FailureReader = (thrown: unknown, address: string) => WorkFailure | 
  * refused the request or the connection. If `peers` is present, the work counts as not run only if the list is
  * non-empty and contains only the leader. If it is absent, the refusal alone is enough.
  */
-export type Reading = WorkFailure & {
+export type ClassifiedFailure = WorkFailure & {
   readonly peers?: readonly Peer[];
   /** The error that ends the call, if the work cannot be done again. */
   readonly final?: HeraldClientError;
 };
 
-export type Reader = (thrown: unknown, address: string) => Reading | undefined;
+export type FailureClassifier = (thrown: unknown, address: string) => ClassifiedFailure | undefined;
 
 /** System calls that occur only before a connection is established. */
-const beforeConnected: ReadonlySet<unknown> = new Set(['connect', 'getaddrinfo', 'queryA']);
+const connectSyscalls: ReadonlySet<unknown> = new Set(['connect', 'getaddrinfo', 'queryA']);
 
 /** Codes that occur only before a connection is established, for libraries that omit `error.syscall`. */
-const notConnected: ReadonlySet<unknown> = new Set([
+const connectErrorCodes: ReadonlySet<unknown> = new Set([
   'ECONNREFUSED',
   'ENOTFOUND',
   'EAI_AGAIN',
   'UND_ERR_CONNECT_TIMEOUT',
 ]);
 
-const connectionLost: ReadonlySet<unknown> = new Set([
+const connectionLostCodes: ReadonlySet<unknown> = new Set([
   'ECONNRESET',
   'ECONNABORTED',
   'EHOSTUNREACH',
@@ -206,7 +206,7 @@ const connectionLost: ReadonlySet<unknown> = new Set([
 ]);
 
 /** Classifies `NotLeaderError`, socket errors and the errors of HTTP libraries, anywhere in the `cause` chain. */
-export const readSocketFailure: Reader = (thrown) => {
+export const readSocketFailure: FailureClassifier = (thrown) => {
   const chain = causesOf(thrown);
   for (const [depth, error] of chain.entries()) {
     // A `HeraldClientError` comes from a nested call. That call has already classified the cause,
@@ -219,7 +219,7 @@ export const readSocketFailure: Reader = (thrown) => {
     if (error['code'] !== undefined && error['code'] === chain[depth + 1]?.['code']) continue;
     const peers = peersNotReached(error);
     if (peers !== undefined)
-      return { kind: 'not-sent', peers: chain.some(wasAnsweredBefore) ? [] : peers };
+      return { kind: 'not-sent', peers: chain.some(isRedirectOrRetry) ? [] : peers };
     if (isConnectionLost(error)) return { kind: 'lost', retryAfterMs: 0 };
     if (error['name'] === 'AbortError') return { kind: 'cancelled' };
   }
@@ -233,7 +233,7 @@ function refusalCarriedBy({ response }: Fields): NotLeaderError | undefined {
   return refusalIn(response as HttpResponseHead);
 }
 
-function readRefusal(refusal: NotLeaderError): Reading {
+function readRefusal(refusal: NotLeaderError): ClassifiedFailure {
   const { epoch = 0n, known, retryAfterMs } = refusal;
   const origin: Origin = fieldsOf(fieldsOf(refusal)[originKey]);
   const { election = known?.sealed.record.election, peers } = origin;
@@ -243,7 +243,7 @@ function readRefusal(refusal: NotLeaderError): Reading {
 function isConnectionLost({ code, message }: Fields): boolean {
   // axios also uses this code for a status of 500 or more, so the message has to be checked.
   if (code === 'ERR_BAD_RESPONSE') return message === 'stream has been aborted';
-  return connectionLost.has(code);
+  return connectionLostCodes.has(code);
 }
 
 /** The addresses in a connect error, or an empty list if it has none. `undefined` if `error` is not a connect error. */
@@ -261,8 +261,8 @@ function peersOfAttempt(error: Fields): Peer[] | undefined {
   const text = typeof message === 'string' ? message : '';
   const [, dialled] = /\bconnect E[A-Z]+ (\S+:\d+)/.exec(text) ?? [];
   const isBeforeConnected =
-    beforeConnected.has(syscall ?? erroredSysCall) ||
-    notConnected.has(code) ||
+    connectSyscalls.has(syscall ?? erroredSysCall) ||
+    connectErrorCodes.has(code) ||
     (error['name'] === 'FetchError' && dialled !== undefined);
   if (!isBeforeConnected) return undefined;
   if (typeof address === 'string' && typeof port === 'number') return [peerOf(address, port)];
@@ -276,12 +276,12 @@ function peersOfAttempt(error: Fields): Peer[] | undefined {
 }
 
 /** Wraps a reader, so that an error whose getters throw counts as not recognised. */
-export function tolerant(read: Reader): Reader {
+export function ignoringErrors(read: FailureClassifier): FailureClassifier {
   return (thrown, address) => tryRead(() => read(thrown, address));
 }
 
 /** Combines `readers` into one that returns the first result other than `undefined`. */
-export function firstOf(...readers: readonly Reader[]): Reader {
+export function firstOf(...readers: readonly FailureClassifier[]): FailureClassifier {
   return (thrown, address) => {
     for (const read of readers) {
       const failure = read(thrown, address);

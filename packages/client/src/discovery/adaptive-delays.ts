@@ -50,7 +50,7 @@ export class AdaptiveDelays {
    * is long, so a slow answer is still used.
    */
   get openTimeoutMs(): number {
-    return this.#isTimeoutFixed ? this.#delays.attemptTimeoutMs : tuning.questionMaxMs;
+    return this.#isTimeoutFixed ? this.#delays.attemptTimeoutMs : tuning.requestMaxMs;
   }
 
   /**
@@ -65,9 +65,9 @@ export class AdaptiveDelays {
   hedgeDelayMs({ roundTripMs, timeoutMs, waitedMs }: Hedge, nowMs: number): number {
     const { hedgeDelayMs } = this.#delays;
     if (this.#isHedgeFixed) return hedgeDelayMs;
-    const usualMs = roundTripMs === undefined ? tuning.connectMs : 2 * roundTripMs;
-    const expectedMs = Math.min(usualMs + this.slackMs(nowMs), timeoutMs / 4);
-    return Math.min(tuning.questionMaxMs, Math.max(hedgeDelayMs, expectedMs) + waitedMs / 2);
+    const usualRoundTripMs = roundTripMs === undefined ? tuning.connectMs : 2 * roundTripMs;
+    const expectedMs = Math.min(usualRoundTripMs + this.slackMs(nowMs), timeoutMs / 4);
+    return Math.min(tuning.requestMaxMs, Math.max(hedgeDelayMs, expectedMs) + waitedMs / 2);
   }
 
   /** The time that is currently added to timeouts because a member was slow recently. */
@@ -79,23 +79,23 @@ export class AdaptiveDelays {
    * Records that a node answered after it was marked as silent. `lateMs` is how far the silence
    * exceeded the usual limit.
    */
-  falseAlarm(lateMs: number, nowMs: number): void {
+  recordLateAnswer(lateMs: number, nowMs: number): void {
     this.#slackMs = Math.min(tuning.slackMaxMs, Math.max(this.slackMs(nowMs), 2 * lateMs));
     this.#slackUntilMs = nowMs + tuning.slackLastsMs;
   }
 
   /** P13.2: while no member can be reached, only one election searches at a time. */
-  searchBegins(nowMs: number): void {
+  recordSearchStart(nowMs: number): void {
     if (this.failedSearch !== undefined) this.pausedUntilMs = nowMs + this.#delays.backoffCapMs;
   }
 
   /** @param leastMs The delay that members asked for in their push-back. */
-  reachedNobody(log: AttemptLog, leastMs: number, nowMs: number): void {
+  recordUnreachable(log: AttemptLog, leastMs: number, nowMs: number): void {
     this.failedSearch = log;
     this.pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);
   }
 
-  reachedSomebody(): void {
+  recordReachable(): void {
     this.failedSearch = undefined;
     this.pausedUntilMs = 0;
     this.#backoff.reset();

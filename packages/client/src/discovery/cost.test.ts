@@ -45,7 +45,7 @@ for (const elections of [1, 20]) {
       const first = await fleet.costOf(60_000);
       atMost(first.questions, 10 + elections, 'questions');
       atMost(first.handshakes, 3, 'handshakes');
-      assert.equal(first.ofElectors, how === 'silence' ? 1 : 0);
+      assert.equal(first.electorRequests, how === 'silence' ? 1 : 0);
       const second = await fleet.costOf(60_000);
       assert.ok(second.questions >= 3 && second.questions <= 5, 'they are rarer, but never stop');
       atMost(second.handshakes, 1, 'handshakes');
@@ -200,7 +200,7 @@ test('P13.3: listMembers gives the next node more time after a timeout', async (
   await fleet.start();
   for (const node of fleet.nodes) node.latencyMs = 1_200;
   const list = fleet.client.listMembers();
-  assert.deepEqual(await fleet.costOf(2_500), { questions: 2, handshakes: 0, ofElectors: 0 });
+  assert.deepEqual(await fleet.costOf(2_500), { questions: 2, handshakes: 0, electorRequests: 0 });
   assert.equal((await list).members.length, 40);
 });
 

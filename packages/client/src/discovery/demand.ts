@@ -18,8 +18,8 @@ export class Demand {
   #runningWork = 0;
   /** Whether only running work kept the watch open when `endsAtMs` was last called. */
   #isHeldByWork = false;
-  #askedSinceMs = 0;
-  #askedAtMs = -Infinity;
+  #firstCallAtMs = 0;
+  #lastCallAtMs = -Infinity;
 
   /** Pending calls. */
   get waiting(): number {
@@ -33,16 +33,17 @@ export class Demand {
    * not open a new watch for each call. Work that runs beyond that time holds the watch until it ends.
    */
   endsAtMs(nowMs: number): number {
-    const askedForMs = this.#askedAtMs - this.#askedSinceMs;
-    const keepMs = Math.min(tuning.keepMaxMs, Math.max(tuning.keepMinMs, askedForMs));
-    const endsAtMs = this.#followers + this.#waiting.size > 0 ? Infinity : this.#askedAtMs + keepMs;
+    const inUseForMs = this.#lastCallAtMs - this.#firstCallAtMs;
+    const keepMs = Math.min(tuning.keepMaxMs, Math.max(tuning.keepMinMs, inUseForMs));
+    const endsAtMs =
+      this.#followers + this.#waiting.size > 0 ? Infinity : this.#lastCallAtMs + keepMs;
     this.#isHeldByWork = this.#runningWork > 0 && nowMs >= endsAtMs;
     return this.#isHeldByWork ? Infinity : endsAtMs;
   }
 
-  addQuestion(nowMs: number): void {
-    if (nowMs - this.#askedAtMs > tuning.keepMaxMs) this.#askedSinceMs = nowMs;
-    this.#askedAtMs = nowMs;
+  recordCall(nowMs: number): void {
+    if (nowMs - this.#lastCallAtMs > tuning.keepMaxMs) this.#firstCallAtMs = nowMs;
+    this.#lastCallAtMs = nowMs;
   }
 
   /**
@@ -102,7 +103,7 @@ export class Demand {
     const known = cache.known?.sealed.record.version;
     let version = known && { ...known, renewal: 0 };
     for (const call of this.#waiting.keys()) {
-      const wanted = wantedBy(call, cache);
+      const wanted = versionWantedBy(call, cache);
       if (wanted !== undefined && isNewer(wanted, version)) version = wanted;
     }
     return version;
@@ -130,7 +131,7 @@ export class Demand {
  * The first version of the epoch that `call` waits for: its `minEpoch`, or the epoch that a refusal
  * named, whichever is newer.
  */
-export function wantedBy(
+export function versionWantedBy(
   { requirement, work }: PendingCall,
   cache: LeaderCache,
 ): Version | undefined {

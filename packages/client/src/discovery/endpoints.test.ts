@@ -159,6 +159,6 @@ test('P13.2: pickSeedAgain returns a healthy seed to which the client keeps no c
   const pool = new EndpointPool([seed], seededRandom(1));
   pool.learn([...nodes([home, spare]), { address: seed, role: 'elector' }]);
   for (const each of [home, spare, seed]) pool.answered(each, 1);
-  assert.deepEqual(pool.standing, [home, spare]);
-  assert.equal(pool.pickSeedAgain(0, new Set()), seed);
+  assert.deepEqual(pool.homeAndSpare, [home, spare]);
+  assert.equal(pool.pickSeedToRetry(0, new Set()), seed);
 });

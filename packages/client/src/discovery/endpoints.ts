@@ -5,7 +5,7 @@
  *
  * Rule P13.2: A client keeps two connections to members, however many elections it follows: one to the *home*, which
  * it watches, and one to the *spare*, which it asks next. A request costs a tenth of a handshake, and a leader's
- * crash must not make every client dial. `pickSeedAgain` and `adaptive-delays.ts` limit further connections.
+ * crash must not make every client dial. `pickSeedToRetry` and `adaptive-delays.ts` limit further connections.
  */
 import { jittered, pickSome, type Address, type Random, type Role } from '@herald/core';
 import { clientLimits, endpointTuning as tuning } from '../base/tuning.ts';
@@ -14,7 +14,7 @@ interface Endpoint {
   readonly address: Address;
   readonly isSeed: boolean;
   /** The tie-breaker between endpoints of equal rank: the lowest value is picked first. */
-  turn: number;
+  pickOrder: number;
   /** False until a sample of the members lists this endpoint as an elector. */
   isElector: boolean;
   /** How often the endpoint was ejected (avoided after a failure) since its last answer. */
@@ -41,7 +41,7 @@ export interface EndpointInfo {
   readonly roundTripMs: number | undefined;
 }
 
-const nobody: ReadonlySet<string> = new Set();
+const noAddresses: ReadonlySet<string> = new Set();
 
 export class EndpointPool {
   readonly seeds: readonly Address[];
@@ -49,8 +49,8 @@ export class EndpointPool {
   readonly #random: Random;
   #home: Endpoint | undefined;
   #spare: Endpoint | undefined;
-  /** The highest `turn` assigned so far. New endpoints get a value below 1, so they are picked before used ones. */
-  #lastTurn = 1;
+  /** The highest `pickOrder` assigned so far. New endpoints get a value below 1, so they are picked before used ones. */
+  #lastPickOrder = 1;
   #seedRetryAtMs = 0;
   /** Times an endpoint was ejected. */
   ejections = 0;
@@ -70,7 +70,7 @@ export class EndpointPool {
   }
 
   /** The addresses of the watched member (home) and the fallback member (spare), if they are set. */
-  get standing(): readonly Address[] {
+  get homeAndSpare(): readonly Address[] {
     return [this.#home, this.#spare].flatMap((endpoint) => endpoint?.address ?? []);
   }
 
@@ -84,7 +84,7 @@ export class EndpointPool {
    *   `electorsAfter`, electors also come before other nodes. Among electors, seeds come first.
    * @returns `undefined` if all members are excluded or have sent a push-back.
    */
-  pick(nowMs: number, exclude = nobody, avoid?: string, unanswered = 0): Address | undefined {
+  pick(nowMs: number, exclude = noAddresses, avoid?: string, unanswered = 0): Address | undefined {
     return this.#best(nowMs, (endpoint) => {
       const { address, ejectedUntilMs, isElector, isSeed } = endpoint;
       if (exclude.has(address)) return undefined;
@@ -114,13 +114,13 @@ export class EndpointPool {
 
   /**
    * P13.2: picks a seed that was tried before, even if it is still ejected. Across all elections, only one seed is
-   * retried every `seedAgainMs`.
+   * retried every `seedRetryMs`.
    *
    * @param isUnanswered True if the search has no answer yet. A connected seed is then exempt from that rate limit.
    */
-  pickSeedAgain(nowMs: number, exclude = nobody, isUnanswered = true): Address | undefined {
+  pickSeedToRetry(nowMs: number, exclude = noAddresses, isUnanswered = true): Address | undefined {
     const isDue = nowMs >= this.#seedRetryAtMs;
-    if (isDue) this.#seedRetryAtMs = nowMs + tuning.seedAgainMs;
+    if (isDue) this.#seedRetryAtMs = nowMs + tuning.seedRetryMs;
     return this.#best(nowMs, ({ address, failures, isSeed, roundTripMs }) => {
       const wasAsked = failures > 0 || roundTripMs !== undefined;
       const isWorthAsking = (isUnanswered && this.isConnected(address)) || (wasAsked && isDue);
@@ -165,7 +165,7 @@ export class EndpointPool {
     // A lower sample replaces the average at once, because the first sample is inflated by the handshake.
     const before = Math.min(endpoint.roundTripMs ?? roundTripMs, roundTripMs);
     endpoint.roundTripMs = before + (roundTripMs - before) * tuning.roundTripWeight;
-    endpoint.turn = ++this.#lastTurn;
+    endpoint.pickOrder = ++this.#lastPickOrder;
     this.#home ??= endpoint;
     const hasSpareNode = this.#spare?.failures === 0 && !this.#spare.isElector;
     if (endpoint !== this.#home && !(endpoint.isElector && hasSpareNode)) this.#spare = endpoint;
@@ -175,7 +175,7 @@ export class EndpointPool {
    * Records that a watch of `address` has delivered an answer, which shows that the connection is
    * open.
    */
-  heardFrom(address: Address, nowMs: number): void {
+  recordWatchUpdate(address: Address, nowMs: number): void {
     const endpoint = this.#endpoints.get(address);
     if (endpoint !== undefined && endpoint.ejectedUntilMs <= nowMs) endpoint.failures = 0;
   }
@@ -210,7 +210,7 @@ export class EndpointPool {
     const ejectMs = Math.min(tuning.ejectCapMs, tuning.ejectBaseMs * 2 ** (endpoint.failures - 1));
     const ejectedUntilMs = nowMs + jittered(ejectMs, tuning.ejectJitter, this.#random);
     endpoint.ejectedUntilMs = Math.max(ejectedUntilMs, endpoint.pushedBackUntilMs);
-    endpoint.turn = ++this.#lastTurn;
+    endpoint.pickOrder = ++this.#lastPickOrder;
     this.ejections++;
   }
 
@@ -230,7 +230,7 @@ export class EndpointPool {
       return pickSome(all, max, this.#random);
     };
     const chosen = new Set([
-      ...this.standing,
+      ...this.homeAndSpare,
       ...some('node', clientLimits.learntEndpointsMax),
       ...some('elector', tuning.electorsMax),
     ]);
@@ -255,14 +255,14 @@ export class EndpointPool {
     );
   }
 
-  /** The endpoint with the lowest rank. Among equal ranks, the lowest `turn` wins. */
+  /** The endpoint with the lowest rank. Among equal ranks, the lowest `pickOrder` wins. */
   #best(nowMs: number, rankOf: (endpoint: Endpoint) => number | undefined): Address | undefined {
     let best: Endpoint | undefined;
     let bestRank = Infinity;
     for (const endpoint of this.#endpoints.values()) {
       const rank = endpoint.pushedBackUntilMs > nowMs ? undefined : rankOf(endpoint);
       if (rank === undefined || rank > bestRank) continue;
-      if (rank === bestRank && best !== undefined && best.turn <= endpoint.turn) continue;
+      if (rank === bestRank && best !== undefined && best.pickOrder <= endpoint.pickOrder) continue;
       best = endpoint;
       bestRank = rank;
     }
@@ -273,7 +273,7 @@ export class EndpointPool {
     const endpoint: Endpoint = {
       address,
       isSeed,
-      turn: this.#random(),
+      pickOrder: this.#random(),
       isElector: false,
       failures: 0,
       ejectedUntilMs: 0,

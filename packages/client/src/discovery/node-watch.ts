@@ -16,9 +16,9 @@ import {
 import type { LeaderAnswer } from '@herald/wire';
 import type { Attempt } from '../base/attempts.ts';
 import type { LeaderCache } from '../leader/leader-cache.ts';
-import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
+import { startStallTolerantTimer, type CancelTimer } from '../base/clock.ts';
 import type { DiscoveryParts } from './parts.ts';
-import { endStream, type Found } from './search.ts';
+import { endStream, type SearchResult } from './search.ts';
 import { monitorTuning as tuning } from '../base/tuning.ts';
 
 interface WatchListener {
@@ -28,7 +28,7 @@ interface WatchListener {
   /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
   onStable(): void;
   /** @param trouble A human-readable reason why the watch ended. */
-  onEnd(trouble: string): void;
+  onEnd(reason: string): void;
 }
 
 export class NodeWatch {
@@ -46,21 +46,26 @@ export class NodeWatch {
   leaderlessAtMs: number;
   readonly #parts: DiscoveryParts;
   readonly #cache: LeaderCache;
-  readonly #found: Found;
+  readonly #found: SearchResult;
   readonly #listener: WatchListener;
   readonly #linkClock = new LinkClock();
   /** The one-way delay of an answer that is not queued anywhere. */
   readonly #oneWayMs: number;
   readonly #silenceMs: number;
-  #heardAtMs = 0;
+  #lastAnswerAtMs = 0;
   #overdueAtMs = Infinity;
   /** The version of the leader record that the node reports; `undefined` while it reports no valid leader. */
-  #named: Version | undefined;
+  #leaderVersion: Version | undefined;
   #cancelTimer: CancelTimer = () => undefined;
-  #isLeft = false;
+  #isClosed = false;
 
-  constructor(parts: DiscoveryParts, cache: LeaderCache, found: Found, listener: WatchListener) {
-    const { answer, endpoint, receivedAtMs, roundTripMs, usualMs } = found;
+  constructor(
+    parts: DiscoveryParts,
+    cache: LeaderCache,
+    found: SearchResult,
+    listener: WatchListener,
+  ) {
+    const { answer, endpoint, receivedAtMs, roundTripMs, usualRoundTripMs } = found;
     this.endpoint = endpoint;
     this.isProvisional = answer.behind || roundTripMs > tuning.slowStartMs;
     this.answer = answer;
@@ -70,13 +75,13 @@ export class NodeWatch {
     this.#found = found;
     this.#listener = listener;
     this.#silenceMs = tuning.silenceMs + tuning.silenceSpreadMs * parts.random();
-    this.#oneWayMs = Math.min(roundTripMs, usualMs || Infinity) / 2;
+    this.#oneWayMs = Math.min(roundTripMs, usualRoundTripMs || Infinity) / 2;
     // The first answer may have been delayed too, so the baseline is the time when it should have arrived.
-    const waitedMs = roundTripMs - (usualMs === 0 ? 1 : 2) * this.#oneWayMs;
+    const waitedMs = roundTripMs - (usualRoundTripMs === 0 ? 1 : 2) * this.#oneWayMs;
     this.#linkClock.delayMs(answer.sentAtMs, receivedAtMs - waitedMs);
-    this.#assess(0, parts.clock.nowMs());
-    void this.#read().then((trouble) => {
-      if (!this.#isLeft) listener.onEnd(trouble);
+    this.#updateDeadlines(0, parts.clock.nowMs());
+    void this.#read().then((reason) => {
+      if (!this.#isClosed) listener.onEnd(reason);
     });
   }
 
@@ -87,7 +92,7 @@ export class NodeWatch {
   }
 
   leave(): void {
-    this.#isLeft = true;
+    this.#isClosed = true;
     this.#cancelTimer();
     endStream(this.#found);
   }
@@ -97,7 +102,7 @@ export class NodeWatch {
     try {
       for (;;) {
         const step = await this.#found.answers?.next();
-        if (step === undefined || step.done === true || this.#isLeft) return 'the watch ended';
+        if (step === undefined || step.done === true || this.#isClosed) return 'the watch ended';
         const { carried } = step.value;
         const objection = carried && this.#cache.objectionTo(carried.sealed);
         if (objection !== undefined) return objection.detail;
@@ -118,10 +123,13 @@ export class NodeWatch {
     const waitedMs = this.#linkClock.delayMs(sentAtMs, receivedAtMs);
     this.answer = answer;
     this.isSilent = false;
-    endpoints.heardFrom(endpoint, receivedAtMs);
+    endpoints.recordWatchUpdate(endpoint, receivedAtMs);
     if (wasSilent)
-      adaptiveDelays.falseAlarm(receivedAtMs - this.#heardAtMs - this.#silenceMs, receivedAtMs);
-    this.#assess(waitedMs, receivedAtMs);
+      adaptiveDelays.recordLateAnswer(
+        receivedAtMs - this.#lastAnswerAtMs - this.#silenceMs,
+        receivedAtMs,
+      );
+    this.#updateDeadlines(waitedMs, receivedAtMs);
     if (receivedAtMs - this.#found.receivedAtMs >= tuning.stableAfterMs) this.#listener.onStable();
     if (wasSilent) this.#listener.onSilenceChanged();
     if (carried === undefined) return;
@@ -129,39 +137,39 @@ export class NodeWatch {
     this.#cache.observe({ carried, receivedAtMs, transitMs: this.#oneWayMs + waitedMs, source });
   }
 
-  #assess(waitedMs: number, nowMs: number): void {
+  #updateDeadlines(waitedMs: number, nowMs: number): void {
     const { random } = this.#parts;
     const { carried, status } = this.answer;
     const record = carried?.sealed.record;
     const isLate = isBehind(record?.version, this.#cache.known?.sealed.record.version);
     if (carried === undefined || record?.kind !== 'leader' || status !== 'current' || isLate) {
       // Further answers without a leader do not postpone `leaderlessAtMs` or `#overdueAtMs`.
-      this.#named = undefined;
+      this.#leaderVersion = undefined;
       this.leaderlessAtMs = Math.min(this.leaderlessAtMs, nowMs);
       const changedAtMs = nowMs + jittered(tuning.changeMs, 0.5, random);
       this.#overdueAtMs = Math.min(this.#overdueAtMs, changedAtMs);
-    } else if (isNewer(record.version, this.#named)) {
+    } else if (isNewer(record.version, this.#leaderVersion)) {
       // A record is renewed every third of its validity, so two renewals are missing once this
       // share of the validity has passed. The jitter keeps all clients from reacting at once.
       const share = tuning.overdueShare + tuning.overdueSpread * random();
       const issuedAtMs = nowMs - carried.ageMs - waitedMs;
-      this.#named = record.version;
+      this.#leaderVersion = record.version;
       this.leaderlessAtMs = issuedAtMs + record.validityMs;
       this.#overdueAtMs = issuedAtMs + record.validityMs * share;
       this.isOverdue &&= this.#overdueAtMs <= nowMs;
     }
-    this.#heardAtMs = nowMs;
+    this.#lastAnswerAtMs = nowMs;
     this.#armTimer(nowMs);
   }
 
   #armTimer(nowMs: number): void {
     const silenceMs = this.#silenceMs + this.#parts.adaptiveDelays.slackMs(nowMs);
-    const silentAtMs = this.#heardAtMs + Math.min(tuning.silenceMaxMs, silenceMs);
+    const silentAtMs = this.#lastAnswerAtMs + Math.min(tuning.silenceMaxMs, silenceMs);
     const isOverdueFirst = !this.isOverdue && this.#overdueAtMs < silentAtMs;
     const atMs = isOverdueFirst ? this.#overdueAtMs : silentAtMs;
     this.#cancelTimer();
     // This timer is extended if our own process stalls, so that the stall is not mistaken for a silent node.
-    this.#cancelTimer = startPatientTimer(this.#parts.clock, atMs - nowMs, () => {
+    this.#cancelTimer = startStallTolerantTimer(this.#parts.clock, atMs - nowMs, () => {
       if (isOverdueFirst) {
         this.isOverdue = true;
         this.#armTimer(this.#parts.clock.nowMs());

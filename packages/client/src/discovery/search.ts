@@ -9,8 +9,8 @@ import { isBehind, type Address, type ElectionName, type Version } from '@herald
 import type { LeaderAnswer } from '@herald/wire';
 import { transitMs, type LeaderCache } from '../leader/leader-cache.ts';
 import { AttemptLog } from '../base/attempts.ts';
-import { ask, type QuestionEnd } from '../call/question.ts';
-import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
+import { ask, type RequestResult } from '../call/question.ts';
+import { startStallTolerantTimer, type CancelTimer } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
 import type { DiscoveryParts } from './parts.ts';
@@ -18,7 +18,7 @@ import { clientLimits, endpointTuning, delayTuning } from '../base/tuning.ts';
 
 export interface SearchPlan {
   readonly election: ElectionName;
-  /** With `watch`, the node that answers keeps sending updates on the stream in `Found`. */
+  /** With `watch`, the node that answers keeps sending updates on the stream in `SearchResult`. */
   readonly how: 'lookup' | 'watch';
   /**
    * The newest version that the client knows, or that a call waits for. A node that holds an older
@@ -54,7 +54,7 @@ export interface Stream {
 }
 
 /** The answer that a search ends with. */
-export interface Found extends Stream {
+export interface SearchResult extends Stream {
   readonly answer: LeaderAnswer;
   /** The member's record is older than the one that the client has or needs. */
   readonly isBehind: boolean;
@@ -63,7 +63,7 @@ export interface Found extends Stream {
    * The usual round trip to the member, as measured before this request; 0 if there was no
    * measurement.
    */
-  readonly usualMs: number;
+  readonly usualRoundTripMs: number;
   readonly receivedAtMs: number;
 }
 
@@ -82,11 +82,11 @@ export class Search {
    * The first answer from a member that is behind. If no better answer arrives, the client watches
    * that member until it has caught up.
    */
-  #behind: Found | undefined;
+  #behind: SearchResult | undefined;
   #isCheckingHint = false;
   #cancelHedge: CancelTimer = () => undefined;
   #cancelRetry: CancelTimer = () => undefined;
-  #resolve: ((found: Found | undefined) => void) | undefined;
+  #resolve: ((found: SearchResult | undefined) => void) | undefined;
 
   constructor(parts: DiscoveryParts, cache: LeaderCache, plan: SearchPlan) {
     this.#parts = parts;
@@ -97,7 +97,7 @@ export class Search {
   }
 
   /** @returns `undefined` if nobody gave an acceptable answer. */
-  run(): Promise<Found | undefined> {
+  run(): Promise<SearchResult | undefined> {
     this.#parts.counters.lookups++;
     return new Promise((resolve) => {
       this.#resolve = resolve;
@@ -122,7 +122,7 @@ export class Search {
   /** If the previous search reached no member, picks a seed to try first, ahead of the other failed members. */
   #seedAfterFailure(): Address | undefined {
     const { clock, endpoints, adaptiveDelays } = this.#parts;
-    return adaptiveDelays.failedSearch && endpoints.pickSeedAgain(clock.nowMs());
+    return adaptiveDelays.failedSearch && endpoints.pickSeedToRetry(clock.nowMs());
   }
 
   /**
@@ -131,10 +131,10 @@ export class Search {
    */
   #retrySeeds(): void {
     const { clock, endpoints } = this.#parts;
-    this.#cancelRetry = clock.startTimer(endpointTuning.seedAgainMs / 3, () => {
+    this.#cancelRetry = clock.startTimer(endpointTuning.seedRetryMs / 3, () => {
       this.#retrySeeds();
       const open = new Set(Array.from(this.#open, ({ endpoint }) => endpoint));
-      const seed = endpoints.pickSeedAgain(clock.nowMs(), open, this.#behind === undefined);
+      const seed = endpoints.pickSeedToRetry(clock.nowMs(), open, this.#behind === undefined);
       if (seed !== undefined) this.#send(seed, true);
     });
   }
@@ -156,12 +156,12 @@ export class Search {
       what: 'lookup',
       timeoutMs: adaptiveDelays.openTimeoutMs,
       signal: stream.controller.signal,
-      whenEnded: 'cancelled',
+      outcomeOnAbort: 'cancelled',
       log: this.log,
       ask: ({ signal }) => this.#firstAnswer(stream, signal),
-      judge: (answer) => (this.#isBehind(answer) ? 'behind' : answer.status),
+      outcomeOf: (answer) => (this.#isBehind(answer) ? 'behind' : answer.status),
     }).then((end) => {
-      if (this.#open.has(stream)) this.#conclude(stream, end);
+      if (this.#open.has(stream)) this.#handleResult(stream, end);
     });
   }
 
@@ -199,11 +199,11 @@ export class Search {
     return behind || isBehind(carried?.sealed.record.version, known);
   }
 
-  #conclude(stream: Stream, end: QuestionEnd<LeaderAnswer>): void {
+  #handleResult(stream: Stream, end: RequestResult<LeaderAnswer>): void {
     const { clock, endpoints } = this.#parts;
     const { endpoint } = stream;
     const receivedAtMs = clock.nowMs();
-    const overtaken = [...this.#open].slice(0, [...this.#open].indexOf(stream));
+    const slowerStreams = [...this.#open].slice(0, [...this.#open].indexOf(stream));
     this.#open.delete(stream);
     if (end.kind === 'failed') {
       endStream(stream);
@@ -213,14 +213,14 @@ export class Search {
     }
     const { answer, roundTripMs } = end;
     const { carried, nodeId } = answer;
-    const usualMs = endpoints.roundTripMs(endpoint);
+    const usualRoundTripMs = endpoints.roundTripMs(endpoint);
     const isBehind = this.#isBehind(answer);
-    const found = { ...stream, answer, isBehind, roundTripMs, usualMs, receivedAtMs };
+    const found = { ...stream, answer, isBehind, roundTripMs, usualRoundTripMs, receivedAtMs };
     endpoints.answered(endpoint, roundTripMs);
     if (carried !== undefined) {
       const source = { endpoint, nodeId, via: this.#plan.how };
-      const onItsWayMs = transitMs(roundTripMs, usualMs);
-      this.#cache.observe({ carried, receivedAtMs, transitMs: onItsWayMs, source });
+      const inTransitMs = transitMs(roundTripMs, usualRoundTripMs);
+      this.#cache.observe({ carried, receivedAtMs, transitMs: inTransitMs, source });
     }
     if (this.#resolve === undefined) {
       // A listener of the leader cache has closed the client during `observe`.
@@ -231,21 +231,21 @@ export class Search {
       void this.#follow(endpoint, answer.ask);
     } else {
       // Members that were asked earlier and have not answered are ejected, so that they do not slow every search.
-      for (const slow of overtaken) endpoints.failed(slow.endpoint, receivedAtMs);
+      for (const slow of slowerStreams) endpoints.failed(slow.endpoint, receivedAtMs);
       this.#finish(found);
     }
   }
 
   #afterFailure(retryAfterMs: number): void {
     if (retryAfterMs === 0) {
-      this.#goOn(true);
+      this.#askNextOrFinish(true);
     } else if (this.#asked.length === 1) {
-      this.#goOn(this.#hedgesLeft > 0);
+      this.#askNextOrFinish(this.#hedgesLeft > 0);
     } else {
       // P13.3: if the second member is busy too, a third connection would only add to the load.
       this.pushbackMs = Math.min(retryAfterMs, delayTuning.pushbackMaxMs);
       this.#cancelHedge();
-      this.#goOn(false);
+      this.#askNextOrFinish(false);
     }
   }
 
@@ -253,7 +253,7 @@ export class Search {
    * Follows the redirect of a member that is behind, if the target is a member too and the limit on
    * redirects is not reached.
    */
-  async #follow(adviser: Address, named: readonly Address[]): Promise<void> {
+  async #follow(redirectedBy: Address, named: readonly Address[]): Promise<void> {
     const { clock, counters, endpoints, lists, adaptiveDelays, targets } = this.#parts;
     const mayFollow = (address: Address): boolean =>
       this.#hasRoom &&
@@ -266,14 +266,14 @@ export class Search {
       hints[0];
     if (hint !== undefined && !targets.mayAsk(hint)) {
       this.#isCheckingHint = true;
-      await lists.listingOf(hint, adviser);
+      await lists.checkMembership(hint, redirectedBy);
       this.#isCheckingHint = false;
       if (this.#resolve === undefined) return;
     }
-    const isAffordable = (address: Address): boolean =>
+    const mayConnect = (address: Address): boolean =>
       endpoints.isConnected(address) || adaptiveDelays.redirectDials.take(clock.nowMs());
-    if (hint === undefined || !targets.mayAsk(hint) || !mayFollow(hint) || !isAffordable(hint)) {
-      this.#goOn(this.#hedgesLeft > 0 && this.#asked.length === 1);
+    if (hint === undefined || !targets.mayAsk(hint) || !mayFollow(hint) || !mayConnect(hint)) {
+      this.#askNextOrFinish(this.#hedgesLeft > 0 && this.#asked.length === 1);
       return;
     }
     this.log.redirects++;
@@ -289,7 +289,7 @@ export class Search {
    * Continues after a request without a usable answer. Ejected members are not asked here, but the
    * next search may ask them.
    */
-  #goOn(mayAskAnother: boolean): void {
+  #askNextOrFinish(mayAskAnother: boolean): void {
     const { clock, endpoints } = this.#parts;
     const next = mayAskAnother && this.#hasRoom ? this.#pick() : undefined;
     const isWaiting = this.#isCheckingHint || [...this.#open].some(({ isRetry }) => !isRetry);
@@ -320,7 +320,7 @@ export class Search {
     const isFull =
       this.#open.size >= clientLimits.asksAtOnceMax || this.#open.size >= endpoints.size;
     const overdueMs = isFull ? delays.attemptTimeoutMs + waitedMs / 2 : 0;
-    this.#cancelHedge = startPatientTimer(clock, Math.max(hedgeMs, overdueMs), hedge);
+    this.#cancelHedge = startStallTolerantTimer(clock, Math.max(hedgeMs, overdueMs), hedge);
   }
 
   #askExtra(endpoint: Address): void {
@@ -329,7 +329,7 @@ export class Search {
     this.#ask(endpoint);
   }
 
-  #finish(found: Found | undefined): void {
+  #finish(found: SearchResult | undefined): void {
     this.#cancelHedge();
     this.#cancelRetry();
     for (const stream of this.#open) endStream(stream);

@@ -10,7 +10,7 @@
  */
 import { TokenBucket, type Address, type Random } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
-import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
+import { startStallTolerantTimer, type CancelTimer } from '../base/clock.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
 import { endpointTuning, monitorTuning, opinionTuning as tuning } from '../base/tuning.ts';
 
@@ -24,7 +24,7 @@ interface WatchState {
 }
 
 /** An election with an open watch. */
-export interface Subject {
+export interface WatchedElection {
   readonly watch: WatchState;
   /** Asks `endpoint` who leads, and acts on the answer. */
   ask(endpoint: Address): Promise<void>;
@@ -37,12 +37,12 @@ export interface Subject {
 
 type Parts = ListParts & { readonly lists: MemberLists; readonly random: Random };
 
-const firstSeedsTurn = 5;
+const firstSeedDial = 5;
 
 export class SecondOpinions {
   readonly #parts: Parts;
   /** The watched elections. The last one in the set gets the next second opinion. */
-  #subjects = new Set<Subject>();
+  #subjects = new Set<WatchedElection>();
   readonly #dials: TokenBucket;
   /** When a leader last became overdue, or the client last moved to another member. */
   #sinceMs = 0;
@@ -50,7 +50,7 @@ export class SecondOpinions {
    * Counts the new connections since `#sinceMs`, including those that were skipped because no
    * member was available.
    */
-  #turn = 0;
+  #dialCount = 0;
   #askedAtMs = -Infinity;
   #open = 0;
   /**
@@ -65,12 +65,12 @@ export class SecondOpinions {
     this.#dials = new TokenBucket(tuning.dials, parts.clock.nowMs());
   }
 
-  add(subject: Subject): void {
+  add(subject: WatchedElection): void {
     if (this.#subjects.size === 0) this.#restart(tuning.spareAfterMs, 1);
     this.#subjects.add(subject);
   }
 
-  remove(subject: Subject): void {
+  remove(subject: WatchedElection): void {
     this.#subjects.delete(subject);
     if (this.#subjects.size === 0) this.#cancelRound();
   }
@@ -85,13 +85,14 @@ export class SecondOpinions {
     endpoints.moveTo(endpoint);
     if (this.#subjects.size > 0) this.#restart(tuning.spareAfterMs, 1);
     for (const subject of [...this.#subjects]) {
-      if (isInDoubt(subject) && subject.watch.endpoint !== endpoint) this.#ask(subject, endpoint);
+      if (needsSecondOpinion(subject) && subject.watch.endpoint !== endpoint)
+        this.#ask(subject, endpoint);
       subject.onMove();
     }
   }
 
   /** Called when the renewals of the leader of `subject` have become overdue. */
-  suspect(subject: Subject): void {
+  suspect(subject: WatchedElection): void {
     this.#subjects.delete(subject);
     this.#subjects.add(subject);
     this.#restart(tuning.pauseMinMs, tuning.pauseSpread);
@@ -99,21 +100,21 @@ export class SecondOpinions {
   }
 
   /** Called when a call to the leader has failed. Queries the spare member, at most once per `pauseMinMs`. */
-  leaderFailed(subject: Subject): void {
+  leaderFailed(subject: WatchedElection): void {
     if (this.#parts.clock.nowMs() - this.#askedAtMs < tuning.pauseMinMs) return;
-    if (!isInDoubt(subject)) this.#ask(subject, this.#spareFor(subject));
+    if (!needsSecondOpinion(subject)) this.#ask(subject, this.#spareFor(subject));
   }
 
   #restart(pauseMs: number, spread: number): void {
     this.#sinceMs = this.#parts.clock.nowMs();
-    this.#turn = 0;
+    this.#dialCount = 0;
     this.#schedule(pauseMs, spread);
   }
 
   #schedule(pauseMs: number, spread: number): void {
     const { clock, random } = this.#parts;
     this.#cancelRound();
-    this.#cancelRound = startPatientTimer(clock, pauseMs * (1 + spread * random()), () => {
+    this.#cancelRound = startStallTolerantTimer(clock, pauseMs * (1 + spread * random()), () => {
       this.#round();
     });
   }
@@ -126,27 +127,29 @@ export class SecondOpinions {
     this.#schedule(Math.min(pauseMaxMs, Math.max(pauseMinMs, pauseMs)), pauseSpread);
     lists.refreshIfDue();
     // P13.2: close the extra connections that searches have opened.
-    transport.keepOnly?.(endpoints.standing);
+    transport.keepOnly?.(endpoints.homeAndSpare);
     const subjects = [...this.#subjects].filter(({ watch }) => !watch.isSilent);
     // P13.4: retry moving watches to the home member. This needs polling, because no event fires when it becomes
     // usable again, for example when its ejection ends.
     for (const each of subjects) if (each.watch.endpoint !== endpoints.home) each.onMove();
-    const doubted = subjects.findLast(isInDoubt);
+    const overdueSubject = subjects.findLast(needsSecondOpinion);
     // P13.4: prefer an election that watches the home member, because only its lookup can move the home from an
     // elector to a node.
     const atHome = subjects.findLast(({ watch }) => watch.endpoint === endpoints.home);
-    const subject = doubted ?? atHome ?? subjects.at(-1);
+    const subject = overdueSubject ?? atHome ?? subjects.at(-1);
     if (subject === undefined) return;
     const isBusy = this.#open > 0 || nowMs < this.#busyUntilMs;
-    const endpoint = isBusy ? undefined : (this.#dialFor(subject, nowMs) ?? this.#upkeep(nowMs));
-    this.#ask(subject, endpoint ?? (doubted && this.#spareFor(doubted)));
+    const endpoint = isBusy
+      ? undefined
+      : (this.#dialFor(subject, nowMs) ?? this.#pickForUpkeep(nowMs));
+    this.#ask(subject, endpoint ?? (overdueSubject && this.#spareFor(overdueSubject)));
     // At first, the election that became overdue last gets all new connections. Afterwards the elections take turns.
-    if (doubted !== undefined && pauseMs > pauseMinMs) {
-      this.#subjects = new Set([doubted, ...this.#subjects]);
+    if (overdueSubject !== undefined && pauseMs > pauseMinMs) {
+      this.#subjects = new Set([overdueSubject, ...this.#subjects]);
     }
   }
 
-  #spareFor({ watch }: Subject): Address | undefined {
+  #spareFor({ watch }: WatchedElection): Address | undefined {
     const { clock, endpoints } = this.#parts;
     return endpoints.pick(clock.nowMs(), new Set([watch.endpoint]));
   }
@@ -157,24 +160,26 @@ export class SecondOpinions {
    * is picked fourth instead, a minute later. Such a record shows that the node still receives gossip from the
    * electors, so the problem is with etcd.
    */
-  #dialFor({ watch }: Subject, nowMs: number): Address | undefined {
+  #dialFor({ watch }: WatchedElection, nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     if (nowMs - watch.leaderlessAtMs < monitorTuning.changeMs) return undefined;
     // P5.10: skip ahead to the seeds. If an earlier outage has drained `#dials`, they would be tried minutes late.
     if (nowMs - this.#sinceMs > tuning.seedAfterMs)
-      this.#turn = Math.max(this.#turn, firstSeedsTurn);
+      this.#dialCount = Math.max(this.#dialCount, firstSeedDial);
     const record = watch.answer.carried?.sealed.record;
     // A leader that loses its lease retracts its record by publishing a renewal with `validityMs` 0.
-    const electorsTurn = record?.kind === 'vacancy' || record?.validityMs === 0 ? 3 : 2;
-    const isElectorsTurn = this.#turn % 4 === electorsTurn || endpoints.isElector(watch.endpoint);
+    const electorDial = record?.kind === 'vacancy' || record?.validityMs === 0 ? 3 : 2;
+    const shouldDialElector =
+      this.#dialCount % 4 === electorDial || endpoints.isElector(watch.endpoint);
     // P5.10: try the seeds too, because they may be the only reachable members. They are tried late, because all
     // clients share the same seeds.
-    const isSeedsTurn = this.#turn >= firstSeedsTurn && (this.#turn - firstSeedsTurn) % 4 === 0;
-    const seed = isSeedsTurn ? endpoints.pickNew(nowMs, 'seed') : undefined;
-    const elector = isElectorsTurn ? endpoints.pickNew(nowMs, 'elector') : undefined;
+    const shouldDialSeed =
+      this.#dialCount >= firstSeedDial && (this.#dialCount - firstSeedDial) % 4 === 0;
+    const seed = shouldDialSeed ? endpoints.pickNew(nowMs, 'seed') : undefined;
+    const elector = shouldDialElector ? endpoints.pickNew(nowMs, 'elector') : undefined;
     const endpoint = seed ?? elector ?? endpoints.pickNew(nowMs, 'node');
     if (endpoint !== undefined && !this.#dials.take(nowMs)) return undefined;
-    this.#turn++;
+    this.#dialCount++;
     return endpoint;
   }
 
@@ -183,12 +188,12 @@ export class SecondOpinions {
    * the home and the spare are not the two best members, or if the spare's connection would
    * otherwise be closed as idle.
    */
-  #upkeep(nowMs: number): Address | undefined {
+  #pickForUpkeep(nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
-    const { home, standing } = endpoints;
-    const nodes = standing.filter((each) => !endpoints.isElector(each));
+    const { home, homeAndSpare } = endpoints;
+    const nodes = homeAndSpare.filter((each) => !endpoints.isElector(each));
     const node = nodes.length < 2 ? endpoints.pickNew(nowMs, 'node') : undefined;
-    const endpoint = node ?? endpoints.pick(nowMs, new Set(standing.slice(0, 1)));
+    const endpoint = node ?? endpoints.pick(nowMs, new Set(homeAndSpare.slice(0, 1)));
     if (endpoint === undefined) return undefined;
     const isSettled = endpoints.isConnected(endpoint) && (nodes.length === 0 || nodes[0] === home);
     const pauseMs = isSettled ? Infinity : (nowMs - this.#sinceMs) / 3;
@@ -196,7 +201,7 @@ export class SecondOpinions {
     return isDue ? endpoint : undefined;
   }
 
-  #ask(subject: Subject, endpoint: Address | undefined): void {
+  #ask(subject: WatchedElection, endpoint: Address | undefined): void {
     const { clock, endpoints, transport } = this.#parts;
     if (endpoint === undefined) return;
     const askedAtMs = clock.nowMs();
@@ -204,10 +209,10 @@ export class SecondOpinions {
     this.#open++;
     void subject.ask(endpoint).then(() => {
       const nowMs = clock.nowMs();
-      const restMs = Math.min(tuning.pauseMaxMs, tuning.restPerMs * (nowMs - askedAtMs));
+      const cooldownMs = Math.min(tuning.pauseMaxMs, tuning.cooldownFactor * (nowMs - askedAtMs));
       this.#open--;
-      this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs + restMs);
-      transport.keepOnly?.(endpoints.standing);
+      this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs + cooldownMs);
+      transport.keepOnly?.(endpoints.homeAndSpare);
     });
   }
 }
@@ -216,6 +221,6 @@ export class SecondOpinions {
  * Whether the election needs a second opinion. It needs none if its node is silent, because a
  * silent node is replaced anyway.
  */
-function isInDoubt({ watch }: Subject): boolean {
+function needsSecondOpinion({ watch }: WatchedElection): boolean {
   return watch.isOverdue && !watch.isSilent;
 }

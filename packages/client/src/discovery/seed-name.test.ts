@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { parseAddress, type Role } from '@herald/core';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
 import { claim, fixture } from '../test-support/fixture.ts';
-import type { OwnTransport } from '../transport.ts';
+import type { ExclusiveTransport } from '../transport.ts';
 
 interface First {
   readonly role: Role;
@@ -24,7 +24,7 @@ async function triesOther({ knowsLeader, listsElector, role }: First): Promise<b
   const own = members
     .filter(({ self }) => self)
     .map((each) => ({ ...each, contact: { ...each.contact, role } }));
-  const transport: OwnTransport = Object.assign(network.transport(), {
+  const transport: ExclusiveTransport = Object.assign(network.transport(), {
     members: () => Promise.resolve({ cluster, members: listsElector ? members : own }),
     addressesBehind: () => Promise.resolve([parseAddress('10.0.0.2:1')]),
   });

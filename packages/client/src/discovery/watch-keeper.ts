@@ -8,8 +8,8 @@ import type { LeaderAnswer } from '@herald/wire';
 import type { LeaderCache } from '../leader/leader-cache.ts';
 import { NodeWatch } from './node-watch.ts';
 import type { DiscoveryParts } from './parts.ts';
-import { endStream, type Found } from './search.ts';
-import type { Subject } from './second-opinions.ts';
+import { endStream, type SearchResult } from './search.ts';
+import type { WatchedElection } from './second-opinions.ts';
 import { monitorTuning as tuning } from '../base/tuning.ts';
 
 /** The callbacks that `Monitor` passes to `WatchKeeper`. */
@@ -20,10 +20,10 @@ interface WatchOwner {
   onStable(): void;
   /** The watch may need to move to another member. */
   onMove(): void;
-  askForOpinion(endpoint: Address, watched: Address): Promise<Found | undefined>;
+  askForOpinion(endpoint: Address, watched: Address): Promise<SearchResult | undefined>;
 }
 
-interface Watched extends Subject {
+interface Watched extends WatchedElection {
   readonly watch: NodeWatch;
 }
 
@@ -59,7 +59,7 @@ export class WatchKeeper {
    * The member at which the watch should be opened again, or `undefined` if the watch should stay. P13.2, P13.4: a
    * watch moves to the client's preferred member (the home), but not from a node to an elector.
    */
-  betterPlace(nowMs: number): Address | undefined {
+  betterEndpoint(nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     const { watch } = this;
     if (watch === undefined) return undefined;
@@ -73,11 +73,11 @@ export class WatchKeeper {
    * Called when a search for a watch has ended. Switches to `found`, unless the watched node is responsive and more
    * up to date.
    */
-  offer(found: Found | undefined, nowMs: number): void {
+  offer(found: SearchResult | undefined, nowMs: number): void {
     const { responsiveWatch } = this;
     if (
       found !== undefined &&
-      (responsiveWatch === undefined || isAsGood(found, responsiveWatch))
+      (responsiveWatch === undefined || isAsUpToDate(found, responsiveWatch))
     ) {
       this.#switchTo(found, nowMs);
     } else if (found !== undefined) endStream(found);
@@ -101,7 +101,7 @@ export class WatchKeeper {
     if (trouble !== undefined) this.trouble = `${subject.watch.endpoint}: ${trouble}`;
   }
 
-  #switchTo(found: Found, nowMs: number): void {
+  #switchTo(found: SearchResult, nowMs: number): void {
     const { endpoints, opinions } = this.#parts;
     const former = this.#subject;
     const isReopened = this.responsiveWatch !== undefined;
@@ -116,7 +116,7 @@ export class WatchKeeper {
     opinions.moveTo(found.endpoint);
   }
 
-  #open(found: Found): Watched {
+  #open(found: SearchResult): Watched {
     const { clock, endpoints, opinions } = this.#parts;
     const owner = this.#owner;
     const watch = new NodeWatch(this.#parts, this.#cache, found, {
@@ -124,7 +124,7 @@ export class WatchKeeper {
       onStable: () => owner.onStable(),
       onOverdue: () => {
         const nowMs = clock.nowMs();
-        if (nowMs - this.#overdueAtMs >= tuning.sameTroubleMs) opinions.suspect(subject);
+        if (nowMs - this.#overdueAtMs >= tuning.sameIncidentMs) opinions.suspect(subject);
         this.#overdueAtMs = nowMs;
       },
       onEnd: (trouble) => {
@@ -148,17 +148,17 @@ export class WatchKeeper {
       return;
     const isNodeForElector =
       endpoints.isElector(watch.endpoint) && !endpoints.isElector(found.endpoint);
-    if (watch.isOverdue && knowsMore(found.answer, watch.answer)) {
+    if (watch.isOverdue && hasNewerRecord(found.answer, watch.answer)) {
       this.leave('others know more');
       opinions.moveTo(found.endpoint);
       this.#owner.onChange(false);
-    } else if (isNodeForElector && isAsGood(found, watch)) {
+    } else if (isNodeForElector && isAsUpToDate(found, watch)) {
       opinions.moveTo(found.endpoint);
     }
   }
 }
 
-function knowsMore({ carried }: LeaderAnswer, other: LeaderAnswer): boolean {
+function hasNewerRecord({ carried }: LeaderAnswer, other: LeaderAnswer): boolean {
   const version = carried?.sealed.record.version;
   return version !== undefined && isNewer(version, other.carried?.sealed.record.version);
 }
@@ -167,6 +167,6 @@ function knowsMore({ carried }: LeaderAnswer, other: LeaderAnswer): boolean {
  * Whether a member is as up to date as the watched one. Renewals are ignored, because they always reach a node
  * slightly later than an elector.
  */
-function isAsGood({ answer, isBehind }: Found, watch: NodeWatch): boolean {
+function isAsUpToDate({ answer, isBehind }: SearchResult, watch: NodeWatch): boolean {
   return !isBehind && (answer.status === 'current' || watch.answer.status !== 'current');
 }

@@ -18,7 +18,7 @@ const checkEveryMs = 6_000;
  * The time-out of a ping. It is gRPC's default, because a server may be busy. So a dead connection is closed 38 s after
  * the last data from the server.
  */
-const answerMs = 20_000;
+const pingTimeoutMs = 20_000;
 /** How many pings may be sent before `pauseChecks` applies. gRPC servers would tolerate one more. */
 const quickPingsMax = 2;
 /**
@@ -91,11 +91,11 @@ class ConnectionProbe {
   constructor(session: ClientHttp2Session) {
     this.#session = session;
     startKeepAlive(session);
-    const looking = setInterval(() => {
+    const checkTimer = setInterval(() => {
       this.#check();
     }, checkEveryMs).unref();
     session.once('close', () => {
-      clearInterval(looking);
+      clearInterval(checkTimer);
     });
   }
 
@@ -118,13 +118,13 @@ class ConnectionProbe {
     if (this.#pings >= quickPingsMax && this.#checksSincePing < pauseChecks) return;
     this.#pings++;
     this.#checksSincePing = 0;
-    const lost = setTimeout(() => {
+    const pingTimer = setTimeout(() => {
       const error = new Error('the connection is dead: the server did not answer a ping');
       // With this code grpc-js ends the calls with UNAVAILABLE instead of INTERNAL.
       this.#session.destroy(Object.assign(error, { code: 'ETIMEDOUT' }));
-    }, answerMs).unref();
+    }, pingTimeoutMs).unref();
     this.#session.ping((error) => {
-      clearTimeout(lost);
+      clearTimeout(pingTimer);
       if (error === null) this.#acknowledged = this.#session.socket.bytesWritten;
     });
   }

@@ -29,7 +29,7 @@ export class KeptMessage {
   /** A deep copy for the user's interceptors, which run again on each attempt and need the message as an object. */
   readonly #copy: unknown;
   /** True once the caller's write has returned. From then on the caller may mutate the original message. */
-  #isLate = false;
+  #isReleased = false;
 
   /** @param call Any attempt of the call, because all have the same interceptors. */
   constructor(message: unknown, method: Method, call: LowerCall) {
@@ -41,7 +41,7 @@ export class KeptMessage {
 
   /** Must be called before the caller's write returns. */
   release(): void {
-    this.#isLate = true;
+    this.#isReleased = true;
   }
 
   /** Sends the message as it was at the time of the write. Cancels `call` if that is impossible. */
@@ -51,10 +51,10 @@ export class KeptMessage {
       call.cancelWithStatus(status.INTERNAL, `Request message serialization failure: ${reason}`);
     };
     if (takesBytes(call)) {
-      call.methodDefinition = { ...call.methodDefinition, requestSerialize: asItIs };
+      call.methodDefinition = { ...call.methodDefinition, requestSerialize: identity };
       if (bytes instanceof Error) fail(bytes.message);
       else call.sendMessageWithContext(context, bytes);
-    } else if (!this.#isLate) {
+    } else if (!this.#isReleased) {
       call.sendMessageWithContext(context, this.#message);
     } else {
       // Copy again for each attempt, because an interceptor may mutate the message. A copy lacks private fields, so
@@ -83,7 +83,7 @@ function takesBytes(call: SerializingCall): call is LowerCall & { methodDefiniti
   return typeof call.methodDefinition?.requestSerialize === 'function';
 }
 
-function asItIs(bytes: Buffer): Buffer {
+function identity(bytes: Buffer): Buffer {
   return bytes;
 }
 

@@ -29,7 +29,7 @@ import { claim, vacancy } from '../test-support/fixture.ts';
 
 type ServerSurfaceCall = NonNullable<CallOptions['parent']>;
 
-interface Office extends AsyncDisposable {
+interface Setup extends AsyncDisposable {
   readonly world: World;
   readonly stub: TicketsStub;
   readonly a: TicketServer;
@@ -38,14 +38,14 @@ interface Office extends AsyncDisposable {
 }
 
 /** Three servers of one service, and a stub that follows their leader. */
-async function openOffice(
+async function startSetup(
   options: LeaderChannelOptions & {
     readonly channel?: Record<string, unknown>;
     /** How long the Herald client looks for a leader. */
     readonly timeoutMs?: number;
     readonly clock?: Clock;
   } = {},
-): Promise<Office> {
+): Promise<Setup> {
   const { channel: more, clock = systemClock, timeoutMs = patienceMs, ...rest } = options;
   const [a, b, c] = await Promise.all(['a', 'b', 'c'].map((name) => startTicketServer(name)));
   const world = startWorld({ clock, timeoutMs });
@@ -68,8 +68,8 @@ async function refused(call: Promise<unknown>): Promise<ServiceError> {
 /** A call that `a` has refused once. It waits for its next attempt until the test advances the clock. */
 async function refusedOnce(options: CallOptions = {}) {
   const clock = new VirtualClock();
-  const office = await openOffice({ clock });
-  const { a, stub, world } = office;
+  const setup = await startSetup({ clock });
+  const { a, stub, world } = setup;
   world.elect(1, a.address, 10 * patienceMs);
   a.refusal = refusalWith(undefined, 1_000);
   await Promise.all([world.client.getLeader(), clock.advance(100)]);
@@ -79,7 +79,7 @@ async function refusedOnce(options: CallOptions = {}) {
     (thrown: unknown) => thrown as ServiceError,
   );
   await eventually('the refusal', () => world.client.stats().repeats === 1);
-  return { ...office, clock, ticket, error };
+  return { ...setup, clock, ticket, error };
 }
 
 function reasonOf(error: ServiceError): unknown {
@@ -87,8 +87,8 @@ function reasonOf(error: ServiceError): unknown {
 }
 
 test('P5: calls of an ordinary stub go to the leader', async () => {
-  await using office = await openOffice();
-  const { a, b, c, stub, world } = office;
+  await using setup = await startSetup();
+  const { a, b, c, stub, world } = setup;
   for (let epoch = 1; epoch <= 30; epoch++) {
     const leader = [a, b, c][epoch % 3]!;
     world.elect(epoch, leader.address);
@@ -105,8 +105,8 @@ test('P5: calls of an ordinary stub go to the leader', async () => {
 });
 
 test('P5: calls succeed across leader changes, whether a node or a refusal reports the new leader', async () => {
-  await using office = await openOffice({ waitForReady: true });
-  const { a, b, c, stub, world } = office;
+  await using setup = await startSetup({ waitForReady: true });
+  const { a, b, c, stub, world } = setup;
   const servers = [a, b, c];
   const moves = 13;
   let epoch = 0;
@@ -145,8 +145,8 @@ test('P5: calls succeed across leader changes, whether a node or a refusal repor
 });
 
 test('each call carries the newest epoch that its client knows', async () => {
-  await using office = await openOffice();
-  const { a, stub, world } = office;
+  await using setup = await startSetup();
+  const { a, stub, world } = setup;
   world.elect(17, a.address);
   await draw(stub);
   await draw(stub);
@@ -154,8 +154,8 @@ test('each call carries the newest epoch that its client knows', async () => {
 });
 
 test('P5: a NOT_LEADER refusal with a newer leader redirects the call and updates the client', async () => {
-  await using office = await openOffice();
-  const { a, b, stub, world } = office;
+  await using setup = await startSetup();
+  const { a, b, stub, world } = setup;
   world.elect(1, a.address);
   a.refusal = refusalWith(leaderAt(2, b.address));
   const ticket = await draw(stub, { text: 'mine' });
@@ -168,8 +168,8 @@ test('P5: a NOT_LEADER refusal with a newer leader redirects the call and update
 });
 
 test('P2: a NOT_LEADER refusal with an older leader does not redirect the call', async () => {
-  await using office = await openOffice();
-  const { a, b, stub, world } = office;
+  await using setup = await startSetup();
+  const { a, b, stub, world } = setup;
   world.elect(5, a.address);
   a.refusal = refusalWith(leaderAt(4, b.address));
   const call = draw(stub);
@@ -235,8 +235,8 @@ for (const { title, options, limitMs, code, details } of limitsOfCalls) {
 }
 
 test('without a leader, calls fail at once with NO_LEADER even if the old leader is still connected', async () => {
-  await using office = await openOffice();
-  const { a, stub, world } = office;
+  await using setup = await startSetup();
+  const { a, stub, world } = setup;
   world.elect(7, a.address);
   await draw(stub);
   world.resign(7);
@@ -249,8 +249,8 @@ test('without a leader, calls fail at once with NO_LEADER even if the old leader
 });
 
 test('a call with waitForReady waits for the next leader', async () => {
-  await using office = await openOffice();
-  const { b, stub, world } = office;
+  await using setup = await startSetup();
+  const { b, stub, world } = setup;
   world.resign(7);
   const call = draw(stub, { metadata: new Metadata({ waitForReady: true }) });
   await refused(draw(stub));
@@ -259,8 +259,8 @@ test('a call with waitForReady waits for the next leader', async () => {
 });
 
 test('waitForReady of the channel applies to all its calls', async () => {
-  await using office = await openOffice({ waitForReady: true });
-  const { b, stub, world } = office;
+  await using setup = await startSetup({ waitForReady: true });
+  const { b, stub, world } = setup;
   world.resign(7);
   const call = draw(stub);
   await eventually('the vacancy', () => world.client.leader?.status === 'vacant');
@@ -269,8 +269,8 @@ test('waitForReady of the channel applies to all its calls', async () => {
 });
 
 test("after etcd lost its history, a stub's error explains that the epochs have gone back", async () => {
-  await using office = await openOffice();
-  const { stub, world } = office;
+  await using setup = await startSetup();
+  const { stub, world } = setup;
   world.network.at('node:1').hold(vacancy(12));
   assert.match((await refused(draw(stub))).details, /^nobody leads/);
   let renewal = 0;
@@ -283,21 +283,21 @@ test("after etcd lost its history, a stub's error explains that the epochs have 
 });
 
 test('P4: a stub calls a leader with an expired record only if allowExpired is set', async () => {
-  await using strict = await openOffice();
+  await using strict = await startSetup();
   const expired = (at: TicketServer): [LeaderClaim, number] => [leaderAt(3, at.address), 120_000];
   strict.world.network.at('node:1').hold(...expired(strict.a));
   const error = await refused(draw(strict.stub));
   assert.equal(error.code, status.UNAVAILABLE);
   assert.equal(reasonOf(error), 'EXPIRED');
   assert.match(error.details, /epoch 3\) has not been renewed for \d+ ms/);
-  await using lenient = await openOffice({ allowExpired: true });
+  await using lenient = await startSetup({ allowExpired: true });
   lenient.world.network.at('node:1').hold(...expired(lenient.a));
   assert.equal((await draw(lenient.stub)).by, 'a');
 });
 
 test('calls fail with UNAVAILABLE while no node is reachable, and succeed once a node is back', async () => {
-  await using office = await openOffice({ timeoutMs: 300 });
-  const { a, stub, world } = office;
+  await using setup = await startSetup({ timeoutMs: 300 });
+  const { a, stub, world } = setup;
   const node = world.network.at('node:1');
   node.behaviour = 'refuses';
   const error = await refused(draw(stub));
@@ -310,8 +310,8 @@ test('calls fail with UNAVAILABLE while no node is reachable, and succeed once a
 });
 
 test('a running call stays at its server while new ones go to the new leader', async () => {
-  await using office = await openOffice();
-  const { a, b, stub, world } = office;
+  await using setup = await startSetup();
+  const { a, b, stub, world } = setup;
   world.elect(1, a.address);
   let open: () => void = () => undefined;
   a.gate = new Promise((resolve) => {
@@ -328,14 +328,14 @@ test('a running call stays at its server while new ones go to the new leader', a
 
 test('a new epoch at the same address resets the reconnect back-off', async () => {
   const never = 60_000;
-  await using office = await openOffice({
+  await using setup = await startSetup({
     channel: {
       'grpc.initial_reconnect_backoff_ms': never,
       'grpc.max_reconnect_backoff_ms': never,
       'grpc.use_local_subchannel_pool': 1,
     },
   });
-  const { a, stub, world } = office;
+  const { a, stub, world } = setup;
   world.elect(1, a.address);
   await a[Symbol.asyncDispose]();
   const error = await refused(draw(stub));
@@ -352,16 +352,16 @@ test('a new epoch at the same address resets the reconnect back-off', async () =
 });
 
 test("if the leader's address is not host:port, the error quotes it", async () => {
-  await using office = await openOffice();
-  office.world.elect(1, 'somewhere');
-  const error = await refused(draw(office.stub));
+  await using setup = await startSetup();
+  setup.world.elect(1, 'somewhere');
+  const error = await refused(draw(setup.stub));
   assert.equal(error.code, status.UNAVAILABLE);
   assert.match(error.details, /at "somewhere", which is no host:port/);
 });
 
 test('a call that is cancelled after a refusal ends at once', async () => {
-  await using office = await openOffice();
-  const { a, stub, world } = office;
+  await using setup = await startSetup();
+  const { a, stub, world } = setup;
   world.elect(1, a.address);
   a.refusal = refusalWith(undefined, 1_000);
   const ended = new Promise<ServiceError | null>((resolve) => {
@@ -394,8 +394,8 @@ test('a refused call ends when its parent call is cancelled', async () => {
 });
 
 test('calls of a closed client fail with the reason CLOSED', async () => {
-  await using office = await openOffice();
-  const { a, stub, world } = office;
+  await using setup = await startSetup();
+  const { a, stub, world } = setup;
   world.elect(1, a.address);
   await draw(stub);
   await world.client.close();
@@ -417,8 +417,8 @@ test("a retryPolicy in serviceConfig works together with Herald's load balancer"
       },
     },
   ];
-  await using office = await openOffice({ serviceConfig: { methodConfig } });
-  const { a, stub, world } = office;
+  await using setup = await startSetup({ serviceConfig: { methodConfig } });
+  const { a, stub, world } = setup;
   world.resign(1);
   const call = draw(stub);
   await eventually('the client to know', () => world.client.leader !== undefined);

@@ -103,10 +103,10 @@ export function registerHeraldResolver(options: HeraldResolverOptions = {}): voi
   // The options are checked now, because the clients are created later, in the middle of a call.
   const client = checkNames.client(given.client ?? {});
   parseDelays(client);
-  const isAsked = nodes.length > 0 || client.keys !== undefined;
+  const needsKeys = nodes.length > 0 || client.keys !== undefined;
   registration = {
     nodes: nodes.length === 0 ? [] : parseSeeds(nodes, 'nodes'),
-    clientOptions: isAsked && client.transport === undefined ? withOpenKeys(client) : client,
+    clientOptions: needsKeys && client.transport === undefined ? withOpenKeys(client) : client,
   };
   register();
 }

@@ -62,7 +62,7 @@ class LeaderResolver implements experimental.Resolver {
   /** Set from the first `updateResolution` until `destroy`. */
   #following: { readonly election: Election; readonly stopping: AbortController } | undefined;
   /** Why the client has no record. */
-  #trouble: HeraldClientError | undefined;
+  #lookupError: HeraldClientError | undefined;
   #cancelWait: CancelTimer = () => undefined;
 
   /** @throws HeraldClientError `INVALID_ARGUMENT`, out of the constructor of the user's stub. */
@@ -102,12 +102,12 @@ class LeaderResolver implements experimental.Resolver {
   }
 
   #follow(): { readonly election: Election; readonly stopping: AbortController } {
-    const { election, giveBack } = this.#settings.source.borrow();
+    const { election, release } = this.#settings.source.borrow();
     const stopping = new AbortController();
     const unfollow = election.follow(() => {
       if (election.leader === undefined) {
         const message = `the leader of ${this.#target.election} is no longer known: the key that named it was removed`;
-        this.#trouble = new HeraldClientError('UNTRUSTED', message);
+        this.#lookupError = new HeraldClientError('UNTRUSTED', message);
       }
       this.#report(election);
     });
@@ -118,7 +118,7 @@ class LeaderResolver implements experimental.Resolver {
       this.#cancelWait();
       stopListening?.();
       unfollow();
-      giveBack();
+      release();
     });
     return { election, stopping };
   }
@@ -132,7 +132,7 @@ class LeaderResolver implements experimental.Resolver {
       await election.getLeader({ signal });
     } catch (error) {
       if (signal.aborted) return;
-      this.#trouble = HeraldClientError.from(error);
+      this.#lookupError = HeraldClientError.from(error);
       this.#report(election);
     }
   }
@@ -145,19 +145,19 @@ class LeaderResolver implements experimental.Resolver {
       explainLeaderless(election, usual, refusalsOf(followed)?.refusal);
     if (isClosed) {
       const message = `the Herald client that follows ${election} was closed; close it after the channels that follow it`;
-      this.#reportNobody(new HeraldClientError('CLOSED', message));
+      this.#reportNoLeader(new HeraldClientError('CLOSED', message));
     } else if (leader === undefined) {
       // If there is no error yet, calls wait in the channel until there is a leader or an error.
-      if (this.#trouble !== undefined) this.#reportNobody(this.#trouble);
+      if (this.#lookupError !== undefined) this.#reportNoLeader(this.#lookupError);
     } else if (leader.status === 'vacant') {
       const message = `nobody leads ${election} since epoch ${String(leader.epoch)} ended; the channel will follow the next leader, and calls with waitForReady wait for it. If it lasts, check that electors run and reach etcd`;
-      this.#reportNobody(new HeraldClientError('NO_LEADER', explained(message)));
+      this.#reportNoLeader(new HeraldClientError('NO_LEADER', explained(message)));
     } else if (leader.status === 'expired' && !this.#settings.allowExpired) {
       const message = `the leader of ${election} that is known (epoch ${String(leader.epoch)}) has not been renewed for ${String(Math.round(leader.ageMs))} ms: check that electors run, reach etcd, and are linked to the nodes; allowExpired calls it all the same`;
       const waitMs = awaitsSuccessorMs(followed);
       if (waitMs > 0)
         this.#cancelWait = systemClock.startTimer(waitMs, () => this.#report(followed));
-      this.#reportNobody(new HeraldClientError('EXPIRED', explained(message)), waitMs > 0);
+      this.#reportNoLeader(new HeraldClientError('EXPIRED', explained(message)), waitMs > 0);
     } else {
       this.#reportLeader(leader);
     }
@@ -167,7 +167,7 @@ class LeaderResolver implements experimental.Resolver {
     const address = experimental.splitHostPort(leader.address);
     if (address?.port === undefined) {
       const message = `the leader of ${this.#target.election} is at ${JSON.stringify(leader.address)}, which is no host:port that gRPC can call; set the address that its elector campaigns with`;
-      this.#reportNobody(new HeraldClientError('REJECTED', message));
+      this.#reportNoLeader(new HeraldClientError('REJECTED', message));
       return;
     }
     const { host, port } = address;
@@ -179,7 +179,7 @@ class LeaderResolver implements experimental.Resolver {
     this.#notifyListener({ ok: true, value: [{ addresses: [{ host, port }] }] }, attributes);
   }
 
-  #reportNobody({ code: reason, message: details }: HeraldClientError, isWaiting = false): void {
+  #reportNoLeader({ code: reason, message: details }: HeraldClientError, isWaiting = false): void {
     const metadata = new Metadata();
     metadata.set(reasonKey, reason);
     const error = { code: status.UNAVAILABLE, details, metadata };

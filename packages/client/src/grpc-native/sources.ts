@@ -14,8 +14,8 @@ import { heraldTarget, type HeraldTarget } from './target.ts';
 
 export interface ElectionSource {
   readonly electionName: ElectionName;
-  /** Borrows the election. The caller must call `giveBack` exactly once. */
-  borrow(): { readonly election: Election; readonly giveBack: () => void };
+  /** Borrows the election. The caller must call `release` exactly once. */
+  borrow(): { readonly election: Election; readonly release: () => void };
   /** Returns the election if its client exists, and never creates a client. */
   peek(): Election | undefined;
 }
@@ -23,8 +23,8 @@ export interface ElectionSource {
 /** An election that the user passed. The user also closes its client. */
 export function givenElection(election: Election): ElectionSource {
   const { electionName } = election;
-  const giveBack = (): void => undefined;
-  return { electionName, borrow: () => ({ election, giveBack }), peek: () => election };
+  const release = (): void => undefined;
+  return { electionName, borrow: () => ({ election, release }), peek: () => election };
 }
 
 /** Options of the clients that are made for targets; nodes and election come from the target. */
@@ -61,12 +61,12 @@ export function sharedElection(
       };
       shared.set(key, entry);
       entry.borrowers++;
-      const giveBack = (): void => {
+      const release = (): void => {
         if (--entry.borrowers > 0) return;
         shared.delete(key);
         void entry.client.close();
       };
-      return { election: entry.client.election(election), giveBack };
+      return { election: entry.client.election(election), release };
     },
     peek: () => shared.get(key)?.client.election(election),
   };

@@ -180,15 +180,15 @@ export class StubCall implements LowerCall {
 
   /** Events of an earlier attempt are ignored. */
   #listenerOf(attempt: Attempt): InterceptingListener {
-    const isPresent = (): boolean => this.#attempt === attempt && this.#isUnderWay();
+    const isCurrent = (): boolean => this.#attempt === attempt && this.#isUnderWay();
     return {
       onReceiveMetadata: (metadata) => {
-        if (!isPresent()) return;
+        if (!isCurrent()) return;
         this.#accept();
         this.#listener.onReceiveMetadata?.(metadata);
       },
       onReceiveMessage: (message: unknown) => {
-        if (!isPresent()) return;
+        if (!isCurrent()) return;
         if (message === null) {
           attempt.lacksAnswer = true;
           return;
@@ -198,7 +198,7 @@ export class StubCall implements LowerCall {
         this.#listener.onReceiveMessage?.(message);
       },
       onReceiveStatus: (ended) => {
-        if (isPresent()) this.#onStatus(ended);
+        if (isCurrent()) this.#onStatus(ended);
       },
     };
   }

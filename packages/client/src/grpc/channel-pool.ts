@@ -44,11 +44,11 @@ export class ChannelPool<Stub extends Client> {
     this.#open = open;
   }
 
-  /** Returns a stub that is connected to `address`. The caller must call `giveBack` exactly once. */
+  /** Returns a stub that is connected to `address`. The caller must call `release` exactly once. */
   borrow(
     address: Address,
     use: 'request' | 'watch' = 'request',
-  ): { readonly stub: Stub; readonly giveBack: () => void } {
+  ): { readonly stub: Stub; readonly release: () => void } {
     if (this.#isClosed) throw new HeraldClientError('CLOSED', 'the transport was disposed');
     const watches = use === 'watch' ? 1 : 0;
     const channel = this.#withRoomFor(watches, address);
@@ -58,12 +58,12 @@ export class ChannelPool<Stub extends Client> {
     channel.watches += watches;
     channel.isRetired = false;
     this.#shrink();
-    const giveBack = (): void => {
+    const release = (): void => {
       channel.inUse--;
       channel.watches -= watches;
       if (channel.isRetired) this.#retire(channel);
     };
-    return { stub: channel.stub, giveBack };
+    return { stub: channel.stub, release };
   }
 
   /**
@@ -84,12 +84,12 @@ export class ChannelPool<Stub extends Client> {
 
   #withRoomFor(watches: number, address: Address): Channel<Stub> {
     for (let number = 0; ; number++) {
-      const channel = this.#present(address, `${address} ${number}`);
+      const channel = this.#getOrOpen(address, `${address} ${number}`);
       if (channel.watches + watches <= watchesPerChannelMax) return channel;
     }
   }
 
-  #present(address: Address, key: string): Channel<Stub> {
+  #getOrOpen(address: Address, key: string): Channel<Stub> {
     const credentials = this.#credentials();
     const known = this.#channels.get(key);
     if (known?.credentials === credentials) return known;

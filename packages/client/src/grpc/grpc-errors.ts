@@ -79,10 +79,10 @@ const refusedPeer = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resolution note
 /** Rewrites wrong-port and TLS errors in plain words. The original message remains in the error's `cause`. */
 function explained(reason: string): string {
   if (wrongPort.test(reason)) return wrongPortAdvice;
-  const trouble = tlsFailureOf(reason);
-  if (trouble === undefined) return readableReason(reason);
+  const tlsFailure = tlsFailureOf(reason);
+  if (tlsFailure === undefined) return readableReason(reason);
   const words = refusedPeer.exec(reason);
-  return words === null ? trouble.explanation : `${trouble.explanation} (${words[0].trim()})`;
+  return words === null ? tlsFailure.explanation : `${tlsFailure.explanation} (${words[0].trim()})`;
 }
 
 /** The message of the other end, without the code that grpc-js puts before it. */

@@ -7,10 +7,10 @@ import { status } from '@grpc/grpc-js';
 import { readNotLeader } from '@herald/wire';
 import { peerAt } from '../call/peers.ts';
 import { fieldsOf } from '../base/thrown.ts';
-import type { Reader } from '../call/work-failure.ts';
+import type { FailureClassifier } from '../call/work-failure.ts';
 import { metadataOf, pushbackOf } from './grpc-errors.ts';
 
-export const readGrpcFailure: Reader = (thrown) => {
+export const readGrpcFailure: FailureClassifier = (thrown) => {
   const metadata = metadataOf(thrown);
   if (metadata === undefined) return undefined;
   const { code, details } = fieldsOf(thrown);

@@ -5,7 +5,7 @@ import { createServer } from 'node:http2';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
 import { listenOnLoopback } from '@herald/testbed';
-import type { OwnTransport } from '../transport.ts';
+import type { ExclusiveTransport } from '../transport.ts';
 import { createGrpcTransport } from './grpc-transport.ts';
 
 test("a request to one of a seed's IP addresses sends the seed's host name as :authority", async (t) => {
@@ -19,7 +19,7 @@ test("a request to one of a seed's IP addresses sends the seed's host name as :a
   t.mock.method(dns, 'lookup', () =>
     Promise.resolve(['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))),
   );
-  await using transport: OwnTransport = createGrpcTransport({ insecure: true });
+  await using transport: ExclusiveTransport = createGrpcTransport({ insecure: true });
   const [first] = await transport.addressesBehind!(seed);
   await assert.rejects(transport.members(first!, { signal: t.signal }));
   assert.deepEqual(names, [seed]);

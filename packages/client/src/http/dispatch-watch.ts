@@ -15,7 +15,7 @@ const misdirectedRequest = 421;
 const inertStatus = 300;
 
 /** The abort function or controller that undici passes to a handler before the first write. */
-type Exchange = ((reason: unknown) => void) | { abort(reason: unknown): void };
+type AbortHandle = ((reason: unknown) => void) | { abort(reason: unknown): void };
 
 type Handler = Partial<Record<string, (...args: unknown[]) => unknown>>;
 
@@ -56,7 +56,7 @@ export class DispatchWatch {
    * A weak reference, because the caller's signal keeps this watch alive and must not keep the
    * response alive too.
    */
-  #exchange: WeakRef<Exchange> | undefined;
+  #abortHandle: WeakRef<AbortHandle> | undefined;
 
   /**
    * Create the request's `Headers` before calling this, because Node creates its default dispatcher
@@ -74,9 +74,10 @@ export class DispatchWatch {
       // `fetch` dispatches a second time only after a 421, so the first request did not run.
       this.progress = known.length === 0 ? 'sent' : 'connecting';
       for (const { beforeWrite, onHead, statusAt } of known) {
-        intercept(handler, beforeWrite, ([exchange]) => {
+        intercept(handler, beforeWrite, ([abortHandle]) => {
           this.progress = 'sent';
-          if (isStreamed && exchange) this.#exchange = new WeakRef(exchange as Exchange);
+          if (isStreamed && abortHandle)
+            this.#abortHandle = new WeakRef(abortHandle as AbortHandle);
         });
         intercept(handler, onHead, (args) => {
           this.status = args[statusAt];
@@ -103,13 +104,13 @@ export class DispatchWatch {
    * Node 20 and 22 stop listening to the signal after a garbage collection.
    */
   abort(reason: unknown): void {
-    const exchange = this.#exchange?.deref();
-    if (typeof exchange === 'function') exchange(reason);
-    else exchange?.abort(reason);
+    const abortHandle = this.#abortHandle?.deref();
+    if (typeof abortHandle === 'function') abortHandle(reason);
+    else abortHandle?.abort(reason);
   }
 
   /** The response with the status that the server sent. */
-  reveal(response: Response): Response {
+  restoreStatus(response: Response): Response {
     const status = this.#hiddenStatus;
     return status === undefined ? response : copyOf(response, { status });
   }

@@ -6,7 +6,7 @@ import type { LeaderResult } from '../leader/results.ts';
 import type { DispatchWatch } from './dispatch-watch.ts';
 
 /** The state of a call's attempts at the most recent leader. */
-export interface LastTries {
+export interface LeaderAttempts {
   readonly leader: LeaderResult;
   watch?: DispatchWatch;
   /** The error message of the last finished attempt. The call may fail for another reason, such as its deadline. */
@@ -26,7 +26,7 @@ export function innermostMessage(thrown: unknown): string {
   return messageOf(texts.findLast((text) => typeof text === 'string' && text !== '') ?? thrown);
 }
 
-export function addLeader(error: Error, { failure, leader, watch }: LastTries): void {
+export function addLeader(error: Error, { failure, leader, watch }: LeaderAttempts): void {
   const { address, electorAddress } = leader;
   const cause = failure ?? (watch?.progress === 'connecting' ? 'no connection was made' : '');
   if (!error.message.includes(cause)) addTo(error, `a request to ${address} failed: ${cause}`);
@@ -47,7 +47,7 @@ const refusals = /^(?:bad port|Proxy Authentication Required \(407\))$/;
  * Adds a code and the leader's address to a `TypeError` with which `fetch` refused a request or a redirect. Other
  * errors come from the caller's arguments or mocks, and are not changed.
  */
-export function explainRefusal(thrown: unknown, tries: LastTries): void {
+export function explainRefusal(thrown: unknown, tries: LeaderAttempts): void {
   const error = fieldsOf(thrown);
   const isOwn = error['mayHaveRun'] === true || refusals.test(innermostMessage(thrown));
   if (!isOwn || error['name'] !== 'TypeError' || !Reflect.set(error, 'code', 'REJECTED')) return;

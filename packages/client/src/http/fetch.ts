@@ -10,20 +10,26 @@ import { dialledHeader } from '@herald/wire';
 import { lookUpHost, slowLookUpMs } from '@herald/wire/look-up-host';
 import type { WithLeaderOptions } from '../options/client-options.ts';
 import { HeraldClientError } from '../errors.ts';
-import { afterWorkRan } from '../call/may-have-run.ts';
+import { withMayHaveRun } from '../call/may-have-run.ts';
 import { onAbort } from '../base/on-abort.ts';
 import { fieldsOf } from '../base/thrown.ts';
-import type { ClientParts, Followed } from '../work/followed.ts';
+import type { ClientParts, ElectionContext } from '../work/followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
 import {
   NotLeaderError,
   readSocketFailure,
-  type Reader,
-  type Reading,
+  type FailureClassifier,
+  type ClassifiedFailure,
 } from '../call/work-failure.ts';
-import type { OwnWork, OwnWorkContext, WorkContext } from '../work/work.ts';
+import type { InternalWork, InternalWorkContext, WorkContext } from '../work/work.ts';
 import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
-import { addLeader, addTo, explainRefusal, innermostMessage, type LastTries } from './explain.ts';
+import {
+  addLeader,
+  addTo,
+  explainRefusal,
+  innermostMessage,
+  type LeaderAttempts,
+} from './explain.ts';
 import { progressOf, sendOnceOptions } from './other-runtimes.ts';
 import { leaderBody } from './leader-body.ts';
 import { copyOf } from './response-copy.ts';
@@ -43,13 +49,16 @@ const redirectsMax = 20;
  * The error codes with which Node's `fetch` rejects an invalid request or dispatcher. Trying
  * another leader would not help.
  */
-const mistakes: ReadonlySet<unknown> = new Set(['UND_ERR_INVALID_ARG', 'UND_ERR_NOT_SUPPORTED']);
+const invalidRequestCodes: ReadonlySet<unknown> = new Set([
+  'UND_ERR_INVALID_ARG',
+  'UND_ERR_NOT_SUPPORTED',
+]);
 
 /**
  * `withLeader` with an explicit time limit, so that a request and its redirects share one limit.
  */
 type WithLeader = (
-  work: OwnWork<Response>,
+  work: InternalWork<Response>,
   options: WithLeaderOptions,
   limit: TimeLimit,
 ) => Promise<Response>;
@@ -57,10 +66,10 @@ type WithLeader = (
 /** The state that a request shares with its redirects. */
 interface FetchCall {
   readonly limit: TimeLimit;
-  tries?: LastTries;
+  tries?: LeaderAttempts;
 }
 
-export function createFetch(withLeader: WithLeader, followed: Followed): LeaderFetch {
+export function createFetch(withLeader: WithLeader, followed: ElectionContext): LeaderFetch {
   const { parts } = followed;
   return async (input, init) => {
     const first = parseRequest(input, init ?? {}, parts);
@@ -99,16 +108,16 @@ export function createFetch(withLeader: WithLeader, followed: Followed): LeaderF
       if (call.tries) addLeader(error, call.tries);
       if (response === undefined) throw error;
       addTo(error, 'the request before the redirect ran');
-      throw afterWorkRan(error);
+      throw withMayHaveRun(error);
     }
   };
 }
 
 /** A failure that is already classified, so that `withLeader` need not infer from the error whether the request ran. */
 class RequestFailure extends Error {
-  readonly failure: Reading;
+  readonly failure: ClassifiedFailure;
 
-  constructor(failure: Reading, thrown?: unknown) {
+  constructor(failure: ClassifiedFailure, thrown?: unknown) {
     super(failure.final?.message ?? innermostMessage(thrown), { cause: thrown });
     this.name = 'RequestFailure';
     this.failure = failure;
@@ -118,7 +127,7 @@ class RequestFailure extends Error {
 const notSent = { kind: 'not-sent' } as const;
 const lost = { kind: 'lost', retryAfterMs: 0 } as const;
 
-export const readRequestFailure: Reader = (thrown) =>
+export const readRequestFailure: FailureClassifier = (thrown) =>
   thrown instanceof RequestFailure ? thrown.failure : undefined;
 
 function sendToLeader(
@@ -127,10 +136,10 @@ function sendToLeader(
   call: FetchCall,
 ): Promise<Response> {
   const { body, idempotent, signal } = request;
-  const work: OwnWork<Response> = async (leader, context) => {
+  const work: InternalWork<Response> = async (leader, context) => {
     const { address } = leader;
-    const isAgain = context.attempt > 1 && call.tries?.leader.address === address;
-    call.tries = { leader, failure: isAgain ? call.tries?.failure : undefined };
+    const isSameLeader = context.attempt > 1 && call.tries?.leader.address === address;
+    call.tries = { leader, failure: isSameLeader ? call.tries?.failure : undefined };
     try {
       return await tryAt(call.tries, request, context);
     } catch (error) {
@@ -141,9 +150,9 @@ function sendToLeader(
 }
 
 async function tryAt(
-  tries: LastTries,
+  tries: LeaderAttempts,
   request: LeaderRequest,
-  context: OwnWorkContext,
+  context: InternalWorkContext,
 ): Promise<Response> {
   const { address } = tries.leader;
   const url = urlAt(address, request);
@@ -155,7 +164,7 @@ async function tryAt(
   tries.watch = watch;
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
   const headers = Object.assign({}, context.headers, dialledHeader(address));
-  const askNameServer = lookUpIfLate(address, watch);
+  const lookupTimer = lookUpIfLate(address, watch);
   let response: Response;
   try {
     response = await send(request, url, { headers, signal: context.signal }, watch);
@@ -163,14 +172,14 @@ async function tryAt(
   } catch (error) {
     if (!context.signal.aborted) tries.failure = innermostMessage(error);
     const progress = watch.progress === 'unknown' ? progressOf(request, error) : watch.progress;
-    if (progress === 'unknown' || isMistake(error)) throw error;
+    if (progress === 'unknown' || isInvalidRequest(error)) throw error;
     if (progress === 'sent') throw new RequestFailure(lost, error);
     // The signal's reason is left out, because `withLeader` would conclude from it that the request
     // was aborted after it was sent.
     const reason = context.signal.aborted ? 'no connection was made in time' : error;
     throw new RequestFailure(notSent, reason);
   } finally {
-    clearTimeout(askNameServer);
+    clearTimeout(lookupTimer);
   }
   try {
     NotLeaderError.throwIfRefused(response);
@@ -200,13 +209,15 @@ function lookUpIfLate(address: string, watch: DispatchWatch): NodeJS.Timeout | u
  */
 function afterTry(body: ReplayBody, address: string, error: unknown): unknown {
   body.detach();
-  if (body.obstacle === undefined) return error;
+  if (body.noReplayReason === undefined) return error;
   const isRefused = error instanceof NotLeaderError;
-  const fate = isRefused ? readSocketFailure(error, address) : readRequestFailure(error, address);
-  const message = `the request to ${address} failed (${messageOf(error)}) and is not repeated, because ${body.obstacle}`;
+  const classified = isRefused
+    ? readSocketFailure(error, address)
+    : readRequestFailure(error, address);
+  const message = `the request to ${address} failed (${messageOf(error)}) and is not repeated, because ${body.noReplayReason}`;
   const code = isRefused ? 'NOT_LEADER' : 'UNREACHABLE';
   const final = new HeraldClientError(code, message, { cause: error });
-  return new RequestFailure({ ...(fate ?? lost), final });
+  return new RequestFailure({ ...(classified ?? lost), final });
 }
 
 /** Follows a redirect that leads away from the leader, once and within the call's deadline. */
@@ -265,18 +276,18 @@ async function send(
     ...sendOnceOptions(request),
     ...watch.init,
   } as RequestInit;
-  if (request.signal === undefined) return watch.reveal(await fetch(url, init));
+  if (request.signal === undefined) return watch.restoreStatus(await fetch(url, init));
 
   // Avoids `AbortSignal.any`, which on Node 20 leaks an entry in a long-lived signal on each use.
-  const either = new AbortController();
-  onAbort(context.signal, () => either.abort(context.signal.reason));
-  const stopListening = onAbort(request.signal, abortWith(request, either, watch));
-  init.signal = either.signal;
+  const combined = new AbortController();
+  onAbort(context.signal, () => combined.abort(context.signal.reason));
+  const stopListening = onAbort(request.signal, abortWith(request, combined, watch));
+  init.signal = combined.signal;
   try {
     const response = await fetch(url, init);
     if (response.body === null) stopListening();
     else heldBodies.register(response.body, stopListening);
-    return watch.reveal(response);
+    return watch.restoreStatus(response);
   } catch (error) {
     stopListening();
     throw error;
@@ -328,6 +339,6 @@ function badRedirect(response: Response, reason: string): TypeError {
   return Object.assign(new TypeError(message), { mayHaveRun: true });
 }
 
-function isMistake(thrown: unknown): boolean {
-  return mistakes.has(fieldsOf(fieldsOf(thrown)['cause'] ?? thrown)['code']);
+function isInvalidRequest(thrown: unknown): boolean {
+  return invalidRequestCodes.has(fieldsOf(fieldsOf(thrown)['cause'] ?? thrown)['code']);
 }

@@ -6,21 +6,21 @@
  * was replaced, or that there has been no leader for the client's `timeoutMs`.
  */
 import type { Version } from '@herald/core';
-import { startPatientTimer, type CancelTimer } from '../base/clock.ts';
+import { startStallTolerantTimer, type CancelTimer } from '../base/clock.ts';
 import { onAbort } from '../base/on-abort.ts';
 import { defaults } from '../base/tuning.ts';
 import { HeraldClientError } from '../errors.ts';
 import { endOfLeadership, leaderlessMs } from '../leader/leadership.ts';
-import type { Followed } from '../work/followed.ts';
+import type { ElectionContext } from '../work/followed.ts';
 
 /** A grace period, because the client may learn of the new leader before the old leader's last chunk arrives. */
-const goodbyeMs = defaults.lastAnswerMs;
+const gracePeriodMs = defaults.lastAnswerMs;
 /** How often a pending read checks whether the leader's record has expired. No event signals that. */
-const lookMs = 1_000;
+const pollIntervalMs = 1_000;
 
 export function leaderBody(
   source: ReadableStream<Uint8Array>,
-  followed: Followed,
+  followed: ElectionContext,
   version: Version,
 ): ReadableStream<Uint8Array> {
   const { cache, monitor, name, parts } = followed;
@@ -42,23 +42,23 @@ export function leaderBody(
       controller.error(error);
       end(error);
     };
-    const look = (): void => {
+    const checkLeader = (): void => {
       if (cancelEnding !== undefined) return;
       const reason = endOfLeadership(name, cache, version) ?? expiryOf(followed);
-      if (reason) cancelEnding = startPatientTimer(clock, goodbyeMs, () => fail(reason));
+      if (reason) cancelEnding = startStallTolerantTimer(clock, gracePeriodMs, () => fail(reason));
     };
-    let cancelLook: CancelTimer = () => undefined;
-    const keepLooking = (): void => {
-      look();
-      cancelLook = clock.startTimer(lookMs, keepLooking);
+    let cancelPoll: CancelTimer = () => undefined;
+    const poll = (): void => {
+      checkLeader();
+      cancelPoll = clock.startTimer(pollIntervalMs, poll);
     };
     reader ??= source.getReader();
-    keepLooking();
+    poll();
     // Subscribe only while a read is pending, so that an unread body can be garbage-collected and the watch can
     // close.
     const cleanups = [
       monitor.keepFreshForWork(clock.nowMs()),
-      cache.onChange(look),
+      cache.onChange(checkLeader),
       onAbort(closing, () =>
         fail(new HeraldClientError('CLOSED', `the client of ${name} was closed`)),
       ),
@@ -73,14 +73,14 @@ export function leaderBody(
     } catch (error) {
       fail(error);
     } finally {
-      cancelLook();
+      cancelPoll();
       for (const cleanUp of cleanups) cleanUp();
     }
   };
   return new ReadableStream({ pull, cancel: end }, { highWaterMark: 0 });
 }
 
-function expiryOf({ cache, name, parts }: Followed): HeraldClientError | undefined {
+function expiryOf({ cache, name, parts }: ElectionContext): HeraldClientError | undefined {
   const { timeoutMs } = parts.delays;
   if (leaderlessMs(cache) < timeoutMs) return undefined;
   const message = `the lease of the leader of ${name} has run out, and no new leader became known within ${String(timeoutMs)} ms`;

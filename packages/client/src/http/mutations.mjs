@@ -13,7 +13,7 @@ export const lists = [
       [
         'P5.5',
         'a failure behind a redirect hides that the first request ran',
-        'throw afterWorkRan(error);',
+        'throw withMayHaveRun(error);',
         'throw error;',
       ],
     ],

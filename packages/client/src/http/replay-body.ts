@@ -10,7 +10,7 @@ type Chunk = Uint8Array | undefined;
 
 export class ReplayBody {
   /** Why the body cannot be sent again; `undefined` while it can. */
-  obstacle: string | undefined;
+  noReplayReason: string | undefined;
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   /**
    * The chunks read so far. They are promises, because a read that began in one attempt may finish
@@ -27,7 +27,7 @@ export class ReplayBody {
 
   /** Returns a new stream of the whole body, for the next attempt. */
   open(): ReadableStream<Uint8Array> {
-    if (this.obstacle !== undefined) throw new TypeError(this.obstacle);
+    if (this.noReplayReason !== undefined) throw new TypeError(this.noReplayReason);
     const own = ++this.#tries;
     const chunkAt = async (index: number): Promise<Chunk> => {
       const chunk = own === this.#tries ? await this.#chunkAt(index) : undefined;
@@ -61,7 +61,7 @@ export class ReplayBody {
     const { fetchBodyBytesMax } = clientLimits;
     if (this.#keptBytes <= fetchBodyBytesMax) return (this.#kept[index] = this.#next());
     this.#kept = [];
-    this.obstacle ??= `its body is a stream, and longer than the ${fetchBodyBytesMax} bytes that are kept: pass a Blob, bytes or text as \`body\``;
+    this.noReplayReason ??= `its body is a stream, and longer than the ${fetchBodyBytesMax} bytes that are kept: pass a Blob, bytes or text as \`body\``;
     return this.#next();
   }
 
@@ -74,7 +74,7 @@ export class ReplayBody {
       this.#keptBytes += chunk.byteLength;
       return chunk;
     } catch (error) {
-      this.obstacle = `its body could not be read: ${messageOf(error)}`;
+      this.noReplayReason = `its body could not be read: ${messageOf(error)}`;
       throw error;
     }
   }

@@ -131,7 +131,8 @@ export function redirected(
   const method = request.method.toUpperCase();
   const becomesGet =
     status === 303 ? method !== 'GET' && method !== 'HEAD' : status < 303 && method === 'POST';
-  const isRepeatable = idempotent && !(body instanceof ReplayBody && body.obstacle !== undefined);
+  const isRepeatable =
+    idempotent && !(body instanceof ReplayBody && body.noReplayReason !== undefined);
   if (!becomesGet && !isRepeatable) return undefined;
 
   const isSameOrigin = location.origin === new URL(answeredAt).origin;

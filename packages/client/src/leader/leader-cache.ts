@@ -18,7 +18,7 @@ import {
   type Version,
 } from '@herald/core';
 import type { CarriedRecord, RecordCheck, RecordObjection } from '@herald/wire';
-import { setBackIn, type RecordRefusal } from './record-refusal.ts';
+import { detectLostHistory, type RecordRefusal } from './record-refusal.ts';
 import { noSigns, withRecord, type SignsOfLife } from './signs-of-life.ts';
 import type { Targets } from './targets.ts';
 
@@ -158,7 +158,7 @@ export class LeaderCache {
 
   /** @returns `undefined` if the record is acceptable. */
   objectionTo(sealed: SealedRecord): Objection | undefined {
-    const objection = this.#judge(sealed);
+    const objection = this.#validate(sealed);
     if (objection !== undefined) {
       const text = `this client has refused a node's answer: ${objection.detail}`;
       this.#noteRefusal({ kind: 'objection', text });
@@ -166,7 +166,7 @@ export class LeaderCache {
     return objection;
   }
 
-  #judge(sealed: SealedRecord): Objection | undefined {
+  #validate(sealed: SealedRecord): Objection | undefined {
     const { counters, targets, trust } = this.#parts;
     const { record } = sealed;
     // The signature is checked first, because no field can be trusted without it.
@@ -196,7 +196,7 @@ export class LeaderCache {
     if (this.objectionTo(sealed) !== undefined) return 'refused';
     const known = this.#known?.sealed.record.version;
     if (known !== undefined && !isNewer(sealed.record.version, known)) {
-      this.#noteRefusal(this.#setBackIn(observation));
+      this.#noteRefusal(this.#detectLostHistory(observation));
       this.#noteAgeIn(observation);
       // The first estimate of the age is kept, so that a lower estimate cannot make an old record look fresh.
       if (!isSameChange(sealed.record.version, known)) return 'older';
@@ -227,7 +227,7 @@ export class LeaderCache {
    * signed by an untrusted key must not block records signed by a trusted one.
    */
   recheckTrust(): void {
-    if (this.#known === undefined || this.#judge(this.#known.sealed) === undefined) return;
+    if (this.#known === undefined || this.#validate(this.#known.sealed) === undefined) return;
     this.#known = undefined;
     this.#signs = noSigns;
     this.#confirmedAtMs = -Infinity;
@@ -244,12 +244,12 @@ export class LeaderCache {
     this.#reportedAgeMs = Math.max(this.#reportedAgeMs, reportedMs);
   }
 
-  #setBackIn({ carried, receivedAtMs, transitMs }: Observation): RecordRefusal | undefined {
+  #detectLostHistory({ carried, receivedAtMs, transitMs }: Observation): RecordRefusal | undefined {
     const { record } = carried.sealed;
     const known = this.#known;
     if (known === undefined || record.kind !== 'leader') return undefined;
     if (!isNewer(known.sealed.record.version, record.version)) return undefined;
-    return setBackIn(record, receivedAtMs - carried.ageMs - transitMs, known);
+    return detectLostHistory(record, receivedAtMs - carried.ageMs - transitMs, known);
   }
 
   #noteRefusal(refusal: RecordRefusal | undefined): void {

@@ -19,7 +19,7 @@ const overlapMs = 1_000;
  * Detects that etcd has lost its history: `older` has a lower version than `known`, but was issued after `known`
  * arrived. A node that merely lags would send a record that was issued earlier.
  */
-export function setBackIn(
+export function detectLostHistory(
   older: LeaderClaim,
   issuedAtMs: number,
   known: HeldRecord,

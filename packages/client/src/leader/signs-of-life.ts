@@ -49,7 +49,7 @@ export interface Replacement {
  *
  * @param isSent Whether a request of `client.fetch` may have reached the leader. Undefined for other work.
  */
-export function patienceMs(
+export function gracePeriodMs(
   { atMs, seesRenewals, signs }: Replacement,
   isSent: boolean | undefined,
   lastAnswerMs: number,

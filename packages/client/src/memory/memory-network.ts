@@ -199,15 +199,15 @@ export class MemoryEndpoint {
   ): AsyncGenerator<LeaderAnswer, void, undefined> {
     const generation = this.#generation;
     while (!signal.aborted && this.#generation === generation) {
-      const news = new AbortController();
+      const wakeUp = new AbortController();
       const wake = (): void => {
-        abort(news);
+        abort(wakeUp);
       };
       this.#watchers.add(wake);
       const stopListening = onAbort(signal, wake);
       try {
         if (this.behaviour !== 'hangs') yield this.answer(election, minVersion);
-        await sleep(this.#clock, repeatMs, news.signal);
+        await sleep(this.#clock, repeatMs, wakeUp.signal);
       } finally {
         this.#watchers.delete(wake);
         stopListening();

@@ -3,7 +3,7 @@ import { parseElectionName, seededRandom, type Address, type ElectionName } from
 import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
 import { sleep, type Clock } from '../base/clock.ts';
 import { MemoryNetwork, VirtualClock, type MemoryEndpoint } from '../memory/index.ts';
-import type { OwnTransport, TransportCall } from '../transport.ts';
+import type { ExclusiveTransport, TransportCall } from '../transport.ts';
 import { claim, vacancy } from './fixture.ts';
 
 export interface FleetOptions extends Partial<Omit<ClientOverOptions, 'seeds'>> {
@@ -23,7 +23,7 @@ export interface Cost {
   readonly questions: number;
   readonly handshakes: number;
   /** The number of requests that went to electors. */
-  readonly ofElectors: number;
+  readonly electorRequests: number;
 }
 
 export class WatchedFleet implements AsyncDisposable {
@@ -96,9 +96,11 @@ export class WatchedFleet implements AsyncDisposable {
     const before = { questions: this.network.questions.length, handshakes: this.#handshakes };
     await this.time.advance(durationMs);
     const questions = this.network.questions.slice(before.questions);
-    const ofElectors = questions.filter(({ endpoint }) => endpoint.startsWith('elector')).length;
+    const electorRequests = questions.filter(({ endpoint }) =>
+      endpoint.startsWith('elector'),
+    ).length;
     const handshakes = this.#handshakes - before.handshakes;
-    return { questions: questions.length, handshakes, ofElectors };
+    return { questions: questions.length, handshakes, electorRequests };
   }
 
   /**
@@ -218,7 +220,7 @@ export class WatchedFleet implements AsyncDisposable {
     };
   }
 
-  #transport(): OwnTransport {
+  #transport(): ExclusiveTransport {
     const direct = this.network.transport();
     const { watchedFor } = this;
     const readyAtMs = new Map<Address, number>();

@@ -11,28 +11,31 @@ import { sleep } from '../base/clock.ts';
 import { confirm, type Confirmed } from './confirm.ts';
 import type { HeraldClientError } from '../errors.ts';
 import { failureOf } from '../call/failure.ts';
-import type { Followed } from './followed.ts';
+import type { ElectionContext } from './followed.ts';
 import { abort } from '../base/on-abort.ts';
 import { fromCache, leaderResult, type LeaderResult } from '../leader/results.ts';
-import { retry, RetryPolicy, type TryEnd } from '../call/retry-policy.ts';
+import { retry, RetryPolicy, type AttemptResult } from '../call/retry-policy.ts';
 
 /**
  * @param first The cached record, if it is fresh.
  * @throws HeraldClientError if the call ends before it has a result. Errors of `act` are passed on.
  */
 export async function atLeader<Result>(
-  followed: Followed,
+  followed: ElectionContext,
   call: PendingCall,
   isVerifying: boolean,
   first: KnownRecord | undefined,
-  act: (leader: LeaderResult, known: KnownRecord) => TryEnd<Result> | Promise<TryEnd<Result>>,
+  act: (
+    leader: LeaderResult,
+    known: KnownRecord,
+  ) => AttemptResult<Result> | Promise<AttemptResult<Result>>,
 ): Promise<Result> {
   const { cache, monitor, parts } = followed;
   const policy = new RetryPolicy(parts.delays, parts.random, call.log);
   let known = first ?? (await monitor.wait(call));
   while (known !== undefined && call.endReason === undefined) {
     const confirmed = isVerifying ? await confirm(followed, call, known) : undefined;
-    let end: TryEnd<Result> = retry;
+    let end: AttemptResult<Result> = retry;
     if (confirmed?.kind === 'retry') {
       end = confirmed;
     } else {
@@ -45,8 +48,8 @@ export async function atLeader<Result>(
     if (end.kind === 'done') return end.result;
     if (end.kind === 'waited') continue;
     const tried = known;
-    const isOvertaken = (): boolean => knowsLaterChange(followed, call, tried);
-    const next = policy.next(end, isOvertaken());
+    const isReplaced = (): boolean => knowsLaterChange(followed, call, tried);
+    const next = policy.next(end, isReplaced());
     if (next.kind === 'follow') {
       parts.counters.redirects++;
       known = cache.known;
@@ -54,7 +57,7 @@ export async function atLeader<Result>(
     }
     // The node that reported this leader may have an outdated or false record.
     monitor.leaderFailed();
-    await untilDue(followed, call, next.delayMs, () => next.endsWithNews && isOvertaken());
+    await untilDue(followed, call, next.delayMs, () => next.endsOnNewLeader && isReplaced());
     known = await monitor.wait(call);
     if (known !== undefined) call.log.retries++;
   }
@@ -66,7 +69,7 @@ export async function atLeader<Result>(
  * has changed.
  */
 async function untilDue(
-  { cache, parts }: Followed,
+  { cache, parts }: ElectionContext,
   call: PendingCall,
   delayMs: number,
   isOver: () => boolean,
@@ -82,7 +85,7 @@ async function untilDue(
 
 /** The error for a call that ended without a result. */
 export function failedCall(
-  { cache, name, parts }: Followed,
+  { cache, name, parts }: ElectionContext,
   call: PendingCall,
   question = `the leader of ${name}`,
 ): HeraldClientError {
@@ -100,7 +103,7 @@ export function failedCall(
  *   call then continues.
  */
 function resultOf(
-  { cache, parts }: Followed,
+  { cache, parts }: ElectionContext,
   call: PendingCall,
   confirmed: Confirmed | undefined,
 ): LeaderResult | undefined {
@@ -127,7 +130,7 @@ function resultOf(
  * may name another leader, or the same leader after a further change.
  */
 function knowsLaterChange(
-  { cache, parts }: Followed,
+  { cache, parts }: ElectionContext,
   call: PendingCall,
   tried: KnownRecord,
 ): boolean {

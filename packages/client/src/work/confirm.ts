@@ -5,7 +5,7 @@
  */
 import { isSameChange, parseAddress, type Address } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';
-import { unansweredListing } from '../base/attempts.ts';
+import { unansweredCheckDetail } from '../base/attempts.ts';
 import { abort } from '../base/on-abort.ts';
 import { retry, type Retry } from '../call/retry-policy.ts';
 import {
@@ -17,7 +17,7 @@ import {
 import { ask } from '../call/question.ts';
 import type { PendingCall } from '../call/call.ts';
 import { HeraldClientError } from '../errors.ts';
-import type { Followed } from './followed.ts';
+import type { ElectionContext } from './followed.ts';
 import { announcesHandOver } from '../call/time-limit.ts';
 
 /** The leader, as confirmed by its elector. */
@@ -29,7 +29,7 @@ export interface Confirmed {
 }
 
 export async function confirm(
-  followed: Followed,
+  followed: ElectionContext,
   call: PendingCall,
   known: KnownRecord,
 ): Promise<Confirmed | Retry> {
@@ -38,35 +38,36 @@ export async function confirm(
   const { record } = known.sealed;
   const elector = record.kind === 'leader' ? record.leader.electorAddress : undefined;
   if (elector === undefined) throw foreignLeader(known, call);
-  const detour = hints.unreachedElector === elector ? detourTo(known) : undefined;
-  const endpoint = detour ?? parts.targets.mapped(elector);
+  const fallbackAddress = hints.unreachedElector === elector ? fallbackAddressOf(known) : undefined;
+  const endpoint = fallbackAddress ?? parts.targets.mapped(elector);
   const facts = { endpoint, what: 'confirm' } as const;
-  const listing = await call.waitFor(lists.listingOf(elector, known.source.endpoint));
+  const listing = await call.waitFor(lists.checkMembership(elector, known.source.endpoint));
   if (listing === undefined) return retry;
   if (listing !== 'listed') {
-    const why = listing === 'unanswered' && { detail: unansweredListing };
+    const why = listing === 'unanswered' && { detail: unansweredCheckDetail };
     call.log.add({ ...facts, durationMs: 0, outcome: 'not-listed', ...why });
     return retry;
   }
   counters.confirms++;
   const version = { ...record.version, renewal: 0 };
-  using wanted = untilSuccessorKnown(followed, call, known);
+  using cancellation = untilSuccessorKnown(followed, call, known);
   const end = await ask({
     ...facts,
     clock,
     timeoutMs: adaptiveDelays.attemptTimeoutMs(call.log),
-    signal: wanted.signal,
+    signal: cancellation.signal,
     log: call.log,
     ask: async (sent) => {
       const answer = await transport.confirm(endpoint, { election, version }, sent);
       checkTrusted(answer.best, trust);
       return answer;
     },
-    judge: ({ leading }) => (leading ? 'leading' : 'not-leading'),
+    outcomeOf: ({ leading }) => (leading ? 'leading' : 'not-leading'),
   });
-  // Alternate between the advertised address and `detour` until one works. "Not leading" from `detour` counts as a
+  // Alternate between the advertised address and `fallbackAddress` until one works. "Not leading" from `fallbackAddress` counts as a
   // failure, because a load balancer there may have picked another elector.
-  if (detour === undefined) hints.unreachedElector = end.kind === 'failed' ? elector : undefined;
+  if (fallbackAddress === undefined)
+    hints.unreachedElector = end.kind === 'failed' ? elector : undefined;
   else if (end.kind === 'failed' || !end.answer.leading) hints.unreachedElector = undefined;
   if (end.kind === 'failed') {
     const { retryAfterMs } = end.error;
@@ -94,7 +95,7 @@ export async function confirm(
 
 /** P5.10: a signal that aborts when the call ends or a newer leader is known. A dead elector would never answer. */
 function untilSuccessorKnown(
-  { cache }: Followed,
+  { cache }: ElectionContext,
   call: PendingCall,
   { sealed }: KnownRecord,
 ): Disposable & { readonly signal: AbortSignal } {
@@ -120,7 +121,7 @@ function untilSuccessorKnown(
  * If the record came directly from the leader's elector, returns the address that the client used for it, such as a
  * forwarded port.
  */
-function detourTo({ sealed: { record }, source }: KnownRecord): Address | undefined {
+function fallbackAddressOf({ sealed: { record }, source }: KnownRecord): Address | undefined {
   const isOwn = record.kind === 'leader' && record.leader.id === source.nodeId;
   return isOwn && source.via !== 'refusal' ? parseAddress(source.endpoint) : undefined;
 }

@@ -5,21 +5,21 @@ import type { OptionNames } from '../errors.ts';
 import type { HttpOptions } from '../options/http-options.ts';
 import type { Monitor } from '../discovery/monitor.ts';
 import type { DiscoveryParts } from '../discovery/parts.ts';
-import type { Reader } from '../call/work-failure.ts';
+import type { FailureClassifier } from '../call/work-failure.ts';
 
 /** The dependencies and options that all elections of a client share. */
 export interface ClientParts extends DiscoveryParts {
   /** The client's `timeoutMs`, if the user has set it. */
   readonly givenTimeoutMs: number | undefined;
   readonly http: HttpOptions;
-  readonly readFailure: Reader;
+  readonly readFailure: FailureClassifier;
   readonly optionNames: OptionNames | undefined;
   /** See `CommandOptions`. */
   readonly pagingMs: number;
 }
 
 /** One election that a client follows. */
-export interface Followed {
+export interface ElectionContext {
   readonly name: ElectionName;
   readonly parts: ClientParts;
   readonly cache: LeaderCache;
@@ -30,7 +30,7 @@ export interface Followed {
 /** Hints from earlier calls. They are not signed, so they are kept out of the `LeaderCache`. */
 interface Hints {
   /** The record of a leader that has refused work and reported a newer epoch. */
-  disowned?: KnownRecord | undefined;
+  deposedRecord?: KnownRecord | undefined;
   /** The advertised address at which the last `verify` has failed. */
   unreachedElector?: string | undefined;
 }

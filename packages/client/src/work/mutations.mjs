@@ -7,8 +7,8 @@ export const lists = [
       [
         'P2.3',
         'work gets the renewal from before its wait',
-        ') return awaitListing(followed, call, unlisted, leader);',
-        ' && (await awaitListing(followed, call, unlisted, leader)) === retry) return retry;',
+        ') return awaitMembershipCheck(followed, call, unlisted, leader);',
+        ' && (await awaitMembershipCheck(followed, call, unlisted, leader)) === retry) return retry;',
       ],
     ],
   },
@@ -19,7 +19,7 @@ export const lists = [
       [
         'P12.4',
         "a client's own pause aborts a call that has its answer",
-        'startPatientTimer(this.#followed.parts.clock, stepMs, next)',
+        'startStallTolerantTimer(this.#followed.parts.clock, stepMs, next)',
         'this.#followed.parts.clock.startTimer(stepMs, next)',
       ],
     ],

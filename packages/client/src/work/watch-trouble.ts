@@ -9,11 +9,11 @@ import type { CancelTimer } from '../base/clock.ts';
 import { warn } from '../base/warn.ts';
 import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
 import { safeHook } from '../hooks.ts';
-import type { Followed } from './followed.ts';
+import type { ElectionContext } from './followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
 
 /** Longer than a first connection or a change of leader usually takes. */
-const patienceMs = 2_000;
+const reportAfterMs = 2_000;
 
 /**
  * Calls `onTrouble` once per error code, when two checks in a row find no current leader. That etcd has lost its
@@ -21,7 +21,7 @@ const patienceMs = 2_000;
  * needs manual action.
  */
 export function reportTrouble(
-  followed: Followed,
+  followed: ElectionContext,
   onTrouble: (error: HeraldClientError) => void,
 ): CancelTimer {
   const { cache, parts } = followed;
@@ -29,10 +29,10 @@ export function reportTrouble(
   let wasLeaderless = false;
   let cancel: CancelTimer;
   const check = (): void => {
-    cancel = parts.clock.startTimer(patienceMs, check);
+    cancel = parts.clock.startTimer(reportAfterMs, check);
     const isLeaderless =
       unmetRequirement(cache.known, anyLeader, parts.clock.nowMs()) !== undefined;
-    const error = isLeaderless && wasLeaderless ? troubleOf(followed) : undefined;
+    const error = isLeaderless && wasLeaderless ? leaderlessError(followed) : undefined;
     wasLeaderless = isLeaderless;
     if (!isLeaderless) reported.clear();
     if (error === undefined) return;
@@ -48,14 +48,14 @@ export function reportTrouble(
   };
 }
 
-const warnedOf = new WeakSet<Followed>();
+const warnedOf = new WeakSet<ElectionContext>();
 
 /** The default if `onTrouble` is not set: warns once per election if a new watch gets no record in time. */
-export function warnOfSilence(followed: Followed): CancelTimer {
-  return followed.parts.clock.startTimer(patienceMs, () => {
+export function warnIfNoRecord(followed: ElectionContext): CancelTimer {
+  return followed.parts.clock.startTimer(reportAfterMs, () => {
     if (followed.cache.known !== undefined || warnedOf.has(followed)) return;
     warnedOf.add(followed);
-    warnOf(troubleOf(followed));
+    warnOf(leaderlessError(followed));
   });
 }
 
@@ -63,8 +63,8 @@ function warnOf({ code, message }: HeraldClientError): void {
   warn(`watchLeader keeps trying: ${code}: ${message}`);
 }
 
-/** The error that `getLeader` would throw after waiting for `patienceMs`. */
-function troubleOf(followed: Followed): HeraldClientError {
+/** The error that `getLeader` would throw after waiting for `reportAfterMs`. */
+function leaderlessError(followed: ElectionContext): HeraldClientError {
   const { monitor, name, parts } = followed;
   using call = new PendingCall({
     clock: parts.clock,
@@ -73,7 +73,7 @@ function troubleOf(followed: Followed): HeraldClientError {
     requirement: anyLeader,
     start: { what: 'getLeader', election: name },
     signal: undefined,
-    limit: new TimeLimit(parts.clock.nowMs(), patienceMs),
+    limit: new TimeLimit(parts.clock.nowMs(), reportAfterMs),
   });
   monitor.copySearchesTo(call.log);
   return failedCall(followed, call);

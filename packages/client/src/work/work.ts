@@ -10,22 +10,22 @@
  */
 import { messageOf, parseEpoch, tryRead, validForMs, type Address } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
-import { retry, type TryEnd } from '../call/retry-policy.ts';
+import { retry, type AttemptResult } from '../call/retry-policy.ts';
 import type { KnownRecord } from '../leader/leader-cache.ts';
-import { unansweredListing, type AttemptOutcome } from '../base/attempts.ts';
+import { unansweredCheckDetail, type AttemptOutcome } from '../base/attempts.ts';
 import type { PendingCall } from '../call/call.ts';
-import { startPatientTimer } from '../base/clock.ts';
+import { startStallTolerantTimer } from '../base/clock.ts';
 import { checked, HeraldClientError } from '../errors.ts';
-import { afterWorkRan } from '../call/may-have-run.ts';
-import type { Followed } from './followed.ts';
+import { withMayHaveRun } from '../call/may-have-run.ts';
+import type { ElectionContext } from './followed.ts';
 import { areAllAt } from '../call/peers.ts';
 import { endOfLeadership, isSameLeadership, leaderlessMs } from '../leader/leadership.ts';
 import type { LeaderResult } from '../leader/results.ts';
 import { causesOf, type Fields } from '../base/thrown.ts';
 import { announcesHandOver } from '../call/time-limit.ts';
 import { defaults } from '../base/tuning.ts';
-import { patienceMs, type Replacement } from '../leader/signs-of-life.ts';
-import type { Reading, WorkFailure } from '../call/work-failure.ts';
+import { gracePeriodMs, type Replacement } from '../leader/signs-of-life.ts';
+import type { ClassifiedFailure, WorkFailure } from '../call/work-failure.ts';
 
 /** The second argument of the work. */
 export interface WorkContext {
@@ -50,9 +50,12 @@ export interface WorkContext {
 export type Work<T> = (leader: LeaderResult, context: WorkContext) => Promise<T> | T;
 
 /** The internal form of `Work` that `client.fetch` uses. It can also report whether its request was sent. */
-export type OwnWork<T> = (leader: LeaderResult, context: OwnWorkContext) => Promise<T> | T;
+export type InternalWork<T> = (
+  leader: LeaderResult,
+  context: InternalWorkContext,
+) => Promise<T> | T;
 
-export interface OwnWorkContext extends WorkContext {
+export interface InternalWorkContext extends WorkContext {
   /** Set by the work: whether its request may have reached the leader, so that an abort would fail the call. */
   awaitsAnswer?: () => boolean;
 }
@@ -62,7 +65,7 @@ interface WorkRules {
   readonly idempotent: boolean;
   readonly lastAnswerMs: number;
   /** Whether `timeoutMs` is `Infinity`. */
-  readonly isLasting: boolean;
+  readonly hasNoTimeout: boolean;
 }
 
 /** Work without a timeout must run this long before its back-off is reset. This prevents a tight retry loop. */
@@ -76,17 +79,17 @@ type WorkEnd<T> =
 
 /** Does `work` at one leader. */
 export async function runAt<T>(
-  followed: Followed,
+  followed: ElectionContext,
   call: PendingCall,
-  work: OwnWork<T>,
+  work: InternalWork<T>,
   rules: WorkRules,
   leader: LeaderResult,
   known: KnownRecord,
-): Promise<TryEnd<T>> {
-  const { idempotent, isLasting } = rules;
+): Promise<AttemptResult<T>> {
+  const { idempotent, hasNoTimeout } = rules;
   const { clock, counters } = followed.parts;
   const unlisted = unlistedElector(followed, leader);
-  if (unlisted !== undefined) return awaitListing(followed, call, unlisted, leader);
+  if (unlisted !== undefined) return awaitMembershipCheck(followed, call, unlisted, leader);
   if (!idempotent && isLeaving(followed, call, leader)) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
@@ -105,7 +108,7 @@ export async function runAt<T>(
     call.work.trace.noteRun();
     // Work without a timeout hits the deadline only if there is no leader. Logging `overtaken` makes the error report
     // that, and not slow work.
-    log(isLasting && call.endReason === 'deadline' ? 'overtaken' : 'pending');
+    log(hasNoTimeout && call.endReason === 'deadline' ? 'overtaken' : 'pending');
     return retry;
   }
   const { error } = end;
@@ -114,7 +117,7 @@ export async function runAt<T>(
   if (failure === undefined) {
     // A `HeraldClientError` here comes from a call nested in the work. The caller will take it for
     // the error of the outer call, so it must show that the outer work has partly run.
-    throw error instanceof HeraldClientError ? afterWorkRan(error) : error;
+    throw error instanceof HeraldClientError ? withMayHaveRun(error) : error;
   }
   call.work.lastFailure = error;
   const retryAfterMs = 'retryAfterMs' in failure ? failure.retryAfterMs : 0;
@@ -126,13 +129,13 @@ export async function runAt<T>(
   // If the call has ended meanwhile, its error reports why it ended, and not this failure.
   if (mayHaveRun && !idempotent && call.endReason === undefined)
     throw notRepeated(followed, call, leader, failure, error);
-  const startsAnew = isLasting && durationMs >= steadyMs;
-  if (startsAnew || (isLasting && mayHaveRun)) call.limit.restart(leaseEndMs(followed));
+  const resetsBackoff = hasNoTimeout && durationMs >= steadyMs;
+  if (resetsBackoff || (hasNoTimeout && mayHaveRun)) call.limit.restart(leaseEndMs(followed));
   if (failure.kind !== 'not-leader')
-    return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0, startsAnew };
+    return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0, resetsBackoff };
   const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
   if (epoch > call.work.hintedEpoch) call.work.hintedEpoch = epoch;
-  if (epoch > leader.epoch && !mayHaveRun) followed.hints.disowned = known;
+  if (epoch > leader.epoch && !mayHaveRun) followed.hints.deposedRecord = known;
   const { known: carried } = failure;
   const named = carried?.sealed.record;
   const refusal = { epoch: named?.kind === 'leader' ? named.version.epoch : epoch, retryAfterMs };
@@ -142,11 +145,11 @@ export async function runAt<T>(
   // age.
   if (carried !== undefined)
     observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
-  return { kind: 'retry', retryAfterMs, isPushback: false, startsAnew };
+  return { kind: 'retry', retryAfterMs, isPushback: false, resetsBackoff };
 }
 
 /** When the leader's lease ends. If the leader has crashed, no successor is expected before then. */
-function leaseEndMs({ cache: { known }, parts }: Followed): number {
+function leaseEndMs({ cache: { known }, parts }: ElectionContext): number {
   const nowMs = parts.clock.nowMs();
   return nowMs + (known === undefined ? 0 : validForMs(known, nowMs));
 }
@@ -157,7 +160,7 @@ function leaseEndMs({ cache: { known }, parts }: Followed): number {
  */
 function provesNothingRan(
   call: PendingCall,
-  { kind, peers }: Reading,
+  { kind, peers }: ClassifiedFailure,
   { address }: LeaderResult,
 ): boolean | Promise<boolean | undefined> {
   if (kind !== 'not-sent' && kind !== 'not-leader') return false;
@@ -175,9 +178,9 @@ const outcomes = {
 /** Runs the work, and resolves when it or the call ends. Never rejects. */
 function run<T>(
   call: PendingCall,
-  work: OwnWork<T>,
+  work: InternalWork<T>,
   leader: LeaderResult,
-  context: OwnWorkContext,
+  context: InternalWorkContext,
 ): Promise<WorkEnd<T>> {
   // The async wrapper turns a synchronous throw of the work into a rejection.
   const start = async (): Promise<T> => work(leader, context);
@@ -210,7 +213,7 @@ export interface HeardRecord {
 
 /** Adopts the record of a refusal, if it is newer than the known one. */
 export function observeRefusal(
-  { cache, name, parts }: Followed,
+  { cache, name, parts }: ElectionContext,
   { carried, endpoint }: Pick<HeardRecord, 'carried' | 'endpoint'>,
   transitMs: number,
 ): void {
@@ -221,7 +224,7 @@ export function observeRefusal(
 }
 
 /** The address of the leader's elector, if it must pass a membership check before work is sent. */
-function unlistedElector({ parts }: Followed, leader: LeaderResult): Address | undefined {
+function unlistedElector({ parts }: ElectionContext, leader: LeaderResult): Address | undefined {
   const { targets } = parts;
   const { electorAddress } = leader;
   // A leader from outside Herald has no elector whose membership could be checked.
@@ -230,16 +233,18 @@ function unlistedElector({ parts }: Followed, leader: LeaderResult): Address | u
 }
 
 /** P13.4: waits for a member to confirm `elector`. */
-async function awaitListing(
-  { parts }: Followed,
+async function awaitMembershipCheck(
+  { parts }: ElectionContext,
   call: PendingCall,
   elector: Address,
   { address, source }: LeaderResult,
-): Promise<TryEnd<never>> {
-  const listing = await call.waitFor(parts.lists.listingOf(elector, source.endpoint));
+): Promise<AttemptResult<never>> {
+  const listing = await call.waitFor(parts.lists.checkMembership(elector, source.endpoint));
   if (listing === undefined || listing === 'listed') return { kind: 'waited' };
   const detail =
-    listing === 'denied' ? `its elector ${elector} is not among the members` : unansweredListing;
+    listing === 'denied'
+      ? `its elector ${elector} is not among the members`
+      : unansweredCheckDetail;
   call.log.add({ endpoint: address, what: 'work', durationMs: 0, outcome: 'not-listed', detail });
   return retry;
 }
@@ -251,12 +256,13 @@ async function awaitListing(
  * of the successor long before that.
  */
 function isLeaving(
-  { cache, hints, monitor }: Followed,
+  { cache, hints, monitor }: ElectionContext,
   call: PendingCall,
   leader: LeaderResult,
 ): boolean {
   const { address: endpoint, status } = leader;
-  if (hints.disowned !== cache.known || monitor.seesRenewals || status !== 'current') return false;
+  if (hints.deposedRecord !== cache.known || monitor.seesRenewals || status !== 'current')
+    return false;
   const detail = 'not sent, because this leader has named a later epoch';
   call.log.add({ endpoint, what: 'work', durationMs: 0, outcome: 'not-leading', detail });
   return true;
@@ -264,12 +270,12 @@ function isLeaving(
 
 /** Classifies an error of the work. Returns `undefined` if the error is the work's own. */
 function readFailure(
-  { name, parts }: Followed,
+  { name, parts }: ElectionContext,
   workRun: WorkRun,
   error: unknown,
   { address }: LeaderResult,
   idempotent: boolean,
-): Reading | undefined {
+): ClassifiedFailure | undefined {
   const { abortReason } = workRun;
   const causes = abortReason === undefined ? [] : causesOf(error);
   if (causes.some((cause) => cause === abortReason)) return { kind: 'cancelled' };
@@ -299,13 +305,13 @@ function mentionsAbort({ name, code, message }: Fields): boolean {
 }
 
 function notRepeated(
-  { name }: Followed,
+  { name }: ElectionContext,
   call: PendingCall,
   { address, epoch }: LeaderResult,
   failure: WorkFailure,
   cause: unknown,
 ): HeraldClientError {
-  const isOvertaken = failure.kind === 'cancelled';
+  const isReplaced = failure.kind === 'cancelled';
   const who = `the leader of ${name} at ${address} (epoch ${String(epoch)})`;
   const lost = `the connection to ${who} was lost during the work: ${messageOf(cause)}`;
   const refused = `the work met a refusal that may not come from ${who}, or came after a redirect: ${messageOf(cause)}`;
@@ -317,7 +323,7 @@ function notRepeated(
     'not-leader': refused,
   }[failure.kind];
   return call.error(
-    isOvertaken ? 'ABORTED' : 'UNREACHABLE',
+    isReplaced ? 'ABORTED' : 'UNREACHABLE',
     `${what}; the work may have run and is not declared idempotent, so it is not repeated: find out whether it ran`,
     cause,
   );
@@ -328,18 +334,18 @@ function notRepeated(
  * resigned, and when the call ends. A run at a replaced leader is still awaited, because work that the leader has
  * acknowledged is done.
  */
-class WorkRun implements OwnWorkContext, Disposable {
+class WorkRun implements InternalWorkContext, Disposable {
   declare awaitsAnswer?: () => boolean;
   readonly attempt: number;
   /** The client has learnt of a newer epoch, or that the leader resigned. */
   isOver = false;
-  readonly #followed: Followed;
+  readonly #followed: ElectionContext;
   readonly #known: KnownRecord;
   readonly #cleanups: (() => void)[];
   #controller: AbortController | undefined;
   #reason: unknown;
 
-  constructor(followed: Followed, call: PendingCall, known: KnownRecord, rules: WorkRules) {
+  constructor(followed: ElectionContext, call: PendingCall, known: KnownRecord, rules: WorkRules) {
     const { cache, monitor, name, parts } = followed;
     const { version } = known.sealed.record;
     let { signs } = cache;
@@ -370,10 +376,10 @@ class WorkRun implements OwnWorkContext, Disposable {
         this.#abort(isAborted ? callerSignal?.reason : new HeraldClientError(code, message));
       }),
     ];
-    if (!rules.isLasting) return;
+    if (!rules.hasNoTimeout) return;
     call.beforeDeadline = () => {
-      const isLed = call.requirement.allowExpired || leaderlessMs(cache) < call.limit.ms;
-      if (isLed) call.limit.restart(parts.clock.nowMs());
+      const hasLeader = call.requirement.allowExpired || leaderlessMs(cache) < call.limit.ms;
+      if (hasLeader) call.limit.restart(parts.clock.nowMs());
     };
     this.#cleanups.push(() => (call.beforeDeadline = undefined));
   }
@@ -412,7 +418,7 @@ class WorkRun implements OwnWorkContext, Disposable {
    * request is sent meanwhile.
    */
   #abortLater(reason: unknown, replacement: Replacement, lastAnswerMs: number, waitedMs = 0): void {
-    const leftMs = patienceMs(replacement, this.awaitsAnswer?.(), lastAnswerMs) - waitedMs;
+    const leftMs = gracePeriodMs(replacement, this.awaitsAnswer?.(), lastAnswerMs) - waitedMs;
     if (leftMs <= 0) {
       this.#abort(reason);
       return;
@@ -421,7 +427,7 @@ class WorkRun implements OwnWorkContext, Disposable {
     const next = (): void => {
       this.#abortLater(reason, replacement, lastAnswerMs, waitedMs + stepMs);
     };
-    this.#cleanups.push(startPatientTimer(this.#followed.parts.clock, stepMs, next));
+    this.#cleanups.push(startStallTolerantTimer(this.#followed.parts.clock, stepMs, next));
   }
 
   #abort(reason: unknown): void {
