@@ -49,7 +49,7 @@ export class EndpointPool {
   readonly #random: Random;
   #home: Endpoint | undefined;
   #spare: Endpoint | undefined;
-  /** The highest `pickOrder` assigned so far. New endpoints get a value below 1, so they are picked before used ones. */
+  /** The highest `pickOrder` assigned so far. New endpoints get a value below 1, so they are picked first. */
   #lastPickOrder = 1;
   #seedRetryAtMs = 0;
   /** Times an endpoint was ejected. */

@@ -1,5 +1,5 @@
 /**
- * The watch of one node, which passes its records to `LeaderCache` and tells two faults apart. A node repeats its answer
+ * Watches one node, passes its records to `LeaderCache`, and distinguishes two faults. A node repeats its answer
  * every second, so it is *silent* only if it or the network hangs. Its leader is *overdue* if renewals are missing,
  * because the node is cut off or nobody leads. That alone is no reason to leave the node, or all clients would move at
  * once when a leader dies.

@@ -64,7 +64,7 @@ export async function confirm(
     },
     outcomeOf: ({ leading }) => (leading ? 'leading' : 'not-leading'),
   });
-  // Alternate between the advertised address and `fallbackAddress` until one works. "Not leading" from `fallbackAddress` counts as a
+  // Alternate between the two addresses until one works. "Not leading" from the fallback address counts as a
   // failure, because a load balancer there may have picked another elector.
   if (fallbackAddress === undefined)
     hints.unreachedElector = end.kind === 'failed' ? elector : undefined;
