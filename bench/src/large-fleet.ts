@@ -34,7 +34,14 @@ export const largeFleet = defineBenchmark({
   },
   run: async ({ log, options, signal }) => {
     const table = [
-      ['members', 'all know a change', 'most hops', 'bytes a second at rest', 'between regions'],
+      [
+        'members',
+        'all know a step-down',
+        'most hops',
+        'all know a crash',
+        'bytes a second at rest',
+        'between regions',
+      ],
     ];
     const fleets = [
       [0.1, lan],
@@ -60,13 +67,16 @@ function simulate(members: number, latency: Latency): readonly string[] {
   stage.wait(settleMs);
   const { bytes, crossing } = trafficOf(stage);
   const changes = Array.from({ length: changeCount }, () => {
-    const { afterMs, hops } = stage.elect([0], changeMs);
+    const { afterMs, hops } = stage.elect({ withinMs: changeMs });
     if (afterMs.size < members) throw new Error(`a change reached only ${afterMs.size} members`);
     return { lastMs: Math.max(...afterMs.values()), hops: hops.at(-1) ?? 0 };
   });
+  const crash = stage.loseLeader('crash-with-last-will');
+  if (stage.spread.missing > 0) throw new Error(`a change missed ${stage.spread.missing} members`);
   return [
     formatMs(median(changes.map(({ lastMs }) => lastMs))),
     grouped(median(changes.map(({ hops }) => hops))),
+    formatMs(Math.max(...crash.afterMs.values())),
     grouped(bytes / members / restSeconds),
     latency === twoRegions ? percent(crossing / bytes) : unknown,
   ];

@@ -4,14 +4,14 @@
  *
  * The model flatters both sides. etcd uses plain text, all its cores share the work, its members learn of a change at
  * the same moment, and its watchers need no time to receive it. Herald's members are idle and never collect garbage,
- * six changes have shaped their tree, and all three electors publish the change without any time for signing it. A
+ * six changes have shaped their tree, and the successor publishes its record without any time for signing it. A
  * change of another service enters the tree elsewhere, and can need more hops.
  */
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { seededRandom } from '@herald/core';
 import { text } from '@herald/program';
-import { lan, simulatedRecord, Simulation } from '@herald/simulator';
+import { lan, simulatedRecord, Simulation, takeoverMs } from '@herald/simulator';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { grouped, timeAt } from './figures.ts';
 import { hopCostsIn, type HopCosts } from './hop/hop-table.ts';
@@ -55,13 +55,17 @@ export const projection = defineBenchmark({
   },
   run: async ({ log, options, signal }) => {
     const costs = hopCostsIn(await readFile(options.page, 'utf8'));
-    const rows = [['99 % know the next leader', 'Herald', ...etcds.map(describeEtcd)]];
+    const rows = [
+      ['99 % know the next leader', 'Herald', 'Herald, after a crash', ...etcds.map(describeEtcd)],
+    ];
     for (const machines of options.machines === 0 ? fleets : [options.machines]) {
       log(`${machines} machines`);
       // The simulation blocks this process, so signals are handled between the runs.
       await delay(0, undefined, { signal });
+      const { crash, stepDown } = projectHerald(machines, costs);
       const sides = [
-        projectHerald(machines, costs),
+        stepDown,
+        crash,
         ...etcds.map(({ members, cores }) => projectDirect(machines, members * cores)),
       ];
       rows.push([`${grouped(machines)} machines`, ...sides.map((times) => timeAt(0.99, times))]);
@@ -74,8 +78,11 @@ function describeEtcd({ members, cores }: (typeof etcds)[number]): string {
   return `etcd: ${members} × ${cores} ${cores === 1 ? 'core' : 'cores'}`;
 }
 
-/** Runs the real core on simulated machines. Every frame costs as much as a change. */
-function projectHerald(machines: number, { receiveMs, sendMs }: HopCosts): readonly number[] {
+/** Runs the real core on simulated machines. Every frame costs as much as a change. The leader has a last will. */
+function projectHerald(
+  machines: number,
+  { receiveMs, sendMs }: HopCosts,
+): Record<'stepDown' | 'crash', readonly number[]> {
   let appliedAtMs: number[] = [];
   const simulation = new Simulation({
     nodes: machines,
@@ -95,21 +102,22 @@ function projectHerald(machines: number, { receiveMs, sendMs }: HopCosts): reado
     },
   });
   simulation.run(startMs);
-  const times: number[] = [];
-  for (let epoch = 1; epoch <= firstChanges + countedChanges; epoch++) {
-    appliedAtMs = [];
+  let epoch = 0;
+  const change = (): readonly number[] => {
+    const successor = ++epoch % electors;
     const writtenMs = simulation.nowMs;
-    for (let elector = 0; elector < electors; elector++) {
-      const notifiedAtMs =
-        writtenMs + (elector + 1) * watcherMs + lan.streamMs(seededRandom(elector));
-      simulation.at(notifiedAtMs, () => {
-        simulation.publish(elector, simulatedRecord(epoch, { issuer: `elector-${elector}` }));
-      });
-    }
+    appliedAtMs = [];
+    simulation.run(writtenMs + watcherMs + lan.streamMs(seededRandom(successor)));
+    simulation.publish(successor, simulatedRecord(epoch, { issuer: `elector-${successor}` }));
     simulation.run(writtenMs + changeEveryMs);
-    if (epoch > firstChanges) times.push(...appliedAtMs.map((atMs) => atMs - writtenMs));
-  }
-  return times;
+    if (appliedAtMs.length < machines)
+      throw new Error(`a change reached only ${appliedAtMs.length} members`);
+    return appliedAtMs.map((atMs) => atMs - writtenMs);
+  };
+  const stepDowns = Array.from({ length: firstChanges + countedChanges }, change);
+  simulation.kill(epoch % electors);
+  simulation.run(simulation.nowMs + takeoverMs);
+  return { stepDown: stepDowns.slice(firstChanges).flat(), crash: change() };
 }
 
 /**

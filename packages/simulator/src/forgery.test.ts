@@ -6,7 +6,6 @@ import { parseElectionName, seededRandom } from '@herald/core';
 
 import { BrokenPromise } from './checks/broken-promise.ts';
 import { batchForger, batchLies, forgeries, forger } from './forgery.ts';
-import { electors } from './stage.ts';
 import { simulatedElection, simulatedRecord } from './records.ts';
 import { simulatedTrust } from './signing.ts';
 import { TestStage } from './test-support/test-stage.ts';
@@ -29,7 +28,7 @@ describe('P7: forged records', () => {
     const { simulation } = stage;
     simulation.forgery = forger(new Set([5, 6, 7]), 0.5, seededRandom(1));
     for (let changes = 0; changes < 5; changes++) {
-      stage.elect(electors);
+      stage.elect();
       stage.renew(0);
     }
     assert.ok(simulation.recordsRefused > 0);
@@ -38,7 +37,7 @@ describe('P7: forged records', () => {
     simulation.objectionTo = () => undefined;
     assert.throws(
       () => {
-        for (let changes = 0; changes < 5; changes++) stage.elect(electors);
+        for (let changes = 0; changes < 5; changes++) stage.elect();
       },
       (error) => error instanceof BrokenPromise && error.code === 'INVENTED',
     );
@@ -62,12 +61,12 @@ describe('P7.8: batches', () => {
       // The first elector is among the liars, so that some lies are sent whatever the shape of the
       // tree.
       simulation.batchForgery = batchForger(new Set([0, 5, 6]), 1, seededRandom(1), [lie]);
-      for (let changes = 0; changes < 3; changes++) stage.elect(electors);
+      for (let changes = 0; changes < 3; changes++) stage.elect();
       simulation.batchForgery = undefined;
       const isRefused = simulation.batches.refused + simulation.recordsRefused > 0;
       assert.equal(isRefused, !tolerated.includes(what));
       stage.wait(2000);
-      stage.elect(electors);
+      stage.elect();
       stage.expectCurrent(shards);
     });
   }

@@ -10,5 +10,5 @@ export { runSimulator } from './program.ts';
 export { SimulatedEtcd } from './simulated-etcd.ts';
 export { Simulation } from './simulation.ts';
 export { simulatedRecord } from './records.ts';
-export { Stage } from './stage.ts';
+export { Stage, takeoverMs } from './stage.ts';
 export { VirtualTime } from './virtual-time.ts';

@@ -18,8 +18,8 @@ import type { Simulation } from './simulation.ts';
 /** A leader renews every third of its lease. */
 const renewEveryMs = simulatedLeaseMs / 3;
 
-/** The watches notify all electors within this time of each other. */
-const watchSpreadMs = 5;
+/** A standby gives a new leader this long to publish its own record, as a real elector does. */
+const vouchAfterMs = 150;
 
 export class SimulatedEtcd {
   /**
@@ -33,8 +33,6 @@ export class SimulatedEtcd {
   readonly #sealed = new Map<string, SealedRecord>();
   /** When each version was issued. */
   readonly #issuedAtMs = new Map<string, number>();
-  /** The epoch that each elector has published in its current generation. */
-  readonly #publishedEpochs = new Map<string, number>();
   #epoch = 0;
   #renewal = 0;
   #leader: number | undefined;
@@ -49,6 +47,12 @@ export class SimulatedEtcd {
   /** The index of the elector that leads; undefined until the first election. */
   get leader(): number | undefined {
     return this.#leader;
+  }
+
+  /** The next live elector after the leader, or the leader itself if no other is alive. */
+  get successor(): number {
+    const live = this.#electors.filter((each) => this.#simulation.members[each]?.alive === true);
+    return live.find((each) => each > (this.#leader ?? -1)) ?? live[0] ?? 0;
   }
 
   get version(): Version {
@@ -73,10 +77,14 @@ export class SimulatedEtcd {
     return this.#issuedAtMs.get(`${election} ${formatVersion(version)}`);
   }
 
-  /** Elects a new leader, which these electors publish at once. */
-  change(publishers: readonly number[], leader = publishers[0]): void {
-    this.#win(leader);
-    for (const elector of publishers) this.#publish(elector);
+  /** Elects a new leader, which publishes its record. Only `vouchers` publish it too. */
+  change(leader: number, vouchers: readonly number[] = []): void {
+    this.#leader = leader;
+    this.#epoch++;
+    this.#renewal = 0;
+    this.#recordIssued();
+    this.#changedAtMs = this.#simulation.nowMs;
+    for (const elector of [leader, ...vouchers]) this.#publish(elector);
   }
 
   renew(leader: number): void {
@@ -87,7 +95,7 @@ export class SimulatedEtcd {
 
   /**
    * Lets the campaigns run by themselves: leaders renew, leases expire, the first standby wins, and
-   * an elector that comes back publishes what it missed.
+   * a standby that lacks the leader's record vouches for it.
    */
   runCampaigns(): void {
     const everyMs = renewEveryMs;
@@ -116,23 +124,12 @@ export class SimulatedEtcd {
     const able = this.#electors.filter((elector) => this.#seesEtcd(elector));
     const [next] = able;
     if (this.#leader !== undefined && able.includes(this.#leader)) this.renew(this.#leader);
-    else if (next !== undefined && nowMs - this.#renewedAtMs >= simulatedLeaseMs) this.#win(next);
+    else if (next !== undefined && nowMs - this.#renewedAtMs >= simulatedLeaseMs) this.change(next);
+    if (this.#epoch === 0 || nowMs - this.#changedAtMs < vouchAfterMs) return;
     for (const elector of able) {
-      const life = this.#lifeOf(elector);
-      if (this.#epoch === 0 || this.#publishedEpochs.get(life) === this.#epoch) continue;
-      const delayMs = watchSpreadMs * (able.indexOf(elector) / able.length);
-      this.#simulation.at(nowMs + delayMs, () => {
-        if (this.#seesEtcd(elector) && this.#lifeOf(elector) === life) this.#publish(elector);
-      });
+      const held = this.#simulation.host(elector).engine.held(simulatedElection);
+      if (held?.sealed.record.version.epoch !== this.version.epoch) this.#publish(elector);
     }
-  }
-
-  #win(leader: number | undefined): void {
-    this.#leader = leader;
-    this.#epoch++;
-    this.#renewal = 0;
-    this.#recordIssued();
-    this.#changedAtMs = this.#simulation.nowMs;
   }
 
   #recordIssued(): void {
@@ -147,12 +144,7 @@ export class SimulatedEtcd {
     return !paused && this.#simulation.network.sideOf(elector) === home;
   }
 
-  #lifeOf(elector: number): string {
-    return `${elector} ${this.#simulation.members[elector]?.contact.generation ?? 0}`;
-  }
-
   #publish(elector: number): void {
-    this.#publishedEpochs.set(this.#lifeOf(elector), this.#epoch);
     const ageMs = this.#simulation.nowMs - this.#renewedAtMs;
     const records = [simulatedElection, ...this.shards].map((each) => this.#seal(each, elector));
     this.#simulation.host(elector).publish(records, ageMs);

@@ -21,22 +21,23 @@ const fleet = { nodes, formed: true } as const;
 describe('the tree', () => {
   it('P2: P3: forms at once, and delivers each version to all in few hops and few pushes (seed 1)', () => {
     const stage = new TestStage({ ...fleet, seed: 1 }).start();
-    stage.elect(electors);
-    stage.renew(1);
+    stage.elect();
+    stage.renew(0);
     assert.deepEqual(stage.behind(), []);
-    const second = stage.renew(1);
+    const second = stage.renew(0);
     assert.deepEqual(stage.behind(), [], 'no branch was cut while it formed');
     assert.ok(second >= 0.99 && second <= 1.1, `${second} pushes for the second renewal`);
-    for (const publishers of [electors, electors, [0], [1], [2]]) {
-      const about = `elector ${publishers.join(' and ')}`;
-      const spread = stage.elect(publishers);
+    for (const isVouched of [true, true, false, false, false]) {
+      const { successor } = stage.etcd;
+      const about = `elector ${successor}, vouched: ${isVouched}`;
+      const spread = stage.elect({ isVouched });
       assert.equal(spread.afterMs.size, all, about);
       assert.ok(spread.pushes <= 1.1, `${about}: ${spread.pushes} pushes`);
       assert.ok((quantile(spread.hops, 0.99) ?? NaN) <= 12, `${about}: ${spread.hops.at(-1)} hops`);
       const slowestMs = Math.max(...spread.afterMs.values());
       const { lazyDelayMs } = defaultTuning;
       assert.ok(slowestMs < lazyDelayMs, `${about}: the tree alone reaches all, ${slowestMs} ms`);
-      const eager = stage.renew(publishers[0] ?? 0);
+      const eager = stage.renew(successor);
       assert.ok(eager <= 1.1, `${about}: ${eager} pushes for a renewal`);
       assert.deepEqual(stage.behind(), [], about);
     }
@@ -46,8 +47,8 @@ describe('the tree', () => {
   it('reaches all over a slow network too, with little more than one push each (seed 5)', () => {
     const latency = uniformLatency(1, 50);
     const stage = new TestStage({ ...fleet, seed: 5, latency }).settle();
-    for (const publisher of electors) {
-      const spread = stage.elect([publisher], 2000);
+    for (let changes = 0; changes < 3; changes++) {
+      const spread = stage.elect({ withinMs: 2000 });
       assert.equal(spread.afterMs.size, all);
       assert.ok(spread.pushes <= 1.2, `${spread.pushes} pushes`);
     }
@@ -65,7 +66,7 @@ describe('faults', () => {
       stage.killThird(what);
       const live = stage.connected();
       assert.ok(live.size >= stage.simulation.alive().length - 1, 'most are still connected');
-      const { afterMs } = stage.elect(electors, withinOneRoundMs);
+      const { afterMs } = stage.elect({ withinMs: withinOneRoundMs });
       const late = [...live].filter((index) => (afterMs.get(index) ?? Infinity) > 200);
       assert.ok(late.length <= 1, `${late.length} after 200 ms`);
       const never = [...live].filter((index) => !afterMs.has(index));
@@ -81,7 +82,7 @@ describe('faults', () => {
   it('P2: P3: with 1 % of frames lost, a change reaches all within about a round (seed 21)', () => {
     const stage = new TestStage({ ...fleet, seed: 21, frameLoss: 0.01 }).settle();
     for (let changes = 0; changes < 4; changes++) {
-      const { afterMs } = stage.elect(electors, withinOneRoundMs);
+      const { afterMs } = stage.elect({ withinMs: withinOneRoundMs });
       assert.equal(afterMs.size, all, `change ${changes}`);
       stage.renew(changes % electors.length);
     }
@@ -98,8 +99,8 @@ describe('faults', () => {
     }
     stage.wait(10_000);
     stage.checkOverlay();
-    for (const elector of electors) assert.equal(stage.elect([elector]).afterMs.size, 43);
-    assert.ok(stage.elect(electors).pushes <= 1.1);
+    for (let changes = 0; changes < 3; changes++) assert.equal(stage.elect().afterMs.size, 43);
+    assert.ok(stage.elect().pushes <= 1.1);
   });
 
   it('P3: members that lost all links, or restarted all at once, find each other and the record (seed 41)', () => {
@@ -108,7 +109,7 @@ describe('faults', () => {
     const lonely = simulation.host(20);
     for (const { id } of lonely.engine.links()) simulation.cutLink(lonely.index, id);
     assert.deepEqual(lonely.engine.links(), []);
-    stage.elect(electors, 3000);
+    stage.elect({ withinMs: 3000 });
     assert.deepEqual(stage.behind(), []);
     assert.ok(lonely.engine.links().length >= defaultTuning.fanout);
     assert.ok(!lonely.engine.isolated);
@@ -117,7 +118,7 @@ describe('faults', () => {
     for (const { index } of simulation.members) simulation.restart(index);
     stage.wait(15_000);
     stage.checkOverlay();
-    assert.equal(stage.elect(electors).afterMs.size, 43);
+    assert.equal(stage.elect().afterMs.size, 43);
   });
 });
 
@@ -127,7 +128,7 @@ describe('a run', () => {
       const stage = new TestStage({ nodes: 20, seed, frameLoss: 0.02, startOverMs: 1000 });
       stage.wire.start();
       stage.wait(4000);
-      const { afterMs } = stage.elect(electors);
+      const { afterMs } = stage.elect();
       stage.renew(0);
       return JSON.stringify([stage.wire.stop(), ...afterMs]);
     });

@@ -4,6 +4,7 @@
  * members in time, and after the last fault all members agree about each other and the leader.
  */
 import {
+  assert,
   counted,
   defaultTuning,
   isSameChange,
@@ -23,7 +24,7 @@ import { MemberStatesCheck } from './checks/member-states-check.ts';
 import { RenewalsCheck, renewalsSkewMax } from './checks/renewals-check.ts';
 import { SpreadMeter } from './measures/spread.ts';
 import { WireMeter } from './measures/wire-meter.ts';
-import { simulatedElection } from './records.ts';
+import { simulatedElection, simulatedLeaseMs } from './records.ts';
 import { SimulatedEtcd } from './simulated-etcd.ts';
 import { Simulation, type SimulationOptions } from './simulation.ts';
 import { duration, share } from './wording.ts';
@@ -90,9 +91,20 @@ interface ChangeSpread {
   readonly pushes: number;
 }
 
-interface ChangeOptions {
-  /** Default: all live electors. */
-  readonly publishers?: readonly number[];
+/** The ways in which a leader's process can end before its successor leads. Only a power loss leaves its links open. */
+export const leaderLosses = ['crash-with-last-will', 'exit', 'crash', 'power-loss'] as const;
+type LeaderLoss = (typeof leaderLosses)[number];
+
+/** About how long a real standby needs to lead after the leader's lease was given back. */
+export const takeoverMs = 27;
+
+interface ElectOptions {
+  /** Whether the other live electors publish the change too. By default only the successor does. */
+  readonly isVouched?: boolean;
+  readonly withinMs?: number;
+}
+
+interface ChangeOptions extends ElectOptions {
   /**
    * Whether nearly all members must get the change at once, even though many members have just
    * died.
@@ -103,7 +115,6 @@ interface ChangeOptions {
    * off.
    */
   readonly except?: ReadonlySet<number>;
-  readonly withinMs?: number;
 }
 
 export type StageOptions = Pick<SimulationOptions, 'nodes' | 'seed'> & Partial<SimulationOptions>;
@@ -160,10 +171,35 @@ export class Stage {
     this.simulation.run(this.nowMs + ms);
   }
 
-  /** Lets these electors publish a new leader at the same time, and waits `waitMs`. */
-  elect(publishers: readonly number[], waitMs = 1000): ChangeSpread {
-    const atMs = this.nowMs;
-    this.etcd.change(publishers);
+  /** Elects the next leader, and waits `withinMs`. */
+  elect({ isVouched = false, withinMs = 1000 }: ElectOptions = {}): ChangeSpread {
+    const { successor } = this.etcd;
+    const others = this.#liveElectors().filter((each) => each !== successor);
+    this.etcd.change(successor, isVouched ? others : []);
+    return this.#measureSpread(withinMs);
+  }
+
+  /**
+   * Ends the leader's process, and measures how its successor's record spreads. That record comes at once if the
+   * leader's lease was given back, and otherwise when it has expired.
+   */
+  loseLeader(how: LeaderLoss): ChangeSpread {
+    const { etcd, simulation } = this;
+    const { leader = 0 } = etcd;
+    if (how === 'exit') simulation.leave(leader);
+    else simulation.kill(leader, how === 'power-loss' ? 'machine' : 'process');
+    if (how === 'exit' || how === 'crash-with-last-will')
+      simulation.later(takeoverMs, () => etcd.change(etcd.successor));
+    const hasChanged = simulation.run(
+      this.nowMs + 2 * simulatedLeaseMs,
+      () => etcd.leader !== leader,
+    );
+    assert(hasChanged, 'the campaigns run, and a standby is alive');
+    return this.#measureSpread(withinOneRoundMs);
+  }
+
+  #measureSpread(waitMs: number): ChangeSpread {
+    const atMs = this.etcd.changedAtMs;
     this.wait(waitMs);
     const { appliedAtMs, hops } = this.spread;
     const alive = this.simulation.alive();
@@ -306,13 +342,13 @@ export class Stage {
   }
 
   /**
-   * Makes the electors publish a new leader. Expects every connected member to have the change
+   * Elects the next leader. Expects every connected member to have the change
    * within one round of repair.
    */
   change(options: ChangeOptions = {}): void {
-    const { publishers = this.#liveElectors(), withinMs = withinOneRoundMs } = options;
+    const { withinMs = withinOneRoundMs } = options;
     const reached = this.connected();
-    const { afterMs, hops, pushes } = this.elect(publishers, withinMs);
+    const { afterMs, hops, pushes } = this.elect({ ...options, withinMs });
     const living = [...reached].filter(
       (member) => this.simulation.host(member).alive && options.except?.has(member) !== true,
     );

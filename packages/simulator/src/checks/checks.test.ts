@@ -40,7 +40,7 @@ describe('the check of records', () => {
   });
 
   it('notices a record that an elector sealed with other bytes', () => {
-    quiet.etcd.change([1]);
+    quiet.etcd.change(1);
     const forged = simulatedRecord(1, { issuer: 'elector-1', leader: 'service-9' });
     assert.throws(() => {
       quiet.simulation.publish(2, forged);

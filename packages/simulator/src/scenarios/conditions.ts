@@ -4,14 +4,9 @@ import type { Scenario } from './scenario.ts';
 import { electors, withinOneRoundMs, type Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 
-/**
- * Which electors publish each change of leader. All electors publish the first three changes
- * together, and then each elector publishes one alone.
- */
-const publishings = [electors, electors, electors, ...electors.map((elector) => [elector])];
-
+/** Lets each elector lead twice. */
 export function playChanges(stage: Stage): void {
-  for (const publishers of publishings) stage.change({ publishers });
+  for (let changes = 0; changes < 2 * electors.length; changes++) stage.change();
 }
 
 /**

@@ -7,9 +7,12 @@ import { random } from './mixture.ts';
 import { overload, overloadServices } from './overload.ts';
 import { partition, zones } from './partitions.ts';
 import type { Scenario } from './scenario.ts';
+import { leaderDies, vouching } from './successions.ts';
 
 export const scenarios = {
   calm,
+  'leader-dies': leaderDies,
+  vouching,
   pauses,
   services,
   partition,

@@ -40,6 +40,7 @@ describe('scenarios beside twelve more services, whose renewals are gathered', (
     'crash-third',
     'power-loss-third',
     'liars',
+    'leader-dies',
   ] as const;
   const plans = [
     ...names.map((scenario, index) => ({ scenario, seed: index })),

@@ -10,10 +10,10 @@ export class TestStage extends Stage {
     return this;
   }
 
-  /** Starts all members and builds the tree, with one change by every elector and some renewals. */
+  /** Starts all members and builds the tree, with one change and some renewals. */
   settle(): this {
     this.start();
-    this.elect(electors);
+    this.elect();
     for (let renewals = 0; renewals < 3; renewals++) this.renew(0);
     return this;
   }
