@@ -1,6 +1,26 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'tree.ts',
+    tests: ['./tree', 'packages/simulator/src/leader-loss'],
+    edits: [
+      ['P3.9', "a leader's death leaves the tree in pieces", 'ledByPeer.length === 0', 'true'],
+      ['P3.9', 'the loss of any parent causes grafts', ' && held.hops === 1', ''],
+      [
+        'P3.9',
+        'all lazy links are grafted',
+        'Math.ceil(Math.log2(memberCount) / 2)',
+        'memberCount',
+      ],
+      ['P3.9', 'many elections cross the spare links', 'records.hasBulkIssuer(held)', 'false'],
+    ],
+  },
+  {
+    file: '../engine.ts',
+    tests: ['packages/simulator/src/leader-loss'],
+    edits: [['P3.9', 'a replaced link causes grafts', "cause === 'lost' || hasLeft", 'true']],
+  },
+  {
     file: 'renewal-batcher.ts',
     tests: ['./renewal-batcher'],
     edits: [
