@@ -181,7 +181,7 @@ function leaderOf(source: DnsSource, election: ElectionName): CurrentLeader | un
   const { carried, status, validForMs } = source.answer(election);
   const record = carried?.sealed.record;
   if (status !== 'current' || record?.kind !== 'leader') return undefined;
-  return { ...record.leader, version: record.version, ttl: leaderTtlSeconds(validForMs) };
+  return { version: record.version, ttl: leaderTtlSeconds(validForMs), ...record.leader };
 }
 
 /**

@@ -44,10 +44,11 @@ export function readQuery(bytes: Buffer): Query | undefined {
   return question === undefined || others.length > 0 || read === undefined
     ? { ...query, edns, question: rcodes.malformed }
     : {
-        ...query,
         edns,
         question: { ...question, name: read.name },
         questionBytes: bytes.subarray(headerBytes, read.end + 4),
+        // Last, because Node 20 makes a new hidden class for each field that follows a leading spread.
+        ...query,
       };
 }
 
