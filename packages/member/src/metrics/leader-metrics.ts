@@ -2,6 +2,7 @@
 import { ageMs, limits, validForMs, type ElectionName, type HeldRecord } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 import type { Member } from '../member.ts';
+import { DeferredWork } from './deferred-work.ts';
 import { LeaderSilence } from './leader-silence.ts';
 import type { Metrics } from './metrics.ts';
 
@@ -28,6 +29,7 @@ interface ElectionHistory {
 /** Counts changes of leader and short gaps without a leader, which scrapes alone would miss. */
 export class LeaderMeter {
   readonly #histories = new Map<ElectionName, ElectionHistory>();
+  readonly #deferred = new DeferredWork();
   readonly #metrics: Metrics;
   readonly #observeHops: ReturnType<Metrics['histogram']>;
   readonly #observeAge: ReturnType<Metrics['histogram']>;
@@ -48,6 +50,10 @@ export class LeaderMeter {
 
   /** To be called with each record that the member applies. */
   applied(held: HeldRecord, isChange: boolean): void {
+    this.#deferred.add(() => this.#count(held, isChange));
+  }
+
+  #count(held: HeldRecord, isChange: boolean): void {
     const kind = isChange ? 'change' : 'renewal';
     this.#observeHops({ kind }, held.hops);
     this.#observeAge({ kind }, held.ageAtApplyMs / 1_000);
@@ -100,12 +106,13 @@ export class LeaderMeter {
       help: string,
       valueOf: (history: ElectionHistory) => number,
     ): void => {
-      this.#metrics.counter(`herald_leader_${name}`, help, () =>
-        member.elections().map((election) => {
+      this.#metrics.counter(`herald_leader_${name}`, help, () => {
+        this.#deferred.flush();
+        return member.elections().map((election) => {
           const history = this.#histories.get(election);
           return { labels: { election }, value: history === undefined ? 0 : valueOf(history) };
-        }),
-      );
+        });
+      });
     };
     addCounter('changes_total', 'Leaderships that this member has learnt of', (history) => {
       return history.leaderships;

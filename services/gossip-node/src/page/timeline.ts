@@ -11,7 +11,7 @@ import {
   type Version,
 } from '@herald/core';
 import { dropOldest } from '@herald/member';
-import { LeaderSilence } from '@herald/member/metrics';
+import { DeferredWork, LeaderSilence } from '@herald/member/metrics';
 import type { PastEvent } from '@herald/page/contract';
 
 const entriesMax = 200;
@@ -63,6 +63,7 @@ export class Timeline {
   readonly #silences = new Map<ElectionName, LeaderSilence>();
   /** How each lost member was lost. */
   readonly #causesByMember = new Map<string, string>();
+  readonly #deferred = new DeferredWork();
   readonly #toDate: (ms: number) => Date;
 
   /** @param toDate Converts a reading of the member's clock. */
@@ -72,29 +73,37 @@ export class Timeline {
 
   /** Newest last. */
   events(nowMs: number): readonly PastEvent[] {
+    this.#deferred.flush();
     for (const election of this.#leaderships.keys()) this.#addExpiry(election, nowMs);
     return this.#entries.map(({ event }) => event);
   }
 
   /** When the present epoch began, or when its leadership ended. */
   sinceMs(election: ElectionName): number | undefined {
+    this.#deferred.flush();
     const { endedMs, sinceMs } = this.#leaderships.get(election) ?? {};
     return endedMs ?? sinceMs;
   }
 
   /** If false, `sinceMs` is only when this member learnt of the present state. */
   isSinceKnown(election: ElectionName): boolean {
+    this.#deferred.flush();
     const { endedMs, sawEnd, sawStart } = this.#leaderships.get(election) ?? {};
     return (endedMs === undefined ? sawStart : sawEnd) ?? false;
   }
 
   /** The time since the last leader's last own record. Undefined if this member has seen none. */
   unheardMs(election: ElectionName, nowMs: number): number | undefined {
+    this.#deferred.flush();
     return this.#silences.get(election)?.unheardMs(nowMs);
   }
 
   /** To be called with each record that the member applies. */
   applied(held: HeldRecord): void {
+    this.#deferred.add(() => this.#apply(held));
+  }
+
+  #apply(held: HeldRecord): void {
     const { election } = held.sealed.record;
     // The event needs the silence of the former leader, so it comes first.
     this.#addRecord(held);
@@ -168,6 +177,7 @@ export class Timeline {
     previous: MemberView | undefined,
     nowMs: number,
   ): void {
+    this.#deferred.flush();
     const { nodeId, generation } = (view ?? previous)?.state.contact ?? {};
     if (nodeId === undefined || view?.self === true) return;
     if (view === undefined) {
