@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { InvalidValueError } from './errors.ts';
 import { messageOf } from './thrown.ts';
 
-test('instanceof recognises InvalidValueError from another module copy or an older release, but not by name alone', async () => {
+test('instanceof recognises only a real InvalidValueError, even from another module copy or an older release', async () => {
   const url = new URL('./errors.js?copy', import.meta.url).href;
   const copy = (await import(url)) as { InvalidValueError: typeof InvalidValueError };
   const renamed = Object.assign(new copy.InvalidValueError('a', 'b'), { name: 'Renamed' });

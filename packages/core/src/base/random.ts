@@ -1,7 +1,4 @@
-/**
- * Randomness is passed as an argument. The shell passes a real source, and the simulator and tests
- * pass a seeded one.
- */
+/** Randomness is passed as an argument, so that the simulator and tests can use a seeded generator. */
 
 /** A source of uniformly distributed numbers in [0, 1). */
 export type Random = () => number;

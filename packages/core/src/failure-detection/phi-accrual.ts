@@ -6,8 +6,8 @@
  */
 
 /**
- * A steady link counts as silent if its heartbeat is this late. A busy machine or network usually
- * causes less delay.
+ * A link without jitter counts as silent if its heartbeat is this late. Delays from a busy machine or network usually
+ * stay below this value.
  */
 export const beatLateMs = 1000;
 
@@ -61,7 +61,9 @@ export class PhiAccrual {
     return tailScore((silentDeviations * (silenceMs - this.#meanMs)) / this.#marginMs);
   }
 
-  /** Adds a sample. The mean and the margin are clamped, not the threshold, so phi is always 8 at `silentAfterMs`. */
+  /**
+   * Adds a sample and recomputes the mean and the margin. Clamping each separately keeps phi at 8 at `silentAfterMs`.
+   */
   #sample(gapMs: number): void {
     const longestMs = thresholdFactorMax * (this.#beatMs + beatLateMs);
     const samples = this.#samplesMs;

@@ -59,7 +59,7 @@ test('dialableHost maps wildcard hosts to loopback and keeps other hosts', () =>
   assert.deepEqual(hosts.map(dialableHost), dialled);
 });
 
-test('a wildcard destination is replaced with a warning if all callers are local, and rejected otherwise', () => {
+test('a wildcard address is accepted as a destination only if all callers are local', () => {
   const warnings: string[] = [];
   const take = (given: string, isLocal: boolean, here?: string): string =>
     takeDestination(given, 'address', {

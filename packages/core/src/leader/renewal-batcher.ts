@@ -74,8 +74,8 @@ export class RenewalBatcher {
   }
 
   /**
-   * Handles a duplicate of the stored record. If it comes from the root's direction, it is part of the awaited
-   * batch.
+   * Handles a duplicate of the stored record. A duplicate from our parent in the tree means that the root's batch has
+   * arrived, so the queued renewal is sent to our children.
    */
   receiveDuplicate(sealed: SealedRecord, from: LinkId, nowMs: number): void {
     const { election, issuer } = sealed.record;
@@ -102,8 +102,8 @@ export class RenewalBatcher {
   }
 
   /**
-   * Sends a renewal to all children, including the child that it came from. That child is waiting for the batch,
-   * and only a complete batch saves signature checks.
+   * Sends a renewal to all children in the tree. Even the child that sent us the renewal gets a copy, because only a
+   * complete batch saves signature checks.
    */
   #sendDown(election: ElectionName, nowMs: number): void {
     const parentLink = this.#linkToRoot;

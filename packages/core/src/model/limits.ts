@@ -29,20 +29,18 @@ export const limits = {
    * keeps the frame small.
    */
   contactsPerFrameMax: 16,
-  /**
-   * Members whose states one member keeps. This is the largest fleet that Herald is designed for.
-   */
+  /** The maximum size of the member table. This is the largest fleet that Herald is designed for. */
   membersMax: 20_000,
   /**
-   * The highest version of a member's state in one generation. A higher version can only be forged,
-   * so the member responds to it by starting a new generation.
+   * The highest version of a member's state. A member that receives a higher, forged version of its own state increases
+   * its generation, which restarts the version count.
    */
   stateVersionMax: 2 ** 48,
   /** The metadata of a member, keys and values together. Every other member stores a copy. */
   memberMetadataBytesMax: 2048,
   /**
-   * The highest incarnation, the counter that a member raises to refute a suspicion. If the member
-   * needs more, it announces a new version of its state.
+   * The highest incarnation, the counter that a member raises to refute a suspicion. Beyond this, the member announces
+   * a new state version, which resets the counter.
    */
   incarnationMax: 2 ** 30 - 1,
   /**
@@ -69,12 +67,9 @@ export const limits = {
   censusMsMax: 10_000,
   /** Addresses that a member remembers in addition to those of known members. */
   addressesMax: 1024,
-  /** Extra links that an elector accepts from other electors. Earlier builds dial this many. */
+  /** How many extra inbound links an elector accepts from other electors. Older releases dial this many electors. */
   electorLinksMax: 16,
-  /**
-   * Inbound streams that have not sent a greeting yet. This leaves room for a whole fleet that
-   * starts at once.
-   */
+  /** The maximum number of inbound streams with a pending handshake. Enough for a whole fleet that starts at once. */
   greetingLinksMax: 256,
   /**
    * The most TCP connections that a member accepts from one address. This is enough for 500 members
@@ -100,6 +95,6 @@ export const limits = {
   hopsMax: 255,
   /** The longest validity of a record: one day. */
   validityMsMax: 86_400_000,
-  /** Free text in a refusal. */
+  /** The maximum size of the `detail` text in a `refuse` frame. */
   detailBytesMax: 512,
 } as const;

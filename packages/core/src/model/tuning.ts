@@ -17,8 +17,8 @@ export interface EngineTuning {
    */
   readonly inboundLinks: number;
   /**
-   * A lazy link pushes a change after about this long, unless the peer has it by then. A longer
-   * delay avoids needless pushes on a slow network. A shorter one bypasses a broken tree sooner.
+   * The approximate delay before a leader change is pushed to peers outside the broadcast tree that still lack the
+   * change. A longer delay avoids needless pushes on a slow network. A shorter one bypasses a broken tree sooner.
    */
   readonly lazyDelayMs: number;
   /**
@@ -44,8 +44,8 @@ export interface EngineTuning {
    */
   readonly probeTimeoutMs: number;
   /**
-   * How long a suspected member has to refute before it is considered dead. It must exceed the time
-   * that a frame needs to reach the member and come back.
+   * How long a suspected member has to prove that it is alive before it is declared dead. Must exceed the round-trip
+   * time to that member.
    */
   readonly suspicionMs: number;
   /** The timeout of a link's handshake. */

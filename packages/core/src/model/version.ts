@@ -14,7 +14,7 @@ export interface Version {
   readonly epoch: bigint;
   /** etcd revision of the last change within the epoch. */
   readonly sequence: bigint;
-  /** Counter of the leader's heartbeats within the sequence. */
+  /** Counts the leader's heartbeats since `sequence` last changed. */
   readonly renewal: number;
 }
 
@@ -41,17 +41,14 @@ export function isSameChange(a: Version, b: Version): boolean {
 }
 
 /**
- * Whether a member that holds `version` lacks a change that `newest` has. Renewals are ignored,
- * because some are always in transit.
+ * Whether `version` is older than `newest`. Renewal counters are ignored, because some renewals are always in transit.
  */
 export function isBehind(version: Version | undefined, newest: Version | undefined): boolean {
   if (newest === undefined || version === undefined) return newest !== undefined;
   return isNewer(newest, version) && !isSameChange(newest, version);
 }
 
-/**
- * The version of the change that `version` renews, which is `version` with a renewal counter of 0.
- */
+/** Returns `version` with its renewal counter set to 0. */
 export function changeOf(version: Version): Version {
   return version.renewal === 0 ? version : { ...version, renewal: 0 };
 }

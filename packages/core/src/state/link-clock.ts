@@ -19,8 +19,8 @@ const windowMs = 30_000;
 interface RoundTrip {
   readonly ms: number;
   /**
-   * The arrival time on our clock minus the sending time on the peer's clock. It is taken from the
-   * reply, or from a later frame if that frame was quicker.
+   * The smallest value of arrival time (our clock) minus sending time (the peer's clock), over the reply and all later
+   * frames.
    */
   quickestMs: number;
 }
