@@ -16,14 +16,14 @@ export function fieldsToJson(this: object): Record<string, unknown> {
   );
 }
 
-const hiddenToJson = { value: fieldsToJson, writable: true, configurable: true };
+const toJsonDescriptor = { value: fieldsToJson, writable: true, configurable: true };
 
 /** Gives `toJSON` to each object in `value` that holds a bigint. `value` must have no cycles. */
 export function withJson<Value>(value: Value): Value {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
   for (const part of Object.values(value)) {
     if (typeof part !== 'bigint') withJson(part);
-    else if (!('toJSON' in value)) Reflect.defineProperty(value, 'toJSON', hiddenToJson);
+    else if (!('toJSON' in value)) Reflect.defineProperty(value, 'toJSON', toJsonDescriptor);
   }
   return value;
 }

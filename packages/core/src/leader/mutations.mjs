@@ -39,7 +39,7 @@ export const lists = [
       [
         'P2.6',
         'a late copy brings a forgotten election back',
-        'held.ageAtApplyMs >= this.#forgetMs * (1 - heldShareMin)',
+        'held.ageAtApplyMs >= this.#forgetMs * (1 - retentionFractionMin)',
         'false',
       ],
     ],

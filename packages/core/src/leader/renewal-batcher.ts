@@ -22,7 +22,7 @@ const unbatchedIssuersMax = 10;
 const countIssuersEveryMs = 1000;
 
 /** A renewal is queued until its age reaches this fraction of its validity, so delays do not add up over hops. */
-const waitShare = { atRoot: 1 / 9, belowRoot: 1 / 6 } as const;
+const queueAgeFraction = { atRoot: 1 / 9, belowRoot: 1 / 6 } as const;
 
 export class RenewalBatcher {
   readonly #outbox: Outbox;
@@ -30,7 +30,7 @@ export class RenewalBatcher {
   readonly #pilot: Pilot;
   /** The deadline of each queued renewal that has yet to be sent down the tree. */
   readonly #waiting = new Map<ElectionName, number>();
-  #dueMs = Infinity;
+  #nextFlushAtMs = Infinity;
   #issuers = { count: 0, countedAtMs: -Infinity };
 
   constructor(outbox: Outbox, plane: LeaderPlane, pilot: Pilot) {
@@ -40,7 +40,7 @@ export class RenewalBatcher {
   }
 
   get nextWakeMs(): number {
-    return this.#dueMs;
+    return this.#nextFlushAtMs;
   }
 
   /**
@@ -66,10 +66,10 @@ export class RenewalBatcher {
       if (next?.eager !== true) return false;
       this.#plane.push([next], election, 'eager', nowMs);
     }
-    const share = parentLink === undefined ? waitShare.atRoot : waitShare.belowRoot;
+    const share = parentLink === undefined ? queueAgeFraction.atRoot : queueAgeFraction.belowRoot;
     const dueMs = nowMs - held.ageAtApplyMs + share * record.validityMs;
     this.#waiting.set(election, dueMs);
-    this.#dueMs = Math.min(this.#dueMs, dueMs);
+    this.#nextFlushAtMs = Math.min(this.#nextFlushAtMs, dueMs);
     return true;
   }
 
@@ -90,13 +90,13 @@ export class RenewalBatcher {
 
   /** Sends all waiting renewals down the tree if one of them is due by `dueMs`. */
   wake(dueMs: number, nowMs: number): void {
-    if (dueMs < this.#dueMs) return;
+    if (dueMs < this.#nextFlushAtMs) return;
     // Recompute the deadline, because the renewal that set it has usually arrived in a batch and left the queue.
-    this.#dueMs = Math.min(...this.#waiting.values());
-    if (dueMs < this.#dueMs || this.#waiting.size === 0) return;
+    this.#nextFlushAtMs = Math.min(...this.#waiting.values());
+    if (dueMs < this.#nextFlushAtMs || this.#waiting.size === 0) return;
     const records = [...this.#waiting.keys()].flatMap((it) => this.#plane.held(it)?.sealed ?? []);
     this.#waiting.clear();
-    this.#dueMs = Infinity;
+    this.#nextFlushAtMs = Infinity;
     this.#outbox.emit({ kind: 'gathered', records });
     for (const { record } of records) this.#sendDown(record.election, nowMs);
   }

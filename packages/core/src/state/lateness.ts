@@ -12,23 +12,23 @@ const windowMs = 2000;
  * A member counts as busy if it handles its inputs later than this. Timer jitter and garbage
  * collection usually cause shorter delays.
  */
-const busyMs = 60;
+const busyThresholdMs = 60;
 
 export class Lateness {
-  #lastMs: number;
+  #lastInputAtMs: number;
   #worstMs = 0;
   #worstAtMs = -Infinity;
   /** The due time of the earliest `wake` input that is still outstanding. */
   #wakeDueMs = Infinity;
 
   constructor(nowMs: number) {
-    this.#lastMs = nowMs;
+    this.#lastInputAtMs = nowMs;
   }
 
   /** Returns a lower bound on how late this input is. */
   inputArrived(isWake: boolean, nowMs: number): number {
-    const dueMs = isWake ? this.#wakeDueMs : Math.max(this.#wakeDueMs, this.#lastMs);
-    this.#lastMs = nowMs;
+    const dueMs = isWake ? this.#wakeDueMs : Math.max(this.#wakeDueMs, this.#lastInputAtMs);
+    this.#lastInputAtMs = nowMs;
     if (isWake) this.#wakeDueMs = Infinity;
     const lateMs = Math.max(0, nowMs - dueMs);
     if (lateMs >= this.#worstMs || nowMs - this.#worstAtMs > windowMs) {
@@ -50,7 +50,7 @@ export class Lateness {
 
   /** Whether this member is so overloaded that a timeout may be its own fault rather than the peer's. */
   isBusy(nowMs: number): boolean {
-    return this.ms(nowMs) > busyMs;
+    return this.ms(nowMs) > busyThresholdMs;
   }
 
   /**
@@ -58,6 +58,6 @@ export class Lateness {
    * long backlog of quick inputs, before the overdue timer has fired.
    */
   isBehind(nowMs: number): boolean {
-    return this.isBusy(nowMs) || nowMs - this.#wakeDueMs > busyMs;
+    return this.isBusy(nowMs) || nowMs - this.#wakeDueMs > busyThresholdMs;
   }
 }

@@ -36,9 +36,9 @@ export class LinkClock {
    * The first difference between arrival time and sending time. Later differences are relative to
    * it, because both clocks are known only modulo 2^32 ms.
    */
-  #firstMs: number | undefined;
-  #leastMs = Infinity;
-  #leastBeforeMs = Infinity;
+  #firstOffsetMs: number | undefined;
+  #windowMinMs = Infinity;
+  #previousWindowMinMs = Infinity;
   #windowSinceMs = -Infinity;
 
   /** The shortest recent round-trip time, in milliseconds; 0 if none has been measured yet. */
@@ -73,16 +73,16 @@ export class LinkClock {
   #quickestMs(differenceMs: number, nowMs: number): number {
     if (nowMs - this.#windowSinceMs > windowMs) {
       this.#windowSinceMs = nowMs;
-      this.#leastBeforeMs = this.#leastMs;
-      this.#leastMs = differenceMs;
+      this.#previousWindowMinMs = this.#windowMinMs;
+      this.#windowMinMs = differenceMs;
     }
-    this.#leastMs = Math.min(this.#leastMs, differenceMs);
-    return Math.min(this.#leastMs, this.#leastBeforeMs);
+    this.#windowMinMs = Math.min(this.#windowMinMs, differenceMs);
+    return Math.min(this.#windowMinMs, this.#previousWindowMinMs);
   }
 
   #differenceMs(sentAtMs: number, nowMs: number): number {
     const differenceMs = (timestamp(nowMs) - sentAtMs) | 0;
-    this.#firstMs ??= differenceMs;
-    return (differenceMs - this.#firstMs) | 0;
+    this.#firstOffsetMs ??= differenceMs;
+    return (differenceMs - this.#firstOffsetMs) | 0;
   }
 }
