@@ -97,7 +97,7 @@ test('P6: during a failover 1000 waiting calls cause one lookup per back-off ste
   assert.ok(leaders.every(({ epoch, retries }) => epoch === 9n && retries <= 40));
 });
 
-test('NO_LEADER reports that an unknown candidate holds the election', async () => {
+test('if a non-Herald candidate has won the election, the NO_LEADER message mentions it', async () => {
   await using f = fixture();
   const withheld = { ...vacancy(7), unknownHolder: true } as const;
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(withheld);
@@ -228,7 +228,7 @@ test('P5: without a leader, getLeader fails with NO_LEADER at its deadline and l
   );
 });
 
-test('P5: NO_LEADER reports that no node knows the election', async () => {
+test('P5: if no node knows the election, the NO_LEADER message mentions that', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1');
   const error = failureOf(f.client.getLeader({ timeoutMs: 200 }));
@@ -445,7 +445,7 @@ test('one client follows several elections over the same nodes', async () => {
   assert.equal(f.clock.pendingTimers, 0);
 });
 
-test('P4: a successor is found although the watched node has fallen silent', async () => {
+test('P4: the client finds the next leader even if the watched node stops responding', async () => {
   await using f = fixture();
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(vacancy(7));
   const call = f.client.getLeader({ timeoutMs: 10_000 });

@@ -33,9 +33,9 @@ import { clientLimits } from './base/tuning.ts';
 import { firstOf, readSocketFailure, ignoringErrors } from './call/work-failure.ts';
 import { checkNames } from './options/option-names.ts';
 
-/** Counters since the client was created, and its current state. */
+/** The client's cumulative counters and current state. */
 export interface ClientStats extends Readonly<ClientCounters> {
-  /** How often an endpoint was temporarily ejected. */
+  /** How often the client began to avoid an endpoint after a failure. */
   readonly ejections: number;
   /** Pending calls. */
   readonly waiting: number;
@@ -58,8 +58,8 @@ export interface Client extends Election, AsyncDisposable {
   /** Lists the members that one node knows, with what each has published about itself and whether it is reachable. */
   listMembers(options?: CallOptions): Promise<MemberList>;
   /**
-   * @internal For `herald status`. Like `listMembers`, with that node's conditions and the elections that it knows.
-   *   It is optional, because programs implement this interface in their tests.
+   * @internal For `herald status`. Like `listMembers`, but also returns the node's health conditions and elections. It
+   * is optional, because programs implement this interface in their tests.
    */
   survey?(options: CallOptions): Promise<MemberList>;
   /** Counters for all elections together. */

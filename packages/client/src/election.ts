@@ -67,9 +67,8 @@ export interface Election {
    */
   hear(heard: HeardRecord): void;
   /**
-   * Asks all members, and reports how many hold the newest change of this election and which are
-   * behind. This usually takes milliseconds, but up to 5 s if some members do not answer. Default
-   * time-out: 10 s.
+   * Reports how many members know of this election's latest change (a renewal is not a change), and which members lag.
+   * This usually takes milliseconds, but up to 5 s if some members do not answer. Default time-out: 10 s.
    */
   convergence(options?: ConvergenceOptions): Promise<ConvergenceAnswer>;
 }

@@ -70,7 +70,7 @@ const noOptions: GetLeaderOptions = {};
 /** Whether the user has set `timeoutMs` for the client of an election. */
 export let setsTimeout: (election: Election) => boolean;
 
-/** How much longer to wait for a successor after the leader has retracted its record (P5.11). */
+/** How much longer to wait for a successor after the leader has declared its own record invalid (P5.11). */
 export let awaitsSuccessorMs: (election: Election) => number;
 
 /** Gives access to the reason why an election's cache last rejected a record. */
@@ -99,7 +99,7 @@ export class FollowedElection implements Election {
   readonly #followed: ElectionContext;
   readonly #parts: ClientParts;
   #watches = 0;
-  /** Mirrors `closing.aborted`, because reading that would take longer than the rest of a cached call. */
+  /** A copy of `closing.aborted`. That getter is slower than all the rest of a cached `getLeader` call. */
   #isClosed = false;
 
   constructor(name: ElectionName, parts: ClientParts) {
@@ -342,9 +342,8 @@ export class FollowedElection implements Election {
   }
 
   /**
-   * Rejects invalid options even if the cache could answer. If `minEpoch` comes without a lineage,
-   * its lineage is inferred now. So if the lineage is raised later, any leader of the new lineage
-   * satisfies the call.
+   * Parses the options, and rejects invalid ones even on a cache hit. A bare `minEpoch` is tied to a lineage (a
+   * generation of epochs) now, so that the call still succeeds if epochs restart while it waits.
    */
   #requirementOf(options: GetLeaderOptions): Requirement {
     parseCall(options, defaults.timeoutMs);

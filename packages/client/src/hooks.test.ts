@@ -81,7 +81,7 @@ test('onAttempt is called once for an attempt that many calls share', async () =
   );
 });
 
-test('onChange is called for changes, and not for renewals', async () => {
+test('onChange is called for leader changes, but not for renewals', async () => {
   const { changes, hooks } = recorded();
   await using f = fixture({ hooks, seeds: ['a:1'] });
   const watch = f.client.watchLeader({ includeRenewals: true });

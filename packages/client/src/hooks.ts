@@ -49,7 +49,7 @@ export interface ClientHooks {
   readonly onCall?: (start: CallStart) => CallObserver | undefined;
   /** Called when a request or a run of the work has ended. An attempt that several calls share is reported once. */
   readonly onAttempt?: (attempt: Attempt) => void;
-  /** Called when the client learns of a change, which is a leader or a vacancy. Not called for renewals. */
+  /** Called when the client learns of a new or updated leader, or that there is no leader. Not called for renewals. */
   readonly onChange?: (update: LeaderUpdate) => void;
 }
 
@@ -103,7 +103,7 @@ function observerOf(hooks: ClientHooks, start: CallStart): CallObserver | undefi
   };
 }
 
-/** Runs the work once, whatever the hook does: throws, forgets to run it, or runs it twice. */
+/** Runs the work exactly once, even if the `aroundWork` hook throws, never calls the work, or calls it twice. */
 function runWithin<T>(observer: CallObserver, leader: LeaderResult, work: () => T): T {
   let ran: { readonly result: T } | undefined;
   const runOnce = (): T => (ran ??= { result: work() }).result;

@@ -65,14 +65,14 @@ export interface StepDownOptions extends CallOptions {
   readonly election: string;
   /** Shown in the elector's log. */
   readonly reason?: string;
-  /** Id of the elector to lead next. Refused if it is not on standby, or does not answer. */
+  /** Id of the elector to lead next. The request is refused if that elector is not on standby, or does not answer. */
   readonly to?: string;
 }
 
 export interface RaiseLineageOptions extends CallOptions {
   /** Only reports what was found and what would be done. Default: false. */
   readonly dryRun?: boolean;
-  /** The highest lineage that you know from another source. The new lineage will be above it. */
+  /** The highest lineage (generation of epochs) that you know was in use. The new lineage will be higher. */
   readonly knownLineage?: WholeNumber;
   /** Raises the lineage to at least this value, even if no raise is needed. */
   readonly atLeast?: WholeNumber;
@@ -84,7 +84,7 @@ export interface JobOptions extends CallOptions {
 }
 
 export interface JobOrderOptions extends JobOptions {
-  /** `run` orders one run, `hold` lets no run begin, and `release` ends a hold. */
+  /** `run` requests one run, `hold` prevents new runs, and `release` allows them again. */
   readonly order: 'run' | 'hold' | 'release';
 }
 
@@ -92,9 +92,9 @@ export interface Operator extends AsyncDisposable {
   /** Returns the elector's state in its elections. */
   status(options?: StatusOptions): Promise<StatusResponse>;
   /**
-   * Ends the elector's leadership, if it leads, and makes it the last standby. If `to` is given, the response names
-   * the new leader. If `to` fails during the hand-over, the first standby leads instead. Without `timeoutMs`, the
-   * call lasts as long as the elector reports that it is waiting for work to finish, plus 5 s.
+   * Ends the elector's leadership, if it leads, and moves it to the back of the standby queue. If `to` is given, the
+   * response names the new leader. If `to` fails during the hand-over, the first standby leads instead. Without
+   * `timeoutMs`, the call waits while the elector reports unfinished work, plus 5 s.
    */
   stepDown(options: StepDownOptions): Promise<StepDownResponse>;
   /**
@@ -102,17 +102,16 @@ export interface Operator extends AsyncDisposable {
    * names the current leaders. Waits as `stepDown` does. Idempotent.
    */
   pause(options?: CallOptions): Promise<StatusResponse>;
-  /** Ends a pause. The elector becomes the last standby. Idempotent. */
+  /** Ends a pause. The elector rejoins at the back of the standby queue. Idempotent. */
   resume(options?: CallOptions): Promise<StatusResponse>;
   /**
-   * Raises the lineage, so that electors continue after etcd lost its history. The lineage is
-   * raised only if a raise is needed or `atLeast` requires one, and only when no former leader can
-   * still lead.
+   * Starts a new lineage (generation of epochs), so that electors continue after etcd was wiped or restored. This
+   * happens only if it is needed or `atLeast` requires it, and only when no former leader can still lead.
    */
   raiseLineage(options?: RaiseLineageOptions): Promise<RaiseLineageResponse>;
   /** Returns when the job of an election is due, and its last runs. Any elector of the cluster can answer. */
   job(options: JobOptions): Promise<JobInfo>;
-  /** Forgets the past runs of a job, so that only due times from now on count. */
+  /** Forgets the past runs of a job, so that only future scheduled times trigger a run. */
   forgetRuns(options: JobOptions): Promise<JobInfo>;
   /** All jobs of the cluster, each with its last run. */
   jobs(options?: CallOptions): Promise<JobList>;

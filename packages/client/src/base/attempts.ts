@@ -42,7 +42,7 @@ const withoutAnswer = [
 export interface Attempt {
   /** `host:port` of the endpoint. For work, it is the address of the leader's service. */
   readonly endpoint: string;
-  /** The kind of request. `work` is a run of the function of `withLeader`. */
+  /** The kind of request. `work` is a run of the callback passed to `withLeader`. */
   readonly what:
     | ('lookup' | 'confirm' | 'members' | 'convergence' | 'work')
     | ('status' | 'step-down' | 'pause' | 'resume' | 'raise-lineage' | 'job' | 'forget-runs')

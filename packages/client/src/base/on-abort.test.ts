@@ -16,7 +16,7 @@ test('an abort calls each callback once, except those that were removed', () => 
   assert.deepEqual(told, ['a', 'a', 'late']);
 });
 
-test('a signal gets one event listener for any number of callbacks, even after all were removed', () => {
+test('onAbort adds only one event listener to a signal, however many callbacks come and go', () => {
   const { signal } = new AbortController();
   for (let round = 0; round < 3; round++) {
     const stops = Array.from({ length: 20 }, () => onAbort(signal, () => undefined));

@@ -35,7 +35,10 @@ function listenTo(signal: AbortSignal): Set<() => void> {
   return callbacks;
 }
 
-/** A shared reason for aborts whose reason is never read. Without one, each abort creates an exception with a stack. */
+/**
+ * A shared value for `signal.reason` where no code reads it. By default, each abort creates an error with a stack
+ * trace.
+ */
 const noLongerNeeded = new Error('no longer needed');
 
 export function abort(controller: AbortController): void {

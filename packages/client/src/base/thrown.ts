@@ -1,6 +1,6 @@
 /**
- * Reads what was thrown by its fields. `instanceof` fails for errors of another realm (Jest runs tests in one)
- * and of another copy of a package.
+ * Helpers that inspect a thrown value by its fields. `instanceof` fails for errors from another realm (Jest runs tests
+ * in one) or from another copy of a package.
  */
 import { tryRead } from '@herald/core';
 

@@ -36,7 +36,10 @@ export const defaults: Delays = {
    * further back-off.
    */
   backoffBaseMs: 20,
-  /** Longest back-off. On average a client waits half of it, so it sends 4 requests a second while no node answers. */
+  /**
+   * The longest back-off. The average wait is half as long, so a client sends 4 requests a second while no node
+   * answers.
+   */
   backoffCapMs: 500,
   /**
    * How long non-idempotent work may continue after its leader was replaced. The client can learn of the new leader
@@ -52,21 +55,21 @@ export const clientLimits = {
   redirectsMax: 5,
   /** Attempts kept for a result or an error. */
   attemptsKeptMax: 32,
-  /** Requests of one search, including hedges, retries and redirects. */
+  /** The most requests that one search for the leader may send, including hedges, retries and redirects. */
   asksPerSearchMax: 8,
   /**
    * The most requests that one search has open at once. At this limit, the search asks a further
    * member only when the open requests are overdue.
    */
   asksAtOnceMax: 3,
-  /** Seeds given to `createClient`. */
+  /** The most seeds that `createClient` accepts. */
   seedsMax: 64,
   /**
    * The most nodes to remember in addition to the seeds: enough to keep working when the seeds are gone, and few
    * enough to list in `stats()`.
    */
   learntEndpointsMax: 32,
-  /** Patterns of allowed targets given to `createClient`. */
+  /** The most patterns that `allowTargets` may have. */
   allowTargetsMax: 64,
   /** Elections that one client follows. */
   electionsMax: 1_024,
@@ -80,7 +83,10 @@ export const clientLimits = {
   backoffMinMs: 2,
   /** How many bytes of a streamed request body `fetch` buffers, so that it can resend them to the next leader. */
   fetchBodyBytesMax: 1_048_576,
-  /** The most channels that a shared transport keeps open. A single client's transport keeps only two to members. */
+  /**
+   * The most gRPC channels that a shared transport keeps open. An unshared transport keeps only two channels to
+   * members.
+   */
   channelsMax: 64,
 } as const;
 
@@ -95,7 +101,7 @@ export const handOverTuning = {
 } as const;
 
 export const convergenceTuning = {
-  /** A node waits up to 5 s for members that do not answer. */
+  /** Longer than the 5 s that the queried node itself waits for unresponsive members. */
   attemptTimeoutMs: 6_000,
   /** Long enough to try a second node if the first one hangs. */
   timeoutMs: 10_000,
@@ -109,10 +115,7 @@ export const endpointTuning = {
    */
   ejectBaseMs: 500,
   ejectCapMs: 30_000,
-  /**
-   * The length of an ejection varies at random by this share, so that clients do not all return to
-   * the member at once.
-   */
+  /** Varies how long a failed member is avoided by this fraction, so that clients do not all return at once. */
   ejectJitter: 0.2,
   /** The weight of a new sample in the moving average of the round-trip time. A lower sample replaces the average. */
   roundTripWeight: 0.2,
@@ -129,7 +132,7 @@ export const endpointTuning = {
    */
   seedRetryMs: 750,
   /**
-   * How often the client refreshes its member list and sends a request on its spare connection. Members close idle
+   * How often the client refreshes its member list and sends a request on its backup connection. Members close idle
    * connections after 300 s.
    */
   upkeepMs: 240_000,
@@ -164,8 +167,8 @@ export const delayTuning = {
 
 export const opinionTuning = {
   /**
-   * The minimum interval between second opinions (lookups at a member other than the watched one). With a lease of 3
-   * s, a crashed leader is replaced within two intervals, and four intervals end within 10 s of its last renewal.
+   * The minimum interval between lookups that cross-check the watched node at another member. With a 3 s lease, a
+   * crashed leader is replaced within two intervals. Four intervals end within 10 s of that leader's last renewal.
    */
   pauseMinMs: 2_200,
   pauseMaxMs: 15_000,
@@ -175,21 +178,21 @@ export const opinionTuning = {
    */
   pauseShare: 0.8,
   pauseSpread: 0.1,
-  /** After a second opinion that took t ms, the client opens no new connection for this factor times t ms. */
+  /** After a cross-check lookup, the client opens no new connection for this multiple of the lookup's duration. */
   cooldownFactor: 4,
   /**
-   * How long the client waits after switching nodes before it opens its spare connection, so that a short script
-   * never opens one. Jitter can double the delay.
+   * How long the client waits after switching nodes before it opens a backup connection, so that a short script never
+   * opens one. Jitter can double the delay.
    */
   spareAfterMs: 1_000,
   /**
-   * The rate limit of new connections for second opinions. If half of the nodes are cut off, asking
-   * the spare and three new members finds the leader 15 times in 16.
+   * Rate-limits new connections for cross-checking the watched node. If half of the nodes are partitioned, asking the
+   * backup member and three new members finds the leader 15 times in 16.
    */
   dials: { burst: 3, perSecond: 1 / 60 },
   /**
-   * Once the leader has been missing for this long, the next new connection goes to a seed. If `dials` had its full
-   * burst available, that is the sixth connection.
+   * Once the leader has been missing for this long, the next new connection goes to a seed. Under the `dials` rate
+   * limit, that is normally the sixth connection.
    */
   seedAfterMs: 180_000,
 } as const;
@@ -214,14 +217,11 @@ export const monitorTuning = {
   /** A change of leader usually takes less than this. */
   changeMs: 1_000,
   /**
-   * If a leader is overdue again within this time, that counts as the same incident, and the
-   * schedule of second opinions does not restart.
+   * If the leader's renewals are late again within this time, that counts as the same incident, and the schedule of
+   * lookups at other members does not restart.
    */
   sameIncidentMs: 5_000,
-  /**
-   * After a watch has lasted this long, the back-off is reset, because watches that last this long
-   * cannot cause rapid retries.
-   */
+  /** A watch that has lasted this long resets the back-off. The threshold prevents a rapid retry loop. */
   stableAfterMs: 900,
   /**
    * A watch whose first answer takes longer than this is reopened. That delay is the baseline for transit times, so

@@ -33,7 +33,7 @@ interface WorkProgress {
   /** How many times the work was started. */
   runs: number;
   readonly trace: WorkTrace;
-  /** The last error that the work threw, among those that can lead to a retry. */
+  /** The last retryable error that the work threw. */
   lastFailure: unknown;
   /**
    * The newest epoch that a server named when it refused the work. It is only a hint, so the client

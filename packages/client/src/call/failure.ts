@@ -45,8 +45,8 @@ function describeFailure(context: FailureContext): ErrorDescription {
     return ['ABORTED', message, call.callerSignal?.reason];
   }
   const { attempts, isAnswered } = call.log;
-  // If the call contacted an elector or a leader, then a leader was known. So the known record
-  // determines the error, even if no node answered this call.
+  // An attempt at the leader or its elector shows that the client has a leader record. That record then determines the
+  // error, even if no node answered this call.
   const hasTriedLeader = attempts.some(({ what }) => what === 'confirm' || what === 'work');
   if (!isAnswered && !hasTriedLeader) return describeNoAnswer(context);
   const [code, message, cause] = describeFromRecord(context);

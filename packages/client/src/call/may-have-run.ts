@@ -1,4 +1,4 @@
-/** Tracks whether any work of a call may have run (P5.3). Only this file changes that, and only from false to true. */
+/** Tracks whether a call's work may have run (P5.3). Only this file sets `mayHaveRun`, and it never resets the flag. */
 import { HeraldClientError } from '../errors.ts';
 
 export class WorkTrace {
@@ -8,7 +8,7 @@ export class WorkTrace {
     return this.#mayHaveRun;
   }
 
-  /** Records a run that ended without proof that it did nothing. */
+  /** Records that the work was started and may have had an effect. */
   noteRun(): void {
     this.#mayHaveRun = true;
   }

@@ -12,7 +12,7 @@ export interface RequestSpec<Answer> {
   /** Aborts the request. */
   readonly signal: AbortSignal;
   readonly log: AttemptLog;
-  /** @param restart Starts the time-out again. */
+  /** @param restart Restarts the request's timeout. */
   readonly ask: (call: { readonly signal: AbortSignal }, restart: () => void) => Promise<Answer>;
   /** Returns the outcome to log for an answer. Default: `answered`. */
   readonly outcomeOf?: (answer: Answer) => AttemptOutcome;

@@ -13,7 +13,7 @@ const tries = fc.array(
   }),
 );
 
-test('P5: a call follows a newer leader at once, a limited number of times, and otherwise backs off', () => {
+test('P5: a retry skips the back-off only if a newer leader is known and the redirect limit allows it', () => {
   fc.assert(
     fc.property(fc.integer(), fc.nat(clientLimits.redirectsMax), tries, (seed, hints, script) => {
       const log = { redirects: hints };

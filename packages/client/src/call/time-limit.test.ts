@@ -65,7 +65,7 @@ test('P5.7: a call extends its timeout up to 15 s while the leader announces a h
   assert.equal(await refusedWith(announcement, { untilMs: 2_900 }), 'NOT_LEADER at 7 s');
 });
 
-test('P5.7: a refusal that announces no hand-over does not extend the 5 s timeout', async () => {
+test('P5.7: a NOT_LEADER refusal outside a hand-over does not extend the 5 s timeout', async () => {
   for (const details of [
     {},
     { retryAfterMs: 500 },

@@ -16,8 +16,8 @@ interface NotLeaderAnswer {
 }
 
 /**
- * Whether the leader of `epoch` is handing over. In that case its refusal still carries its own epoch, together with
- * a retry delay. Electors of every release answer this way (`retry-after.ts`).
+ * Whether a refusal shows that the leader of `epoch` is handing over: the refusal has that same epoch and a retry
+ * delay. Electors of every release answer this way (`retry-after.ts`).
  */
 export function announcesHandOver(refusal: NotLeaderAnswer, epoch: bigint): boolean {
   return refusal.epoch === epoch && refusal.retryAfterMs > 0;
@@ -47,9 +47,9 @@ export class TimeLimit {
   }
 
   /**
-   * P5.7: restarts the limit from `atMs`. A call with `timeoutMs: Infinity` uses the client's limit, and keeps
-   * restarting it while the work runs, unless there has been no leader for that long. After a failed run that reached
-   * the leader, `atMs` is the end of the lease, which may be in the future.
+   * P5.7: restarts the limit from `atMs`, which may be in the future. A call with `timeoutMs: Infinity` keeps
+   * restarting the client's default limit while its work runs, unless the leader has been missing for that long. If the
+   * work reaches the leader and then fails, the limit restarts from the end of the leader's lease.
    */
   restart(atMs: number): void {
     this.#startedAtMs = atMs;

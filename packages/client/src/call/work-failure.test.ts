@@ -87,7 +87,7 @@ test('firstOf returns the result of the first reader that recognises the error',
   assert.equal(reader(new NotLeaderError(), at)?.kind, 'not-leader');
 });
 
-test('throwIfRefused throws only for a 421 or an error status with valid NOT_LEADER headers', () => {
+test('throwIfRefused throws only if the response is a 421 or an error with valid NOT_LEADER headers', () => {
   const mark = { 'herald-reason': 'NOT_LEADER' };
   const headers = { ...mark, 'herald-epoch': '17', 'herald-retry-after-ms': '100' };
   const wanted = { name: 'NotLeaderError', epoch: 17n, retryAfterMs: 100 };

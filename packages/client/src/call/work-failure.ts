@@ -25,7 +25,10 @@ export interface NotLeaderDetails {
    * pass the value of a header.
    */
   readonly epoch?: WholeNumber | null;
-  /** The newest record that the server knows; followed at once if it is newer. */
+  /**
+   * The newest leader record that the server knows. If it is newer than the client's, the work is retried there at
+   * once.
+   */
   readonly known?: CarriedRecord;
   /** The shortest delay before the next attempt, in milliseconds. Must be 0 or more. */
   readonly retryAfterMs?: number;

@@ -89,7 +89,7 @@ export class AdaptiveDelays {
     if (this.failedSearch !== undefined) this.pausedUntilMs = nowMs + this.#delays.backoffCapMs;
   }
 
-  /** @param leastMs The delay that members asked for in their push-back. */
+  /** @param leastMs The minimum retry delay that overloaded members have requested. */
   recordUnreachable(log: AttemptLog, leastMs: number, nowMs: number): void {
     this.failedSearch = log;
     this.pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);

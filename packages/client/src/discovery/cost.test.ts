@@ -19,7 +19,7 @@ test('P13.2: an idle client opens two connections, regardless of network latency
   }
 });
 
-test("P13.2: the client uses its spare connection before the server's idle timeout closes it", async () => {
+test('P13.2: the client keeps its backup connection alive with periodic requests', async () => {
   await using fleet = new WatchedFleet({ nodes: 3 });
   await fleet.start();
   const spare = fleet.network.questions.findLast(({ what }) => what === 'lookup');
@@ -84,7 +84,7 @@ test('P13.1: the client postpones new connections while lookups at other members
   assert.equal((await fleet.costOf(10_000)).handshakes, 0);
 });
 
-test('P13.1: repeatedly late renewals do not restart the schedule of lookups at other members', async () => {
+test('P13.1: a leader that keeps renewing late does not trigger a new burst of lookups each time', async () => {
   await using fleet = new WatchedFleet({ nodes: 5 });
   await fleet.start();
   let questions = 0;
@@ -108,7 +108,7 @@ test('P13.1: if the watched node is partitioned, the client finds the leader wit
   }
 });
 
-test('P13.1: an election that never has a leader does not delay finding the leader of another election', async () => {
+test('P13.1: a permanently leaderless election does not delay leader discovery for other elections', async () => {
   await using fleet = new WatchedFleet({ nodes: 5 });
   fleet.client.election('nobody-campaigns').follow(() => undefined);
   await fleet.start(60_000);
@@ -185,7 +185,7 @@ test('P13.3: the client waits for members that take 1.2 s or 3 s to answer', asy
   }
 });
 
-test('P13.3: a watch whose first answer was slow does not make later records look expired', async () => {
+test('P13.3: a slow first answer on a watch does not make later records look expired', async () => {
   await using fleet = new WatchedFleet({ nodes: 1 });
   const [node] = fleet.nodes;
   node!.latencyMs = 900;
@@ -294,7 +294,7 @@ test('P13.3: after two members report overload, the client waits before it dials
   assert.equal((await fleet.start(900)).handshakes, 2);
 });
 
-test('P13.3: the client keeps its spare connection to an overloaded member', async () => {
+test('P13.3: the client keeps its backup connection open when that member reports overload', async () => {
   await using fleet = new WatchedFleet({ seeds: 'electors', electors: 2, nodes: 0 });
   await fleet.start();
   fleet.epoch = undefined;
@@ -303,7 +303,7 @@ test('P13.3: the client keeps its spare connection to an overloaded member', asy
   assert.equal(fleet.connections.size, 2);
 });
 
-test('P13.4: a client moves its watch from an elector to a node, and back only when all nodes are down', async () => {
+test('P13.4: a client prefers to watch a node, and falls back to an elector only when all nodes are down', async () => {
   for (const seed of seeds) {
     await using fleet = new WatchedFleet({
       seed,
@@ -355,7 +355,7 @@ test('P13.4: a client keeps track of the leader during a rolling replacement of 
   }
 });
 
-test('P13.2: the client closes its old spare connection as soon as it has queried a new member', async () => {
+test('P13.2: connecting to a new backup member closes the previous backup connection', async () => {
   await using fleet = new WatchedFleet();
   await fleet.start();
   fleet.vacate();

@@ -16,7 +16,7 @@ export class Demand {
   readonly #waiting = new Map<PendingCall, (known: KnownRecord | undefined) => void>();
   #followers = 0;
   #runningWork = 0;
-  /** Whether only running work kept the watch open when `endsAtMs` was last called. */
+  /** Whether running work was the only reason to keep the watch open, as of the last call of `endsAtMs`. */
   #isHeldByWork = false;
   #firstCallAtMs = 0;
   #lastCallAtMs = -Infinity;
@@ -47,16 +47,18 @@ export class Demand {
   }
 
   /**
-   * @returns A function to call once when the work has ended. It returns true if only work was keeping the watch
-   *   open, so that the watch's end must be rescheduled. Short work skips that, because resetting a timer would cost
-   *   more than the rest of the call.
+   * Keeps the watch open for running work. Call the returned function once when the work ends. That function returns
+   * true if the caller must reschedule the closing of the watch. It returns false after short work, where resetting a
+   * timer would cost more than the rest of the call.
    */
   addWork(): () => boolean {
     this.#runningWork++;
     return () => --this.#runningWork === 0 && this.#isHeldByWork;
   }
 
-  /** @returns A function, to be called once, that removes the follower and returns whether it was the last one. */
+  /**
+   * Registers a subscriber. Call the returned function once to unsubscribe; it returns true if no subscriber is left.
+   */
   addFollower(): () => boolean {
     this.#followers++;
     return () => --this.#followers === 0;
@@ -83,7 +85,7 @@ export class Demand {
     });
   }
 
-  /** Resolves the calls whose requirement `known` meets. */
+  /** Resolves each waiting call that the record `known` satisfies. */
   answerCalls(known: KnownRecord | undefined, nowMs: number): void {
     for (const [call, leave] of this.#waiting) {
       if (unmetRequirement(known, call.requirement, nowMs) === undefined) leave(known);
@@ -116,10 +118,7 @@ export class Demand {
     return shortestMs;
   }
 
-  /**
-   * The redirects that the next search may follow. They count towards the limit of every pending
-   * call, so the call that has followed the most redirects decides.
-   */
+  /** How many redirects the next search may follow: the smallest remaining allowance among the calls that share it. */
   redirectsLeft(): number {
     let most = 0;
     for (const { log } of this.#waiting.keys()) most = Math.max(most, log.redirects);

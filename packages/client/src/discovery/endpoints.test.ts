@@ -36,7 +36,7 @@ test('pick returns an endpoint even if all have failed, unless all are excluded'
   );
 });
 
-test('an endpoint is ejected for longer after each failure, until it answers', () => {
+test('each consecutive failure makes the pool avoid an endpoint for longer', () => {
   const [first, second] = addresses(2) as [Address, Address];
   const pool = new EndpointPool([first, second], seededRandom(1));
   const ejectedForMs = (nowMs: number): number => {
@@ -89,7 +89,7 @@ test('different clients pick different seeds first', () => {
     assert.ok((counts.get(seed) ?? 0) > 50, `${seed}: ${String(counts.get(seed))}`);
 });
 
-test('P6: learn replaces the discovered endpoints with a bounded sample and keeps the seeds', () => {
+test('P6: the pool keeps only its seeds and a bounded sample of the latest member list', () => {
   const seeds = addresses(3);
   const pool = new EndpointPool(seeds, seededRandom(1));
   const learnt = (): Address[] =>
@@ -154,7 +154,7 @@ test('pick prefers a seed after an unanswered request', () => {
   assert.notEqual(pool.pick(0, new Set([address('a:1')]), undefined, 1), undefined);
 });
 
-test('P13.2: pickSeedAgain returns a healthy seed to which the client keeps no connection', () => {
+test('P13.2: pickSeedToRetry returns a healthy seed that the client is not connected to', () => {
   const [seed, home, spare] = addresses(3) as [Address, Address, Address];
   const pool = new EndpointPool([seed], seededRandom(1));
   pool.learn([...nodes([home, spare]), { address: seed, role: 'elector' }]);

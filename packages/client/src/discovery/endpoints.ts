@@ -33,11 +33,11 @@ interface Endpoint {
 export interface EndpointInfo {
   /** `host:port` of the node. */
   readonly address: Address;
-  /** Whether it is one of `seeds`. */
+  /** Whether this node is one of the configured `seeds`. */
   readonly isSeed: boolean;
-  /** Whether the client avoids it for now, after failures. */
+  /** Whether the client currently avoids this node because of failures. */
   readonly ejected: boolean;
-  /** The measured round trip to it, in milliseconds; `undefined` until there is a measurement. */
+  /** The round-trip time to this node, in milliseconds; `undefined` until it has been measured. */
   readonly roundTripMs: number | undefined;
 }
 
@@ -52,7 +52,7 @@ export class EndpointPool {
   /** The highest `pickOrder` assigned so far. New endpoints get a value below 1, so they are picked first. */
   #lastPickOrder = 1;
   #seedRetryAtMs = 0;
-  /** Times an endpoint was ejected. */
+  /** How often the client began to avoid an endpoint after a failure. */
   ejections = 0;
 
   constructor(seeds: readonly Address[], random: Random) {
@@ -91,8 +91,8 @@ export class EndpointPool {
       if (ejectedUntilMs > nowMs) return 8;
       if (address === avoid) return 7;
       if (endpoint === this.#home) return 0;
-      // The spare keeps its rank after one failure, because it may only have been paused, and then
-      // its connection is still open.
+      // The backup member (`#spare`) keeps its rank after one failure. It may only have stalled, with its connection
+      // still open.
       if (endpoint === this.#spare && endpoint.failures < 2) return 1;
       const isPreferred = isSeed && unanswered > 0;
       if (!isElector) return isPreferred ? 2 : 4;
@@ -101,7 +101,8 @@ export class EndpointPool {
   }
 
   /**
-   * Picks the next member of the given kind that is not ejected, and is neither the home nor the spare.
+   * Picks a member of the given kind for a new connection. Skips the watched member, the backup and recently failed
+   * members.
    */
   pickNew(nowMs: number, kind: Role | 'seed'): Address | undefined {
     return this.#best(nowMs, (endpoint) => {
@@ -113,8 +114,8 @@ export class EndpointPool {
   }
 
   /**
-   * P13.2: picks a seed that was tried before, even if it is still ejected. Across all elections, only one seed is
-   * retried every `seedRetryMs`.
+   * P13.2: picks a seed to retry, even if it failed recently. Across all elections, only one seed is retried every
+   * `seedRetryMs`.
    *
    * @param isUnanswered True if the search has no answer yet. A connected seed is then exempt from that rate limit.
    */
@@ -132,7 +133,9 @@ export class EndpointPool {
     return this.#endpoints.get(address)?.isElector === true;
   }
 
-  /** Returns false for electors, and for addresses that have left the pool, because their role is unknown. */
+  /**
+   * Whether `address` is known to be a node. False for an elector, and for an address that is no longer in the pool.
+   */
   isNode(address: Address): boolean {
     return this.#endpoints.get(address)?.isElector === false;
   }
@@ -155,7 +158,10 @@ export class EndpointPool {
     return this.#endpoints.get(address)?.roundTripMs ?? 0;
   }
 
-  /** Records a successful request. The endpoint usually becomes the spare, because its connection is the newest. */
+  /**
+   * Records a successful request. The endpoint usually becomes the backup (`#spare`), because its connection is the
+   * newest.
+   */
   answered(address: Address, roundTripMs: number): void {
     const endpoint = this.#endpoints.get(address);
     if (endpoint === undefined) return;
@@ -180,10 +186,7 @@ export class EndpointPool {
     if (endpoint !== undefined && endpoint.ejectedUntilMs <= nowMs) endpoint.failures = 0;
   }
 
-  /**
-   * Makes `address` the home, which is the member that the client watches. The former home becomes
-   * the spare.
-   */
+  /** Makes `address` the watched member (`#home`). The previously watched member becomes the backup (`#spare`). */
   moveTo(address: Address): void {
     // A redirect can lead to a member that is not in the pool yet.
     const endpoint = this.#endpoints.get(address) ?? this.#add(address, false);
@@ -193,10 +196,10 @@ export class EndpointPool {
   }
 
   /**
-   * Ejects an endpoint that gave no usable answer. Further failures during the ejection do not
+   * Records a failed request, and avoids (ejects) the endpoint for a while. Further failures in that period do not
    * count, because they only mean that other elections have noticed the same failure.
    *
-   * @param retryAfterMs The delay that its push-back asked for, or 0 if it sent none.
+   * @param retryAfterMs The retry delay that the endpoint requested, or 0.
    */
   failed(address: Address, nowMs: number, retryAfterMs = 0): void {
     const endpoint = this.#endpoints.get(address);
@@ -205,7 +208,7 @@ export class EndpointPool {
     const pushbackMs = Math.min(tuning.ejectCapMs, retryAfterMs);
     const spread = 1 + tuning.ejectJitter * this.#random();
     endpoint.pushedBackUntilMs = pushbackMs > 0 ? nowMs + pushbackMs * spread : 0;
-    // A push-back is not counted as a failure, because it shows that the connection works.
+    // An overload response (push-back) does not count as a failure, because the connection works.
     if (pushbackMs === 0 && endpoint.ejectedUntilMs <= nowMs) endpoint.failures++;
     const ejectMs = Math.min(tuning.ejectCapMs, tuning.ejectBaseMs * 2 ** (endpoint.failures - 1));
     const ejectedUntilMs = nowMs + jittered(ejectMs, tuning.ejectJitter, this.#random);
@@ -214,7 +217,7 @@ export class EndpointPool {
     this.ejections++;
   }
 
-  /** If every member has sent a push-back, the time until the first push-back expires. Otherwise 0. */
+  /** If all members have asked the client to retry later, the time until the first one may be retried. Otherwise 0. */
   pushbackMs(nowMs: number): number {
     let firstMs = Infinity;
     for (const { pushedBackUntilMs } of this.#endpoints.values()) {
@@ -223,7 +226,10 @@ export class EndpointPool {
     return Math.max(0, firstMs - nowMs);
   }
 
-  /** Replaces the learnt endpoints with a random choice of `members`. Seeds, home and spare stay. */
+  /**
+   * Replaces the discovered endpoints with a random sample of `members`. Keeps the seeds, the watched member and its
+   * backup.
+   */
   learn(members: readonly { readonly address: Address; readonly role: Role }[]): void {
     const some = (role: Role, max: number): readonly Address[] => {
       const all = members.filter((member) => member.role === role).map(({ address }) => address);

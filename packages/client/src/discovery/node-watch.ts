@@ -27,15 +27,15 @@ interface WatchListener {
   onOverdue(): void;
   /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
   onStable(): void;
-  /** @param trouble A human-readable reason why the watch ended. */
+  /** @param reason A human-readable reason why the watch ended. */
   onEnd(reason: string): void;
 }
 
 export class NodeWatch {
   readonly endpoint: Address;
   /**
-   * Whether this watch should be replaced by a new one. That is the case if its first answer was
-   * slow, or if it asked for a version that the node does not have and may never get.
+   * Whether this watch should be reopened: either its first answer was slow, or its `minVersion` is one that the node
+   * lacks and may never get.
    */
   readonly isProvisional: boolean;
   isSilent = false;
@@ -49,7 +49,7 @@ export class NodeWatch {
   readonly #found: SearchResult;
   readonly #listener: WatchListener;
   readonly #linkClock = new LinkClock();
-  /** The one-way delay of an answer that is not queued anywhere. */
+  /** The one-way network latency to the node, without queueing delays. */
   readonly #oneWayMs: number;
   readonly #silenceMs: number;
   #lastAnswerAtMs = 0;
@@ -76,7 +76,7 @@ export class NodeWatch {
     this.#listener = listener;
     this.#silenceMs = tuning.silenceMs + tuning.silenceSpreadMs * parts.random();
     this.#oneWayMs = Math.min(roundTripMs, usualRoundTripMs || Infinity) / 2;
-    // The first answer may have been delayed too, so the baseline is the time when it should have arrived.
+    // Set the baseline for measuring delays. The first answer may itself be late, so use its expected arrival time.
     const waitedMs = roundTripMs - (usualRoundTripMs === 0 ? 1 : 2) * this.#oneWayMs;
     this.#linkClock.delayMs(answer.sentAtMs, receivedAtMs - waitedMs);
     this.#updateDeadlines(0, parts.clock.nowMs());
@@ -149,8 +149,8 @@ export class NodeWatch {
       const changedAtMs = nowMs + jittered(tuning.changeMs, 0.5, random);
       this.#overdueAtMs = Math.min(this.#overdueAtMs, changedAtMs);
     } else if (isNewer(record.version, this.#leaderVersion)) {
-      // A record is renewed every third of its validity, so two renewals are missing once this
-      // share of the validity has passed. The jitter keeps all clients from reacting at once.
+      // The record is overdue once two renewals are missing. A renewal is due every third of `validityMs`, and the
+      // jitter keeps all clients from reacting at once.
       const share = tuning.overdueShare + tuning.overdueSpread * random();
       const issuedAtMs = nowMs - carried.ageMs - waitedMs;
       this.#leaderVersion = record.version;

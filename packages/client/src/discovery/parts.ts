@@ -20,13 +20,13 @@ export class ClientCounters {
   cacheHits = 0;
   /** Calls that ended in an error. */
   failures = 0;
-  /** Searches among the nodes, each shared by all calls that waited for it. */
+  /** Searches for the leader. Concurrent calls share one search. */
   lookups = 0;
   /** Requests that searches sent to nodes. */
   asks = 0;
-  /** Requests among `asks` that were sent because another one was slow. */
+  /** How many of `asks` were sent because an earlier request was slow. */
   hedges = 0;
-  /** Requests among `asks` that were sent right after a failure, or because another one was slow. */
+  /** How many of `asks` were sent because an earlier request failed or was slow. */
   retries = 0;
   /** Redirects from nodes and electors that were followed. */
   redirects = 0;
@@ -36,7 +36,7 @@ export class ClientCounters {
   runs = 0;
   /** Runs that failed in a way that can lead to a retry, such as a refusal or a lost connection. */
   repeats = 0;
-  /** Records adopted, renewals included. */
+  /** Newer leader or vacancy records that the client has stored, including renewals. */
   adopted = 0;
   /** Watches opened to nodes. */
   watches = 0;

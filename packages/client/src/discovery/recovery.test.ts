@@ -16,7 +16,7 @@ async function workWithin(fleet: WatchedFleet, limitMs: number): Promise<bigint 
   return ranAt;
 }
 
-test('P5.10: earlier failed searches do not delay reopening a watch that started slowly', async () => {
+test('P5.10: a watch with a slow first answer is reopened promptly, even after failed searches', async () => {
   for (const seed of [1, 2, 3]) {
     await using fleet = new WatchedFleet({ ...oneSeed, electors: 1, seed });
     await fleet.start();
@@ -69,7 +69,7 @@ test('P2: work that was delayed by a membership check receives the newest leader
   assert.deepEqual(given, known);
 });
 
-test('P5.10: the watched member can answer a membership check while it is still ejected', async () => {
+test('P5.10: the watched member is used for a membership check even if it failed recently', async () => {
   await using fleet = new WatchedFleet(oneSeed);
   await fleet.start();
   const { watched } = fleet;
@@ -85,7 +85,7 @@ test('P5.10: the watched member can answer a membership check while it is still 
   assert.equal(await workWithin(fleet, 200), 2n);
 });
 
-test('P13.2: the client closes the extra connections of a search even while the leader is healthy', async () => {
+test('P13.2: extra connections opened to find the leader are closed even while the leader is healthy', async () => {
   await using fleet = new WatchedFleet({ nodes: 8 });
   await fleet.start();
   for (const node of fleet.nodes) node.ask = fleet.nodes.map(({ address }) => address);
@@ -163,7 +163,7 @@ test('P5.10: a membership check restarts at another member if the seed hangs', a
   assert.equal(await workWithin(fleet, 3_000), 2n);
 });
 
-test('P13.2: while all members refuse connections, the client keeps only its seed, watch and spare channels open', async () => {
+test('P13.2: while all members refuse connections, only channels to seeds, the watched member and its backup stay open', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, nodes: 20 });
   await fleet.start();
   for (const each of [...fleet.electors, ...fleet.nodes]) {
@@ -200,7 +200,7 @@ for (const [role, members] of Object.entries({ node: { nodes: 8 }, elector: oneS
   });
 }
 
-test('P13.4: an election moves its watch from an elector to a node even if another election already watches a node', async () => {
+test('P13.4: a watch on an elector moves to a node, even if another election already watches a node', async () => {
   for (const seed of [1, 2, 3, 4]) {
     await using fleet = new WatchedFleet({ electors: 1, nodes: 2, elections: 2, seed });
     const roles = () => fleet.elections.map((name) => fleet.watchedFor.get(name)?.split('-')[0]);

@@ -128,7 +128,7 @@ test('P5: a call follows at most five redirects of an endless chain', async () =
   assert.equal((await error).redirects, clientLimits.redirectsMax);
 });
 
-test('P2: the client detects a node that is behind, even if the node does not report it', async () => {
+test('P2: the client detects an outdated answer even if the node does not flag it as behind', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'], cacheMs: 0 });
   f.network.at('a:1').hold(claim(9));
   f.network.at('b:1').hold(claim(9));

@@ -28,8 +28,8 @@ export interface SearchPlan {
   /** How many redirects the search may still follow. */
   readonly redirectsMax: number;
   /**
-   * How many further members may be asked because others are slow, busy or behind. Asking another
-   * member after a failure does not count towards this limit.
+   * The most extra members to ask when earlier ones are slow, overloaded or out of date. Retries after a failure do not
+   * count.
    */
   readonly hedgesMax: number;
   /** The member to ask first. Default: the best one. */
@@ -46,9 +46,7 @@ export interface SearchPlan {
 export interface Stream {
   readonly endpoint: Address;
   readonly controller: AbortController;
-  /**
-   * True for a background retry of a seed. The search does not wait for it, and its failure triggers no new request.
-   */
+  /** True for a background retry of a seed. The search neither waits for such a request nor reacts if it fails. */
   readonly isRetry: boolean;
   answers?: AsyncIterator<LeaderAnswer>;
 }
@@ -79,8 +77,8 @@ export class Search {
   readonly #open = new Set<Stream>();
   #hedgesLeft: number;
   /**
-   * The first answer from a member that is behind. If no better answer arrives, the client watches
-   * that member until it has caught up.
+   * The first out-of-date answer. If no better one arrives, the client watches its sender and waits for that member to
+   * catch up.
    */
   #behind: SearchResult | undefined;
   #isCheckingHint = false;
@@ -230,7 +228,7 @@ export class Search {
       else endStream(stream);
       void this.#follow(endpoint, answer.ask);
     } else {
-      // Members that were asked earlier and have not answered are ejected, so that they do not slow every search.
+      // Mark the slower members as failed, so that later searches avoid them.
       for (const slow of slowerStreams) endpoints.failed(slow.endpoint, receivedAtMs);
       this.#finish(found);
     }
@@ -250,8 +248,8 @@ export class Search {
   }
 
   /**
-   * Follows the redirect of a member that is behind, if the target is a member too and the limit on
-   * redirects is not reached.
+   * Follows a redirect from an out-of-date member, if the target belongs to the cluster and the redirect limit allows
+   * it.
    */
   async #follow(redirectedBy: Address, named: readonly Address[]): Promise<void> {
     const { clock, counters, endpoints, lists, adaptiveDelays, targets } = this.#parts;
@@ -286,8 +284,8 @@ export class Search {
   }
 
   /**
-   * Continues after a request without a usable answer. Ejected members are not asked here, but the
-   * next search may ask them.
+   * Asks the next member after an unusable answer, or ends the search. Recently failed members are left for the next
+   * search.
    */
   #askNextOrFinish(mayAskAnother: boolean): void {
     const { clock, endpoints } = this.#parts;

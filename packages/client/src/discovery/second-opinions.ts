@@ -29,8 +29,8 @@ export interface WatchedElection {
   /** Asks `endpoint` who leads, and acts on the answer. */
   ask(endpoint: Address): Promise<void>;
   /**
-   * Tells the election that its watch may need to move to the client's preferred member (the home). Called when the
-   * home changes, and then in each round until the watch has moved.
+   * Called when the client's preferred member changes, and then periodically until this election's watch has moved
+   * there.
    */
   onMove(): void;
 }
@@ -41,7 +41,7 @@ const firstSeedDial = 5;
 
 export class SecondOpinions {
   readonly #parts: Parts;
-  /** The watched elections. The last one in the set gets the next second opinion. */
+  /** The watched elections. The last one in the set is the next to be cross-checked at another member. */
   #subjects = new Set<WatchedElection>();
   readonly #dials: TokenBucket;
   /** When a leader last became overdue, or the client last moved to another member. */
@@ -54,8 +54,8 @@ export class SecondOpinions {
   #askedAtMs = -Infinity;
   #open = 0;
   /**
-   * No connection is opened before this time. It is set after each second opinion, because a slow
-   * answer means that the members or this process are busy.
+   * No connection is opened before this time. Slower lookups push it further out, because they indicate that the
+   * members or this process are busy.
    */
   #busyUntilMs = 0;
   #cancelRound: CancelTimer = () => undefined;
@@ -76,8 +76,8 @@ export class SecondOpinions {
   }
 
   /**
-   * Makes `endpoint` the client's home, the member that it watches. An election that still watches
-   * another member asks `endpoint` at once if its leader is overdue.
+   * Makes `endpoint` the preferred member for all watches. Elections whose leader has missed renewals query it at once,
+   * unless they already watch it.
    */
   moveTo(endpoint: Address): void {
     const { endpoints } = this.#parts;
@@ -91,7 +91,7 @@ export class SecondOpinions {
     }
   }
 
-  /** Called when the renewals of the leader of `subject` have become overdue. */
+  /** Called when the election's leader has missed renewals. Starts cross-checking the watched node at other members. */
   suspect(subject: WatchedElection): void {
     this.#subjects.delete(subject);
     this.#subjects.add(subject);
@@ -99,7 +99,10 @@ export class SecondOpinions {
     this.#ask(subject, this.#spareFor(subject));
   }
 
-  /** Called when a call to the leader has failed. Queries the spare member, at most once per `pauseMinMs`. */
+  /**
+   * Called when a call to the leader has failed. Queries a member other than the watched one, at most once per
+   * `pauseMinMs`.
+   */
   leaderFailed(subject: WatchedElection): void {
     if (this.#parts.clock.nowMs() - this.#askedAtMs < tuning.pauseMinMs) return;
     if (!needsSecondOpinion(subject)) this.#ask(subject, this.#spareFor(subject));
@@ -129,12 +132,12 @@ export class SecondOpinions {
     // P13.2: close the extra connections that searches have opened.
     transport.keepOnly?.(endpoints.homeAndSpare);
     const subjects = [...this.#subjects].filter(({ watch }) => !watch.isSilent);
-    // P13.4: retry moving watches to the home member. This needs polling, because no event fires when it becomes
-    // usable again, for example when its ejection ends.
+    // P13.4: retry moving watches to the preferred member (`home`). This polls, because no event signals that a failed
+    // member may be used again.
     for (const each of subjects) if (each.watch.endpoint !== endpoints.home) each.onMove();
     const overdueSubject = subjects.findLast(needsSecondOpinion);
-    // P13.4: prefer an election that watches the home member, because only its lookup can move the home from an
-    // elector to a node.
+    // P13.4: choose an election that watches the preferred member (`home`). If that member is an elector, only such an
+    // election's lookup can switch the client to a node.
     const atHome = subjects.findLast(({ watch }) => watch.endpoint === endpoints.home);
     const subject = overdueSubject ?? atHome ?? subjects.at(-1);
     if (subject === undefined) return;
@@ -143,7 +146,8 @@ export class SecondOpinions {
       ? undefined
       : (this.#dialFor(subject, nowMs) ?? this.#pickForUpkeep(nowMs));
     this.#ask(subject, endpoint ?? (overdueSubject && this.#spareFor(overdueSubject)));
-    // At first, the election that became overdue last gets all new connections. Afterwards the elections take turns.
+    // Rotate the leaderless elections once the interval has begun to grow. Until then, the election that lost its
+    // leader most recently gets all new connections.
     if (overdueSubject !== undefined && pauseMs > pauseMinMs) {
       this.#subjects = new Set([overdueSubject, ...this.#subjects]);
     }
@@ -155,15 +159,15 @@ export class SecondOpinions {
   }
 
   /**
-   * Picks a member for a new connection, because the spare may be partitioned too. Of every four picks, the third is
-   * an elector, in case all nodes are partitioned. If the watched node holds a vacancy or a retraction, the elector
-   * is picked fourth instead, a minute later. Such a record shows that the node still receives gossip from the
-   * electors, so the problem is with etcd.
+   * Picks a member for a new connection, in case both connected members are partitioned. One pick in four is an
+   * elector, in case all nodes are partitioned. That is normally the third pick. It is the fourth, a minute later, if
+   * the watched node knows that the leader gave up or is gone: gossip then still works, so the problem is with etcd.
    */
   #dialFor({ watch }: WatchedElection, nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     if (nowMs - watch.leaderlessAtMs < monitorTuning.changeMs) return undefined;
-    // P5.10: skip ahead to the seeds. If an earlier outage has drained `#dials`, they would be tried minutes late.
+    // P5.10: skip ahead to the seeds. Otherwise they would be tried minutes late if an earlier outage has used up the
+    // `#dials` rate limit.
     if (nowMs - this.#sinceMs > tuning.seedAfterMs)
       this.#dialCount = Math.max(this.#dialCount, firstSeedDial);
     const record = watch.answer.carried?.sealed.record;
@@ -184,9 +188,8 @@ export class SecondOpinions {
   }
 
   /**
-   * Picks a member to ask in order to maintain the client's two connections. A request is due if
-   * the home and the spare are not the two best members, or if the spare's connection would
-   * otherwise be closed as idle.
+   * Picks a member to query in order to maintain the client's two connections (`homeAndSpare`). A request is due if a
+   * better member is available, or if the backup connection is about to be closed as idle.
    */
   #pickForUpkeep(nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
@@ -218,8 +221,8 @@ export class SecondOpinions {
 }
 
 /**
- * Whether the election needs a second opinion. It needs none if its node is silent, because a
- * silent node is replaced anyway.
+ * Whether to look up the leader at another member: the watched node responds, but the leader's renewals are missing. An
+ * unresponsive node is replaced anyway.
  */
 function needsSecondOpinion({ watch }: WatchedElection): boolean {
   return watch.isOverdue && !watch.isSilent;

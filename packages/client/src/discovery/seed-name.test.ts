@@ -44,10 +44,10 @@ test("if the seed's first IP address leads to a partitioned member, the client t
   assert.equal(await triesOther({ role: 'elector' }), true);
 });
 
-test("the client does not try a healthy seed's other IP addresses just because there is no leader", async () => {
+test("a missing leader alone does not make the client try a seed's other IP addresses", async () => {
   assert.equal(await triesOther({ role: 'node', listsElector: true }), false);
 });
 
-test('the client does not try the other IP addresses of a lone elector when its record expires', async () => {
+test("if the seed is the only elector, an expired record does not make the client try the seed's other IP addresses", async () => {
   assert.equal(await triesOther({ role: 'elector', knowsLeader: true }), false);
 });

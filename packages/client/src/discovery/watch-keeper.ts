@@ -14,7 +14,10 @@ import { monitorTuning as tuning } from '../base/tuning.ts';
 
 /** The callbacks that `Monitor` passes to `WatchKeeper`. */
 interface WatchOwner {
-  /** The node fell silent, answered again, or was left. `hasFailed` is true if its watch has ended. */
+  /**
+   * Called when the watched node stops or resumes responding, or its watch is closed. `hasFailed` means that the stream
+   * ended.
+   */
   onChange(hasFailed: boolean): void;
   /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
   onStable(): void;
@@ -108,7 +111,7 @@ export class WatchKeeper {
     this.#subject = this.#open(found);
     opinions.add(this.#subject);
     if (former !== undefined) this.#drop(former, isReopened ? undefined : 'fell silent');
-    // The back-off keeps growing only while reopening the watch yields another provisional watch.
+    // Reset the back-off, unless a reopened watch needs reopening again (`isProvisional`).
     if (!isReopened || !this.#subject.watch.isProvisional) this.#reopenBackoff.reset();
     if (isReopened) return;
     const silent = former?.watch.endpoint;

@@ -89,7 +89,7 @@ test('the probe does not cancel the first call of a new connection while the ser
   assert.equal(connection.destroyed, false);
 });
 
-test('pings to a slow server stay within the gRPC limit on ping strikes', (t) => {
+test('the probe pings a slow server no more often than gRPC servers allow', (t) => {
   const { call, connection, pass } = start(t);
   for (let minute = 0; minute < 60; minute++) {
     call();

@@ -19,7 +19,7 @@ const checkEveryMs = 6_000;
  * the last data from the server.
  */
 const pingTimeoutMs = 20_000;
-/** How many pings may be sent before `pauseChecks` applies. gRPC servers would tolerate one more. */
+/** How many pings may be sent in quick succession. This is one below the number that gRPC servers tolerate. */
 const quickPingsMax = 2;
 /**
  * The number of checks between pings once `quickPingsMax` is reached. 52 checks take five minutes, plus a margin for
@@ -81,7 +81,7 @@ class ConnectionProbe {
   /** The socket's byte counts at the last check. */
   #read = 0;
   #written = 0;
-  /** Bytes that count as received by the server, because it has sent data since they were written. */
+  /** How many of the written bytes are assumed to have arrived, because the server sent data afterwards. */
   #acknowledged = 0;
   #wasSilent = false;
   /** Pings since the server last answered a call. */

@@ -27,7 +27,7 @@ async function retracted(t: TestContext, agoMs: number) {
   return { server, stub, world };
 }
 
-test('P5.11: after the leader retracts its record, a call waits and goes to the successor', async (t) => {
+test('P5.11: after the leader invalidates its own record, a call waits for the next leader', async (t) => {
   const { server, stub, world } = await retracted(t, 0);
   const drawing = draw(stub);
   await new Promise(setImmediate);
@@ -37,12 +37,12 @@ test('P5.11: after the leader retracts its record, a call waits and goes to the 
   assert.equal(server.seen.length, 1);
 });
 
-test('P5.11: a call that waits for a successor fails 5 s after the leader retracted its record', async (t) => {
+test('P5.11: if no successor appears, a call fails 5 s after the leader invalidated its record', async (t) => {
   const { stub } = await retracted(t, 4_700);
   await assert.rejects(draw(stub), { code: status.UNAVAILABLE, details: /has not been renewed/ });
 });
 
-test('P5.11: a call that waits for a successor fails as soon as a vacancy is published', async (t) => {
+test('P5.11: a call waiting for the next leader fails as soon as the election is reported vacant', async (t) => {
   const { stub, world } = await retracted(t, 0);
   const drawing = draw(stub);
   world.resign(1);

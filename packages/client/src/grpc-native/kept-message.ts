@@ -31,7 +31,7 @@ export class KeptMessage {
   /** True once the caller's write has returned. From then on the caller may mutate the original message. */
   #isReleased = false;
 
-  /** @param call Any attempt of the call, because all have the same interceptors. */
+  /** @param call Used to detect user interceptors. Any attempt will do, because all have the same interceptors. */
   constructor(message: unknown, method: Method, call: LowerCall) {
     this.#method = method;
     this.#message = message;
@@ -57,8 +57,8 @@ export class KeptMessage {
     } else if (!this.#isReleased) {
       call.sendMessageWithContext(context, this.#message);
     } else {
-      // Copy again for each attempt, because an interceptor may mutate the message. A copy lacks private fields, so
-      // the original is the fallback.
+      // Copy again for each attempt, because an interceptor may mutate the message. Copying loses private fields, so
+      // fall back on the original if the copy serializes differently.
       const intact = [copyOf(this.#copy), this.#message].filter((each) => this.#isIntact(each));
       if (intact.length === 0) fail('the message was changed before it reached the leader');
       else call.sendMessageWithContext(context, intact[0]);

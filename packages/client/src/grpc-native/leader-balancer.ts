@@ -23,10 +23,10 @@ export const policyName = 'herald_leader';
 /** The service config entry that selects this policy. */
 export const loadBalancingConfig = [{ [policyName]: {} }];
 
-/** The attribute of an address that holds the version of the leader's record, as text. */
+/** The key of the resolver attribute that holds the leader record's version, as text. */
 export const versionAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_version`;
 
-/** Set together with an error while a successor is expected. Calls then wait instead of failing. */
+/** The key of the resolver attribute that makes calls wait instead of failing, because a new leader is expected. */
 export const waitAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_wait`;
 
 /** The policy has nothing to configure. */

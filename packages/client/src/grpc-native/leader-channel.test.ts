@@ -104,7 +104,7 @@ test('P5: calls of an ordinary stub go to the leader', async () => {
   }
 });
 
-test('P5: calls succeed across leader changes, whether a node or a refusal reports the new leader', async () => {
+test('P5: calls follow a leader change, whether it is reported by a node or by a NOT_LEADER response', async () => {
   await using setup = await startSetup({ waitForReady: true });
   const { a, b, c, stub, world } = setup;
   const servers = [a, b, c];
@@ -180,7 +180,7 @@ test('P2: a NOT_LEADER refusal with an older leader does not redirect the call',
   assert.equal(world.client.leader?.epoch, 5n);
 });
 
-test('P5: a refused call waits through a vacancy and goes to the next leader', async () => {
+test('P5: a call refused with NOT_LEADER waits while there is no leader, and goes to the next one', async () => {
   await using call = await refusedOnce();
   const { a, b, clock, world } = call;
   world.resign(1);
@@ -268,7 +268,7 @@ test('waitForReady of the channel applies to all its calls', async () => {
   assert.equal((await call).by, 'b');
 });
 
-test("after etcd lost its history, a stub's error explains that the epochs have gone back", async () => {
+test("after etcd loses its data, a stub's error explains that epochs went backwards", async () => {
   await using setup = await startSetup();
   const { stub, world } = setup;
   world.network.at('node:1').hold(vacancy(12));
@@ -374,7 +374,7 @@ test('a call that is cancelled after a refusal ends at once', async () => {
   assert.equal(error?.code, status.CANCELLED);
 });
 
-test('closing the client fails a call that awaits a retry with its last refusal', async () => {
+test('if the client closes between retries, the call fails with the last NOT_LEADER status', async () => {
   await using call = await refusedOnce();
   await call.world.client.close();
   assert.equal((await call.error)?.code, status.FAILED_PRECONDITION);

@@ -44,7 +44,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constant('attach' as const) },
 );
 
-test('after any refusals, the last attempt gets every message once and in order, and then the half-close', () => {
+test('after any number of retries, the last attempt receives all messages in order and then the half-close', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const buffer = new ReplayBuffer();

@@ -46,7 +46,7 @@ test('the certificate must name the host of the leader, unless the user override
   }
 });
 
-test('the resolver never calls its listener synchronously, before a record is known, or after destroy', async () => {
+test('the resolver calls its listener only asynchronously, between the first record and destroy()', async () => {
   await using world = startWorld();
   const { reports, resolver } = resolve(world);
   resolver.updateResolution();

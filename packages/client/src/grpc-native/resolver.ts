@@ -24,7 +24,7 @@ export interface ResolverSettings {
   readonly allowExpired: boolean;
 }
 
-/** grpc-js does not pass options with this prefix on to connections. */
+/** The channel option that holds `ResolverSettings`. The prefix stops grpc-js from passing it on to subchannels. */
 export const settingsKey = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_resolver`;
 
 /** Trailing metadata of UNAVAILABLE: the code of the client's error, for programs to switch on. */

@@ -63,7 +63,7 @@ test('channels with the same nodes can follow different elections', async () => 
   for (const stub of stubs) stub.close();
 });
 
-test('a stub without leaderChannelOptions finds the leader through the registered nodes, but does not retry refusals', async () => {
+test('a stub without leaderChannelOptions finds the leader, but does not retry after NOT_LEADER', async () => {
   await using server = await startTicketServer('a');
   await using node = await nodeThatNames(server.address);
   registerHeraldResolver({ nodes: [node.address], client });

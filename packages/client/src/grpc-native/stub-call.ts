@@ -45,10 +45,7 @@ type State = 'new' | 'running' | 'accepted' | 'refused' | 'ended';
 interface Attempt {
   readonly call: LowerCall;
   readonly number: number;
-  /**
-   * Reports this attempt's outcome to the retry loop, with an error if it was refused. Unset on the first attempt,
-   * which starts before the loop.
-   */
+  /** Reports this attempt's outcome to the retry loop. Unset on the first attempt, which starts before the loop. */
   readonly report?: (refusal?: NotLeaderError) => void;
   sentAtMs: number;
   /** Set if a unary call got no answer. grpc-js signals this with a `null` message. */
@@ -59,7 +56,7 @@ interface Attempt {
 interface Search {
   readonly controller: AbortController;
   lastRefusal: StatusObject;
-  /** Set once the search has failed. Turns a refusal into the call's final status. */
+  /** Set once the retry loop has given up. Converts a NOT_LEADER refusal into the call's final status. */
   finalStatusOf?: (refused: StatusObject) => StatusObject;
 }
 
@@ -257,14 +254,14 @@ export class StubCall implements LowerCall {
     try {
       await election.withLeader(work, {
         allowExpired: this.#settings.allowExpired,
-        // Repeating this work is safe, because it fails only if a server refuses the call. As
-        // idempotent work, it also has its signal aborted without a delay.
+        // The work throws only if the call did not run, so a retry is safe. `idempotent` also makes its signal abort as
+        // soon as the leader changes.
         idempotent: true,
         signal: search.controller.signal,
         ...(timeoutMs !== undefined && { timeoutMs }),
       });
     } catch {
-      // The error of `withLeader` is not passed on, because it would report an attempt in progress as work that may
+      // Discard the error of `withLeader`. If an attempt is still in progress, that error would claim that the work may
       // have run.
       search.finalStatusOf = (refused) => {
         if (election.isClosed) return refused;
@@ -272,8 +269,8 @@ export class StubCall implements LowerCall {
         const details = 'Deadline exceeded while the leader was looked for';
         return { code: status.DEADLINE_EXCEEDED, details, metadata: new Metadata() };
       };
-      // In any other state, the call was cancelled already, or its last attempt is still in
-      // progress and will supply the status.
+      // End the call only if it is between attempts. Otherwise it was already cancelled, or the running attempt will
+      // supply the status.
       if (this.#state === 'refused') this.#end(search.finalStatusOf(search.lastRefusal));
     }
   }

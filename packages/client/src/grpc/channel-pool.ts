@@ -18,7 +18,7 @@ const watchesPerChannelMax = 1_000;
 
 interface Channel<Stub> {
   readonly address: Address;
-  /** The address, and the number of this channel among those to that address. */
+  /** The key in the pool: the address plus an index, because one address can have several channels. */
   readonly key: string;
   readonly stub: Stub;
   readonly credentials: ChannelCredentials;

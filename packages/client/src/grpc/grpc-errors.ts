@@ -23,7 +23,10 @@ const rejections: ReadonlySet<number> = new Set([
   status.UNIMPLEMENTED,
 ]);
 
-/** Any status outside `rejections` is a failure of this endpoint only: it is unreachable, overloaded or broken. */
+/**
+ * Converts a gRPC error. A status that is not in `rejections` becomes `UNREACHABLE`, because another endpoint may
+ * succeed.
+ */
 export function fromServiceError(thrown: unknown): HeraldClientError {
   if (thrown instanceof HeraldClientError) return thrown;
   const code = numberOf(thrown);

@@ -125,7 +125,7 @@ test('work may have run if the connection breaks during the call', async () => {
   assert.deepEqual(readGrpcFailure(error, address), { kind: 'lost', retryAfterMs: 0 });
 });
 
-test('an UNAVAILABLE that the service forwards from its backend does not count as not sent', async () => {
+test('if the service forwards an UNAVAILABLE from its backend, the work may have run', async () => {
   const details =
     'No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. Resolution note: ';
   await using service = await startService(failing(status.UNAVAILABLE, details));

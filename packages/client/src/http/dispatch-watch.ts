@@ -9,8 +9,7 @@ import { copyOf } from './response-copy.ts';
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
 const misdirectedRequest = 421;
 /**
- * The status that `fetch` sees instead of a 421 or a redirect that it must not act on. `fetch` returns 300 Multiple
- * Choices unchanged.
+ * A placeholder status that stops `fetch` from acting on a 421 or a redirect. `fetch` returns a 300 response unchanged.
  */
 const inertStatus = 300;
 
@@ -52,10 +51,7 @@ export class DispatchWatch {
   /** To be passed to `fetch`. */
   readonly init: { readonly dispatcher?: FetchDispatcher; readonly redirect: 'error' | 'manual' };
   #hiddenStatus: number | undefined;
-  /**
-   * A weak reference, because the caller's signal keeps this watch alive and must not keep the
-   * response alive too.
-   */
+  /** A weak reference, so that the caller's long-lived signal does not keep the response alive through this object. */
   #abortHandle: WeakRef<AbortHandle> | undefined;
 
   /**
@@ -71,7 +67,8 @@ export class DispatchWatch {
     const fallback = given ?? shared[generations[0].key] ?? shared[generations[1].key];
     const dispatch = (options: never, handler: Handler): boolean => {
       const known = generations.filter(({ beforeWrite }) => handler[beforeWrite] !== undefined);
-      // `fetch` dispatches a second time only after a 421, so the first request did not run.
+      // Resetting `progress` is safe: `fetch` dispatches again only after a 421, which means that the first request did
+      // not run.
       this.progress = known.length === 0 ? 'sent' : 'connecting';
       for (const { beforeWrite, onHead, statusAt } of known) {
         intercept(handler, beforeWrite, ([abortHandle]) => {

@@ -203,7 +203,7 @@ test('a 425 or 503 without NOT_LEADER headers is returned to the caller', async 
   for (const status of [425, 503]) assert.equal((await fetch(`/${status}`, post)).status, status);
 });
 
-test('fetch closes the connection of a refusal whose body never ends', async (t) => {
+test('fetch closes the connection if the body of a NOT_LEADER response never ends', async (t) => {
   let closed: Promise<unknown> | undefined;
   const { failOver, fetch } = await setUp(t, (_request, response) => {
     closed = once(response, 'close');

@@ -42,7 +42,7 @@ import {
   type LeaderRequest,
 } from './request.ts';
 
-/** The limit of the Fetch Standard. */
+/** The Fetch Standard's limit on redirects. */
 const redirectsMax = 20;
 
 /**
@@ -174,8 +174,7 @@ async function tryAt(
     const progress = watch.progress === 'unknown' ? progressOf(request, error) : watch.progress;
     if (progress === 'unknown' || isInvalidRequest(error)) throw error;
     if (progress === 'sent') throw new RequestFailure(lost, error);
-    // The signal's reason is left out, because `withLeader` would conclude from it that the request
-    // was aborted after it was sent.
+    // Do not pass on the abort error, or `withLeader` would assume that the request had already been sent.
     const reason = context.signal.aborted ? 'no connection was made in time' : error;
     throw new RequestFailure(notSent, reason);
   } finally {
@@ -265,7 +264,8 @@ async function send(
   watch: DispatchWatch,
 ): Promise<Response> {
   const { body, method } = request;
-  // The literal does not start with a spread, because adding fields after one is about ten times slower on Node 20.
+  // Keep plain fields before the spreads. An object literal that starts with a spread is about ten times slower on Node
+  // 20.
   const init = {
     method,
     body: body instanceof ReplayBody ? body.open() : await body,

@@ -67,7 +67,7 @@ test('P5.8: a POST waits only 500 ms for a leader whose record had expired', asy
   assert.equal(await answerAfterChange(510), 'ABORTED');
 });
 
-test('P5.8: a POST waits for the old leader if its record expired only because the watched node was down', async (t) => {
+test('P5.8: a POST keeps waiting for the old leader if the client missed renewals because its node was down', async (t) => {
   const { clock, node, renew, answerAfterChange } = await postThatWaits(t);
   const { behaviour } = node;
   node.behaviour = 'refuses';
@@ -78,7 +78,7 @@ test('P5.8: a POST waits for the old leader if its record expired only because t
   assert.equal(await answerAfterChange(5_000), 'booked');
 });
 
-test('P5.8: a POST waits for an old leader that retracted its record before expiry, even if the successor is late', async (t) => {
+test('P5.8: a POST keeps waiting for an old leader that withdrew its record in time, even if the successor is late', async (t) => {
   const { clock, renew, answerAfterChange } = await postThatWaits(t);
   await clock.advance(1_000);
   renew(0);
@@ -86,7 +86,7 @@ test('P5.8: a POST waits for an old leader that retracted its record before expi
   assert.equal(await answerAfterChange(3_000), 'booked');
 });
 
-test('P5.8: a POST waits only 500 ms if the leader retracted its record after it expired or a standby renewed it', async (t) => {
+test('P5.8: a POST waits only 500 ms for an old leader that had stopped renewing its record before withdrawing it', async (t) => {
   for (const isVouchedFor of [false, true]) {
     const { clock, renew, answerAfterChange } = await postThatWaits(t);
     if (isVouchedFor) renew(3_000, { issuer: parseNodeId('standby') });
@@ -161,7 +161,7 @@ test('an unclosed client leaves no timers after long-running work has ended', as
   }
 });
 
-test('getLeader during long-running work keeps the watch open only for the usual idle period', async (t) => {
+test('a getLeader call during long-running work delays closing the watch by only the usual idle period', async (t) => {
   const { client, clock, network } = fixture({ seeds: ['a:1'], timeoutMs: 600_000 });
   t.after(() => client.close());
   network.at('a:1').hold(claim(7, { validityMs: 60_000 }));

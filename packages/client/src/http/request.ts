@@ -54,7 +54,7 @@ export interface LeaderRequest {
   readonly source: Request | undefined;
 }
 
-/** RFC 9110, 9.2.2, without TRACE, which `fetch` forbids. */
+/** The idempotent methods of RFC 9110, section 9.2.2, except TRACE, which `fetch` forbids. */
 const idempotentMethod = /^(?:GET|HEAD|OPTIONS|PUT|DELETE)$/i;
 const bodyHeaders = ['encoding', 'language', 'length', 'location', 'type'].map(
   (name) => `content-${name}`,
@@ -173,7 +173,7 @@ function targetOf({ href, protocol }: URL): string {
 }
 
 const textOptions = ['cache', 'credentials', 'integrity', 'mode', 'referrer', 'referrerPolicy'];
-/** The Fetch Standard resets the referrer of a `Request` if `fetch` also gets a non-empty `init`. */
+/** Clears a `Request`'s referrer, as the standard `fetch` does when it also gets a non-empty `init`. */
 const noReferrer = { referrer: undefined, referrerPolicy: undefined };
 
 /**

@@ -65,7 +65,7 @@ test('P2.3: the cache ignores older records and records of other elections', () 
   assert.deepEqual([cache.known?.sealed.record, cache.confirmedAtMs], [claim(7), 100]);
 });
 
-test('P4.2: a record is expired at exactly validityMs, but still accepted at exactly maxAgeMs', () => {
+test("P4.2: validityMs is an exclusive limit on a record's age, while maxAgeMs is inclusive", () => {
   const cache = newCache();
   cache.observe(arrivalOf(claim(7), 98));
   const at = (nowMs: number, maxAgeMs = Infinity) =>
@@ -74,7 +74,7 @@ test('P4.2: a record is expired at exactly validityMs, but still accepted at exa
   assert.deepEqual([at(0, 100), at(1, 100)], [undefined, 'too-old']);
 });
 
-test('lineageOf assigns an old epoch to the previous lineage until the new lineage nearly reaches that epoch', () => {
+test('after epochs restart, lineageOf treats the last old epoch as old until the new epochs approach it', () => {
   const cache = newCache();
   const lineages = [
     version(900),
@@ -88,7 +88,7 @@ test('lineageOf assigns an old epoch to the previous lineage until the new linea
   assert.deepEqual(lineages, [0, 0, 0, 1]);
 });
 
-test('P5.8: signs.validUntilMs keeps its maximum within a leadership, and resets for the next leader', () => {
+test("P5.8: signs.validUntilMs is the latest expiry among the current leader's records", () => {
   for (const [next, expectedMs] of [
     [version(7, 7, 1), 2_998],
     [version(8), 498],
@@ -118,7 +118,7 @@ test('the cache reports a repeated rejection only once, and does not call remove
   assert.deepEqual(calls, ['change', 'refusal']);
 });
 
-test('the cache reports lost etcd history only for a newly issued leader record with an older epoch', () => {
+test('the cache reports etcd data loss only if a newly issued leader record has an older epoch', () => {
   const cache = newCache();
   cache.observe(arrivalOf(claim(7)));
   const kinds = [vacancy(5), claim(7), claim(5)].map((record) => {

@@ -26,7 +26,7 @@ import type { Targets } from './targets.ts';
 export interface Source {
   /** `host:port` of the sender. */
   readonly endpoint: string;
-  /** The id of the member that answered. For a refusal, see `via`. */
+  /** The id of the member that answered. If `via` is `refusal`, the id of the elector that issued the record. */
   readonly nodeId: NodeId;
   /**
    * How the record arrived. `refusal` means that a service answered NOT_LEADER, and `nodeId` is then the elector that
@@ -80,7 +80,9 @@ export class LeaderCache {
   #signs = noSigns;
   #confirmedAtMs = -Infinity;
   #reportedAgeMs = 0;
-  /** The last version that was known before the lineage was raised. */
+  /**
+   * The last known version of the previous lineage. A new lineage begins when epochs restart, as after an etcd restore.
+   */
   #beforeRaise: Version | undefined;
 
   constructor(election: ElectionName, parts: LeaderCacheParts) {
@@ -140,13 +142,12 @@ export class LeaderCache {
   }
 
   /**
-   * Infers the lineage of an epoch that was given without one, such as a numeric `minEpoch`. Returns `undefined`
-   * while no record is known.
+   * Infers which lineage (generation of epochs) a bare epoch belongs to. Returns `undefined` while no record is known.
    *
-   * Normally this is the current lineage. But a restore of etcd can set epochs back, say from 900 to 5. A caller that
-   * still asks for 900, or for its successor with 901, would then wait until the new lineage got that far. So these
-   * two epochs count as the former lineage's, which any current leader satisfies. The exception ends when the current
-   * epoch is at most one below the requested one, because the caller may then mean the current leader or the next.
+   * Normally this is the current lineage. But an etcd restore can set epochs back, say from 900 to 5, and a caller that
+   * still asks for 900 or 901 would wait until epochs got that high again. So these two epochs are assigned to the
+   * previous lineage, and any current leader satisfies the call. This exception ends once the requested epoch could
+   * mean the current leader or the next.
    */
   lineageOf(epoch: bigint): number | undefined {
     const current = this.#known?.sealed.record.version;

@@ -178,7 +178,7 @@ test('P4: a node that falls silent is replaced before its record has expired', a
   assert.match(f.client.stats().watchTrouble ?? '', /fell silent/);
 });
 
-test('a client keeps watching a stalled node that resumes before another node answers', async () => {
+test('if a stalled node resumes before any other node answers, the client keeps watching it', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'] });
   for (const seed of ['a:1', 'b:1']) {
     f.network.at(seed).hold(claim(7, { validityMs: 60_000 }));
@@ -245,7 +245,7 @@ test('a watch rejects concurrent next() calls, and return() ends it', async () =
   assert.equal(f.clock.pendingTimers, 0);
 });
 
-test('P4: a watch yields an expiry even if the clock moves while readers are notified', async () => {
+test('P4: a watch reports an expired record even if it expires while readers are being notified', async () => {
   // Like a real clock, this one advances between any two readings, and its timers fire early.
   const base = new VirtualClock();
   const random = seededRandom(5);

@@ -73,7 +73,8 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
     const { leader } = this.#election;
     if (leader === undefined) {
       if (given === undefined || given.status === 'vacant') return undefined;
-      // The record's key is no longer trusted, so the reader must stop following the leader that it named.
+      // The record was dropped because its signing key is no longer trusted. Report a vacancy, so that the reader stops
+      // using that leader.
       const { ageMs, epoch, hops, source, version } = given;
       return withJson({
         status: 'vacant',

@@ -28,7 +28,7 @@ test('P5.12: leaderlessMs stays 0 if answers were delayed only by a stall of the
   assert.deepEqual(seen, [0, 0, 0, 0]);
 });
 
-test('P5.12: leaderlessMs includes time without a leader that passed while the client was stalled', () => {
+test('P5.12: leaderlessMs counts a real leaderless period even if the client was stalled during it', () => {
   const seen = leaderlessAfter(
     { renewal: 1, ageMs: 0, sentAtMs: 1_000, receivedAtMs: 60_000 },
     { renewal: 1, ageMs: 59_000, sentAtMs: 60_000 },

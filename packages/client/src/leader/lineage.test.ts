@@ -20,7 +20,7 @@ async function ask(f: Fixture, options: GetLeaderOptions = {}): Promise<string> 
   return answer;
 }
 
-test('a leader of a later lineage satisfies a pending minEpoch call', async () => {
+test('a call waiting for minEpoch accepts a lower epoch if the lineage is newer', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   elect(f, 0, 500);
   assert.equal(await ask(f), 'l500');
@@ -29,7 +29,7 @@ test('a leader of a later lineage satisfies a pending minEpoch call', async () =
   assert.equal(await waiting, 'l3');
 });
 
-test('after a lineage raise, the new leader satisfies a minEpoch taken from the previous leader', async () => {
+test("after epochs restart in a new lineage, minEpoch set to the old leader's epoch accepts the new leader", async () => {
   await using f = fixture({ seeds: ['a:1'] });
   elect(f, 0, 500);
   assert.equal(await ask(f), 'l500');
@@ -41,7 +41,7 @@ test('after a lineage raise, the new leader satisfies a minEpoch taken from the 
   assert.match(await ask(f, { minEpoch: 9n }), /epoch 9 of lineage 1 or newer/);
 });
 
-test('a fencing token passed as minEpoch is compared by lineage first', async () => {
+test('if minEpoch is a fencing token, its lineage takes precedence over its epoch', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   elect(f, 1, 3);
   assert.equal(await ask(f, { minEpoch: version(500) }), 'l3');

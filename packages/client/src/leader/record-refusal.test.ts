@@ -62,7 +62,7 @@ for (const [name, before, after, code, lineage] of [
   });
 }
 
-test('a lagging node is not mistaken for lost etcd history', async () => {
+test('an old record from a lagging node is not mistaken for etcd data loss', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'], timeoutMs: 5_000 });
   f.network.at('b:1').hold(claim(11, { validityMs: 60_000 }));
   await follow(f, vacancy(12));
@@ -70,7 +70,7 @@ test('a lagging node is not mistaken for lost etcd history', async () => {
   assert.match(await failure(f, f.client.getLeader()), /nobody leads .*members\)$/);
 });
 
-test('NO_LEADER after a vacancy mentions that allowTargets rejected the next leader', async () => {
+test('if allowTargets rejects the next leader, the NO_LEADER message mentions that', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'], timeoutMs: 5_000, allowTargets: ['x:1'] });
   f.network.at('b:1').hold(vacancy(12));
   await follow(f, vacancy(12));

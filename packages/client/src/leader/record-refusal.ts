@@ -4,9 +4,11 @@
  */
 import type { HeldRecord, LeaderClaim, Version } from '@herald/core';
 
-/** Why a record was refused after the known one arrived. */
+/** Why the client rejected an incoming leader record. */
 export interface RecordRefusal {
-  /** `set-back` means that etcd has lost its history. `objection` means that the record itself was not acceptable. */
+  /**
+   * `set-back`: epochs went backwards, because etcd was wiped or restored. `objection`: the record failed validation.
+   */
   readonly kind: 'set-back' | 'objection';
   /** The cause and the remedy, as human-readable text. */
   readonly text: string;
@@ -16,7 +18,7 @@ export interface RecordRefusal {
 const overlapMs = 1_000;
 
 /**
- * Detects that etcd has lost its history: `older` has a lower version than `known`, but was issued after `known`
+ * Detects that etcd was wiped or restored: `older` has a lower version than `known`, but was issued after `known`
  * arrived. A node that merely lags would send a record that was issued earlier.
  */
 export function detectLostHistory(
@@ -24,7 +26,7 @@ export function detectLostHistory(
   issuedAtMs: number,
   known: HeldRecord,
 ): RecordRefusal | undefined {
-  // Ignore retractions (`validityMs` 0), because a leader that has lost its lease may publish one late.
+  // Ignore records with `validityMs` 0. A leader publishes one when it loses its lease, and may do so late.
   if (older.validityMs === 0 || issuedAtMs < known.appliedAtMs + overlapMs) return undefined;
   const seen = known.sealed.record.version;
   const name = ({ epoch, lineage }: Version): string =>
@@ -37,8 +39,8 @@ export function detectLostHistory(
 }
 
 /**
- * The error message for an election without a usable leader. If etcd has lost its history, that explanation replaces
- * `usual`, which would be misleading.
+ * The error message for an election without a usable leader. If etcd was wiped or restored, the message explains that
+ * instead of giving the misleading `usual` text.
  */
 export function explainLeaderless(
   election: string,

@@ -15,9 +15,12 @@ import type { KnownRecord, Source } from './leader-cache.ts';
 import type { Attempt } from '../base/attempts.ts';
 
 interface RecordFacts {
-  /** Grows with each leadership of a lineage. The fencing token is `version.lineage` and the epoch together. */
+  /**
+   * Increases with each new leadership. It can restart if etcd loses its data, in which case `version.lineage` must be
+   * raised. The two together form the fencing token.
+   */
   readonly epoch: bigint;
-  /** The record's lineage, epoch, sequence and renewal. */
+  /** Orders the records of an election: by `lineage`, then `epoch`, `sequence` and `renewal`. */
   readonly version: Version;
   /** How long ago the record was issued, in milliseconds. */
   readonly ageMs: number;
@@ -33,7 +36,9 @@ export interface LeaderFacts extends RecordFacts {
   readonly status: 'current' | 'expired';
   /** Id of the elector that leads. */
   readonly leaderId: NodeId;
-  /** Where the service that leads is reached: Herald's electors publish `host:port`, which `addressMap` may replace. */
+  /**
+   * The address of the leader's service, after `addressMap` was applied. Herald's electors publish it as `host:port`.
+   */
   readonly address: string;
   /** The address of the leader's elector; `undefined` for a leader that is not Herald's. */
   readonly electorAddress: Address | undefined;
@@ -44,16 +49,12 @@ export interface LeaderFacts extends RecordFacts {
 }
 
 /**
- * No leader can be named: it resigned, its key vanished from etcd, or the key that signed the record is no longer
- * trusted.
+ * There is no known leader: the last one resigned or lost its etcd key, or its record's signature is no longer trusted.
  */
 export interface VacancyFacts extends RecordFacts {
   /** Marks an election that has no leader to call. */
   readonly status: 'vacant';
-  /**
-   * True if the election is held by a candidate from outside Herald that the electors do not vouch
-   * for.
-   */
+  /** True if a non-Herald candidate has won the election in etcd, and the electors do not publish it as the leader. */
   readonly unknownHolder: boolean;
 }
 
@@ -61,7 +62,7 @@ export interface VacancyFacts extends RecordFacts {
 export type LeaderUpdate = LeaderFacts | VacancyFacts;
 
 export interface LeaderResult extends LeaderFacts {
-  /** The elector of the leader has confirmed, during this call, that it leads. */
+  /** Whether the leader's elector confirmed the leadership during this call. */
   readonly verified: boolean;
   /** True if the answer came from the cache, without a request. */
   readonly cached: boolean;
@@ -88,8 +89,8 @@ export const fromCache: ResultOrigin = {
 };
 
 /**
- * This is a class only to make cached calls fast. Hiding `toJSON` on each object, as `withJson` does, takes three times
- * as long, and spreading objects takes a hundred times as long.
+ * A class, so that `toJSON` is on the prototype and cached calls stay fast. Defining it on each result, as `withJson`
+ * does, is three times slower, and spreading objects is a hundred times slower.
  */
 class Leader implements LeaderResult {
   readonly status: LeaderResult['status'];

@@ -7,11 +7,11 @@ import { defaults } from '../base/tuning.ts';
 
 /** Evidence that a leader is alive. Times are on the client's clock. */
 export interface SignsOfLife {
-  /** The latest expiry time of the leader's records. A retraction does not shorten it. */
+  /** The latest expiry time among the leader's records. It is kept even if the leader invalidates its record early. */
   readonly validUntilMs: number;
   /** Whether another elector issued the latest record on the leader's behalf, because the leader had gone silent. */
   readonly isVouchedFor: boolean;
-  /** When the leader retracted a record of its own that was still valid. */
+  /** When the leader invalidated (retracted) its own record ahead of the expiry. */
   readonly retractedAtMs?: number | undefined;
   readonly hasFailedCheck?: boolean | undefined;
 }
@@ -28,7 +28,8 @@ export function withRecord(
   const isOwn = issuer === leader.id;
   const validUntilMs = Math.max(before.validUntilMs, issuedMs + validityMs);
   if (validityMs > 0) return { validUntilMs, isVouchedFor: !isOwn };
-  // Only a retraction before the expiry shows a healthy leader. A later one means that it stalled or lost etcd.
+  // A healthy leader retracts its record before the record expires. A late retraction means that the leader stalled or
+  // lost etcd.
   const isTimely = isOwn && !before.isVouchedFor && issuedMs < before.validUntilMs;
   return { ...before, retractedAtMs: isTimely ? issuedMs : before.retractedAtMs, hasFailedCheck };
 }
@@ -57,8 +58,8 @@ export function gracePeriodMs(
   // A request that was not sent is repeated at the successor, so it has nothing to wait for.
   if (signs.hasFailedCheck === true || isSent === false)
     return Math.min(lastAnswerMs, defaults.lastAnswerMs);
-  // Without a healthy watch, assume that the leader is alive. A deployment also stops the watched member, so the
-  // client may simply have missed the renewals.
+  // Without a healthy watch, assume that the leader is alive. The client may just have missed the renewals, for example
+  // because a deployment restarted the watched member.
   const isAlive = signs.retractedAtMs !== undefined || atMs < signs.validUntilMs || !seesRenewals;
   return isSent === true && isAlive ? Infinity : lastAnswerMs;
 }

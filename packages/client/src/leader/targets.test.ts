@@ -115,7 +115,7 @@ test('without allowTargets, work reaches the real leader even if one node report
   }
 });
 
-test("P13.4: a seed's redirect to an unknown address is followed only if that seed lists it as a member", async () => {
+test("P13.4: the client follows a seed's redirect only if the seed lists the target as a member", async () => {
   for (const listedBy of ['a:1', 'b:1']) {
     await using f = fixture({ seeds: ['a:1', 'b:1'], cacheMs: 0, random: () => 0 });
     const [a, b, hinted] = [f.network.at('a:1'), f.network.at('b:1'), f.network.at('x:1')];
@@ -165,7 +165,7 @@ test("verify and withLeader fail with REJECTED if the leader's elector is not a 
   assert.ok(f.network.questions.every(({ endpoint }) => endpoint !== 'evil:70'));
 });
 
-test('P13.4: if the membership check gets no answer, the REJECTED error reports that', async () => {
+test('P13.4: the REJECTED message mentions an unanswered membership check', async () => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork(clock);
   const transport = network.transport();

@@ -22,7 +22,10 @@ export class Targets {
   readonly #chosen: ReadonlySet<string>;
   readonly #isAllowed: Predicate | undefined;
   readonly #map: ReadonlyMap<string, Address>;
-  /** The keys of `addressMap`, indexed by their lower-case form. A key is removed after its case-mismatch warning. */
+  /**
+   * Maps the lower-case form of each `addressMap` key to the key. Entries are removed once warned about, so each warns
+   * once.
+   */
   readonly #unwarned: Map<string, string>;
   #members: Set<string> | undefined;
   /** True if `addressMap` contains a member's address, which means that the client is outside the cluster's network. */
@@ -72,7 +75,7 @@ export class Targets {
     return this.#isOutside && !this.#chosen.has(mapped) ? undefined : mapped;
   }
 
-  /** Adds a member that was missing from the sample, after a member has confirmed it. */
+  /** Allows requests to `address`, whose membership another member has confirmed. */
   addMember(address: Address): void {
     this.#members?.add(address);
   }
@@ -88,7 +91,7 @@ export class Targets {
     return this.#isAllowed?.(address) === true;
   }
 
-  /** Whether `allowTargets` is set. Every leader that the client has accepted is then allowed by it. */
+  /** Whether `allowTargets` is set. If so, every cached leader has already passed that check. */
   get hasAllowList(): boolean {
     return this.#isAllowed !== undefined;
   }

@@ -79,7 +79,7 @@ export class MemoryEndpoint {
    * known leaders.
    */
   members: readonly Address[] = [];
-  /** For an elector: until when it leads, by the network's clock. 0 if it does not lead. */
+  /** For an elector: the time on the simulated clock when its leadership ends. 0 if it does not lead. */
   leadsUntilMs = 0;
   /** Signs the records that this endpoint holds. Default: they are unsigned. */
   seal: (record: LeaderRecord) => SealedRecord = unsigned;
@@ -172,7 +172,7 @@ export class MemoryEndpoint {
     return { contact, linked: false, self, roundTripMs: 0, inTree: false };
   }
 
-  /** Answers as if its record had reached all of `members`. */
+  /** Returns a convergence report in which all of `members` have this endpoint's record. */
   convergence(election: ElectionName, details = false): ConvergenceAnswer {
     const held = this.#held.get(election);
     const newest = held && changeOf(held.sealed.record.version);
@@ -268,9 +268,8 @@ export class MemoryNetwork {
   }
 
   /**
-   * Marks an elector as unreachable if it appears only in a record, and not in `electors`. A client
-   * then accepts it as a member but does not fall back on it. So if a test breaks all nodes, calls
-   * fail.
+   * Marks electors as unreachable unless the test has listed them in `electors`. A client accepts such an elector as a
+   * member but never falls back on it, so calls fail if a test breaks all nodes.
    */
   #asSample({ cluster, members }: MemberList): MemberList {
     const named = new Set([...this.#endpoints.values()].flatMap(({ electors }) => electors));

@@ -1,7 +1,7 @@
 /**
  * In-memory nodes whose leader the test chooses, so that a program can be tested against a failover without etcd,
- * electors or ports. As in a real cluster, epochs grow, and the leader's elector is a member that confirms it. All
- * nodes learn of a change at once.
+ * electors or ports. As in a real cluster, epochs increase, and calls with `verify` work. All nodes learn of a new
+ * leader at once.
  */
 import {
   parseAddress,
@@ -61,7 +61,7 @@ export class TestTier {
   readonly election: ElectionName;
   /** Controls the nodes. Use it to make some hang, refuse connections, or answer slowly. */
   readonly network: MemoryNetwork;
-  /** `host:port` of its nodes. */
+  /** `host:port` of each simulated node. */
   readonly seeds: readonly string[];
   readonly #clock: Clock;
   #version: Version = { lineage: 0, epoch: 0n, sequence: 0n, renewal: 0 };

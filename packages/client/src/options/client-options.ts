@@ -31,8 +31,8 @@ import type { FailureReader } from '../call/work-failure.ts';
 
 export interface ClientOptions extends SecurityOptions {
   /**
-   * `host:port` of some nodes. A new client needs one that answers and is not cut off from the
-   * cluster, because it learns of the other nodes from that one.
+   * `host:port` of some nodes, from which the client discovers the others. At the start, at least one must be reachable
+   * and connected to the cluster.
    */
   readonly seeds: readonly string[];
   /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */
@@ -59,8 +59,8 @@ export interface ClientOptions extends SecurityOptions {
   /** Longest back-off, in milliseconds. Default: 500. */
   readonly backoffCapMs?: number;
   /**
-   * The default of `lastAnswerMs` for `withLeader`. `fetch` also uses it if the replaced leader had stopped renewing
-   * its record. Default: 500.
+   * How long non-idempotent work of `withLeader` waits for a replaced leader's response, in milliseconds. It also
+   * applies to `fetch` if that leader had stopped renewing its record. Default: 500.
    */
   readonly lastAnswerMs?: number;
   /**
@@ -112,16 +112,16 @@ export interface CallOptions {
 
 export interface ConvergenceOptions extends CallOptions {
   /**
-   * Also lists each member, and the member from which it received the change. This shows the tree
-   * along which the change spread. Default: false.
+   * Also lists each member, with the peer that told it of the latest leader change. This shows the gossip tree.
+   * Default: false.
    */
   readonly details?: boolean;
 }
 
 export interface GetLeaderOptions extends CallOptions {
   /**
-   * Waits for a leader of this epoch or a later one. Epochs can restart when the lineage is raised, so prefer a token
-   * or a `version`, which name their lineage.
+   * Waits for a leader of this epoch or a later one. Epochs can restart after etcd loses its data, so prefer a fencing
+   * token or a `version`, whose `lineage` keeps them comparable.
    */
   readonly minEpoch?: WholeNumber | TokenLike;
   /**
@@ -245,7 +245,7 @@ export function parseBoolean(value: unknown, field: string): boolean {
   return checked(() => takeBoolean(value, field));
 }
 
-/** `false` counts as not given, because `isWanted && value` produces it. */
+/** Treats `false` as an omitted option, so that callers can write `condition && value`. */
 export function unlessFalse<Value>(value: Value | false): Value | undefined {
   return value === false ? undefined : value;
 }

@@ -126,8 +126,8 @@ function resultOf(
 }
 
 /**
- * Whether the newest record meets the call's requirement and is more than a renewal of `tried`. It
- * may name another leader, or the same leader after a further change.
+ * Whether the cache has a newer record than `tried` that satisfies the call. A renewal does not count, but another
+ * update from the same leader does.
  */
 function knowsLaterChange(
   { cache, parts }: ElectionContext,

@@ -41,7 +41,7 @@ test('P4: verify asks the elector of the leader, and marks the result as verifie
   );
 });
 
-test('with a fresh cached record, verify sends a request only to the elector, on every call', async () => {
+test('every call with verify contacts the elector, but no node while the cache is fresh', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   lead(f, 7);
   await f.client.getLeader();
@@ -147,7 +147,7 @@ test('verify fails with an explanation if the leader is not an elector of Herald
   assert.equal((await f.client.getLeader()).electorAddress, undefined);
 });
 
-test('the elector can verify a record that has expired at the nodes', async () => {
+test("verify succeeds if the elector still leads, even though the nodes' record has expired", async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7), 10_000);
   f.network.at(electorOf(7)).hold(claim(7, { renewal: 4 }));
@@ -167,7 +167,7 @@ test('P5: a call follows at most five redirects from electors that keep naming n
   assert.equal((await error).code, 'NOT_LEADER');
 });
 
-test('P2: a confirmation is dropped if a newer leader has become known', async () => {
+test("P2: verify discards the elector's confirmation if the client has learnt of a newer leader", async () => {
   await using f = fixture({ seeds: ['a:1'] });
   lead(f, 7);
   f.network.at(electorOf(7)).latencyMs = 100;
@@ -265,7 +265,7 @@ test('verify honours the retry delay of an overloaded elector', async () => {
   );
 });
 
-test("if the elector's advertised address fails, verify also tries the address at which it answered before", async () => {
+test("if an elector's advertised address fails, verify tries the address that worked before", async () => {
   for (const [id, atSeed, expected] of [
     ['node-a-1', 'leads', ['elector-7:70', 'a:1', 'a:1']],
     ['node-a-1', 'fails', ['elector-7:70', 'a:1', 'elector-7:70']],
@@ -296,7 +296,7 @@ test("if the elector's advertised address fails, verify also tries the address a
   }
 });
 
-test('P4: a leader that becomes known right after a confirmation is not returned as verified', async () => {
+test("P4: a new leader is not marked as verified by its predecessor's confirmation", async () => {
   for (const isAtOnce of [true, false]) {
     await using f = fixture({ seeds: ['a:1'] });
     lead(f, 7);

@@ -118,8 +118,8 @@ function untilSuccessorKnown(
 }
 
 /**
- * If the record came directly from the leader's elector, returns the address that the client used for it, such as a
- * forwarded port.
+ * A second address for the leader's elector, such as a forwarded port: the one from which the client received the
+ * record. `undefined` unless that elector itself sent the record.
  */
 function fallbackAddressOf({ sealed: { record }, source }: KnownRecord): Address | undefined {
   const isOwn = record.kind === 'leader' && record.leader.id === source.nodeId;

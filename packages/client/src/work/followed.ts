@@ -31,6 +31,6 @@ export interface ElectionContext {
 interface Hints {
   /** The record of a leader that has refused work and reported a newer epoch. */
   deposedRecord?: KnownRecord | undefined;
-  /** The advertised address at which the last `verify` has failed. */
+  /** The advertised address of the elector that the last `verify` request failed to reach. */
   unreachedElector?: string | undefined;
 }

@@ -40,7 +40,7 @@ test('a watch reports records that no trusted key has signed', async () => {
   assert.deepEqual(codes, ['UNTRUSTED']);
 });
 
-test('onTrouble is called only for long vacancies, and only while the watch is open', async () => {
+test('an open watch calls onTrouble only if the leader stays missing', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const node = f.network.at('a:1');
   const codes: string[] = [];

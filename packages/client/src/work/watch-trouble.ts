@@ -16,9 +16,9 @@ import { TimeLimit } from '../call/time-limit.ts';
 const reportAfterMs = 2_000;
 
 /**
- * Calls `onTrouble` once per error code, when two checks in a row find no current leader. That etcd has lost its
- * history is often detected only after the code was reported. It is then emitted as a process warning, because it
- * needs manual action.
+ * Calls `onTrouble` once per error code, when two checks in a row find no current leader. A wiped or restored etcd is
+ * often detected only after the code was reported. That cause needs manual action, so it then becomes a process
+ * warning.
  */
 export function reportTrouble(
   followed: ElectionContext,

@@ -60,7 +60,7 @@ function untilAborted(signal: AbortSignal): Promise<never> {
   });
 }
 
-test('work runs at the leader, and gets a signal and the headers for the guard', async () => {
+test("the withLeader callback receives the leader, an abort signal and Herald's headers", async () => {
   await using f = start();
   hold(f, claim(7));
   const done = await f.client.withLeader(async (leader, { attempt, headers, signal }) => ({
@@ -169,7 +169,7 @@ test('withLeader waits for the retryAfterMs of a refusal', async () => {
   assert.ok((atMs[1] ?? 0) >= 300, `came back after ${String(atMs[1])} ms`);
 });
 
-test('the client asks nodes for the epoch that a refusal reports, but still accepts a leader below it', async () => {
+test('an epoch in a NOT_LEADER refusal is a hint for lookups, not a required minimum', async () => {
   await using f = start({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
   const refuse = new NotLeaderError('not here', { epoch: '1000000' });
@@ -498,7 +498,7 @@ test("the work's signal does not abort after the work has returned", async () =>
   assert.deepEqual([first === second, first.aborted, f.client.leader?.epoch], [true, false, 9n]);
 });
 
-test('a new lineage with the same epoch aborts the work and updates context.headers', async () => {
+test('a new lineage counts as a leader change for running work, even if the epoch is the same', async () => {
   await using f = start();
   hold(f, claim(7));
   const call = f.client.withLeader(async (_, context) => {
@@ -578,7 +578,7 @@ test('P13.4: the membership check is skipped if the leader has no elector or mat
   }
 });
 
-test('P5: a renewal or a vacancy does not cut short the back-off after a refusal', async () => {
+test('P5: the back-off after NOT_LEADER continues when a renewal or a vacancy record arrives', async () => {
   for (const update of [claim(7, { renewal: 1 }), vacancy(7)]) {
     await using f = start({ backoffCapMs: 400 });
     hold(f, claim(7));
@@ -595,7 +595,7 @@ test('P5: a renewal or a vacancy does not cut short the back-off after a refusal
   }
 });
 
-test('P5.9: without a watch, work is retried at a leader whose refusal reported no newer epoch', async () => {
+test('P5.9: a client without a watch retries at the same leader if NOT_LEADER reported no newer epoch', async () => {
   await using f = start({ seeds: ['a:1'] });
   hold(f, claim(7));
   await f.client.getLeader();
@@ -612,7 +612,7 @@ test('P5.9: without a watch, work is retried at a leader whose refusal reported 
   assert.equal(await call, 3);
 });
 
-test('context.signal is already aborted if the work first reads it after client.hear reported a new leader', async () => {
+test('context.signal starts out aborted if client.hear has already reported a new leader', async () => {
   await using f = start({ seeds });
   hold(f, claim(7));
   const aborted: boolean[] = [];

@@ -38,8 +38,8 @@ export interface WorkContext {
    */
   readonly signal: AbortSignal;
   /**
-   * The newest version that the client knows, for the leader's guard: `herald-election`, `herald-lineage`,
-   * `herald-epoch`. Send them as headers of HTTP or as metadata of gRPC.
+   * The headers `herald-election`, `herald-lineage` and `herald-epoch`, which let an outdated leader refuse the
+   * request. Send them as HTTP headers or gRPC metadata.
    */
   readonly headers: Readonly<Record<string, string>>;
   /** 1 at first, then one more each time the work is repeated. */
@@ -106,8 +106,8 @@ export async function runAt<T>(
   }
   if (end.kind === 'left') {
     call.work.trace.noteRun();
-    // Work without a timeout hits the deadline only if there is no leader. Logging `overtaken` makes the error report
-    // that, and not slow work.
+    // Work without a timeout hits the deadline only if there is no leader. The outcome `overtaken` makes the error
+    // blame the missing leader instead of slow work.
     log(hasNoTimeout && call.endReason === 'deadline' ? 'overtaken' : 'pending');
     return retry;
   }
@@ -115,8 +115,8 @@ export async function runAt<T>(
   const failure = readFailure(followed, workRun, error, leader, idempotent);
   log(failure === undefined ? 'failed' : outcomes[failure.kind], messageOf(error));
   if (failure === undefined) {
-    // A `HeraldClientError` here comes from a call nested in the work. The caller will take it for
-    // the error of the outer call, so it must show that the outer work has partly run.
+    // A `HeraldClientError` here comes from a nested call, but looks like this call's error. Set `mayHaveRun`, because
+    // this call's work has partly run.
     throw error instanceof HeraldClientError ? withMayHaveRun(error) : error;
   }
   call.work.lastFailure = error;
@@ -126,7 +126,7 @@ export async function runAt<T>(
   const { final } = failure;
   if (final !== undefined) throw call.error(final.code, final.message, final.cause);
   counters.repeats++;
-  // If the call has ended meanwhile, its error reports why it ended, and not this failure.
+  // If the call has already ended, skip this error, so that the caller sees the timeout, abort or close instead.
   if (mayHaveRun && !idempotent && call.endReason === undefined)
     throw notRepeated(followed, call, leader, failure, error);
   const resetsBackoff = hasNoTimeout && durationMs >= steadyMs;
@@ -203,15 +203,17 @@ function run<T>(
 
 /** A record that the program received from a source other than this client's own requests. */
 export interface HeardRecord {
-  /** The signed record, with its age and hops as the sender stated them. */
+  /** The signed leader record, with the age and gossip hop count that the sender reported. */
   readonly carried: CarriedRecord;
   /** `host:port` of the sender. */
   readonly endpoint: string;
-  /** How long the answer that carried it took, in milliseconds; counted into the record's age. */
+  /**
+   * The round-trip time of the request that returned the record, in milliseconds. Used to estimate the record's age.
+   */
   readonly roundTripMs: number;
 }
 
-/** Adopts the record of a refusal, if it is newer than the known one. */
+/** Caches the leader record from a NOT_LEADER refusal, if it is newer than the cached one. */
 export function observeRefusal(
   { cache, name, parts }: ElectionContext,
   { carried, endpoint }: Pick<HeardRecord, 'carried' | 'endpoint'>,
@@ -232,7 +234,7 @@ function unlistedElector({ parts }: ElectionContext, leader: LeaderResult): Addr
   return targets.mayAsk(electorAddress) ? undefined : electorAddress;
 }
 
-/** P13.4: waits for a member to confirm `elector`. */
+/** P13.4: waits until a member confirms that `elector` belongs to the cluster. */
 async function awaitMembershipCheck(
   { parts }: ElectionContext,
   call: PendingCall,
