@@ -151,7 +151,7 @@ export class FollowedElection implements Election {
       const requirement = options === noOptions ? anyLeader : this.#requirementOf(options);
       if (!parseBoolean(options.verify, 'verify') && options.signal?.aborted !== true) {
         const nowMs = clock.nowMs();
-        const known = this.#fresh(requirement, nowMs);
+        const known = this.#freshRecord(requirement, nowMs);
         const cached = known && leaderResult(known, nowMs, fromCache);
         if (cached !== undefined) {
           this.#followed.monitor.keepFresh(nowMs);
@@ -179,7 +179,7 @@ export class FollowedElection implements Election {
       checked(() => takeFunction(listener, 'listener')),
     );
     let cancelExpiry: CancelTimer = () => undefined;
-    const arm = (): void => {
+    const startExpiryTimer = (): void => {
       const leftMs = cache.known === undefined ? 0 : validForMs(cache.known, clock.nowMs());
       if (leftMs > 0 && !this.#isClosed) cancelExpiry = clock.startTimer(leftMs, onUpdate);
     };
@@ -187,10 +187,10 @@ export class FollowedElection implements Election {
       cancelExpiry();
       // The timer is set before the listener runs. So a listener that sees a valid record is always
       // called again when the record expires.
-      arm();
+      startExpiryTimer();
       notify();
     };
-    arm();
+    startExpiryTimer();
     const cleanups = [monitor.follow(), cache.onChange(onUpdate), onAbort(closing, onUpdate)];
     return () => {
       cancelExpiry();
@@ -258,7 +258,7 @@ export class FollowedElection implements Election {
     send: (endpoint: Address, sent: TransportCall) => Promise<Answer>,
     attemptTimeoutMs?: number,
   ): Promise<Answer> {
-    using call = this.#begin(what === 'members' ? 'listMembers' : what, options, anyLeader);
+    using call = this.#beginCall(what === 'members' ? 'listMembers' : what, options, anyLeader);
     return await call.observe(async () => {
       const answer = await askInTurn(this.#parts, call, what, attemptTimeoutMs, send);
       if (answer !== undefined) return withJson(answer);
@@ -302,15 +302,17 @@ export class FollowedElection implements Election {
       const verify = parseBoolean(options.verify, 'verify');
       // With `verify` an expired record is good enough, because the leader's elector is asked
       // anyway.
-      using call = this.#begin(
+      using call = this.#beginCall(
         what,
         options,
         verify ? { ...asked, allowExpired: true } : asked,
         limit,
       );
-      const first = this.#fresh(call.requirement, call.startedAtMs);
+      const cachedRecord = this.#freshRecord(call.requirement, call.startedAtMs);
       return await call.observe(() =>
-        atLeader(this.#followed, call, verify, first, (leader, known) => act(call, leader, known)),
+        atLeader(this.#followed, call, verify, cachedRecord, (leader, known) =>
+          act(call, leader, known),
+        ),
       );
     } catch (error) {
       this.#parts.counters.failures++;
@@ -318,7 +320,7 @@ export class FollowedElection implements Election {
     }
   }
 
-  #begin(
+  #beginCall(
     what: CallStart['what'],
     options: CallOptions,
     requirement: Requirement,
@@ -354,7 +356,7 @@ export class FollowedElection implements Election {
   }
 
   /** The known record, if it meets the requirement and a node has confirmed it within `cacheMs`. */
-  #fresh(requirement: Requirement, nowMs: number): KnownRecord | undefined {
+  #freshRecord(requirement: Requirement, nowMs: number): KnownRecord | undefined {
     const { confirmedAtMs, known } = this.#followed.cache;
     if (nowMs - confirmedAtMs >= this.#parts.delays.cacheMs || this.#isClosed) return undefined;
     return unmetRequirement(known, requirement, nowMs) === undefined ? known : undefined;

@@ -63,7 +63,7 @@ export class PendingCall implements Disposable {
   readonly #clock: Clock;
   readonly #cleanups: (() => void)[];
   readonly #listeners = new Set<() => void>();
-  #ending: AbortController | undefined;
+  #abortController: AbortController | undefined;
   #leader: LeaderResult | undefined;
 
   constructor(plan: CallPlan) {
@@ -79,21 +79,21 @@ export class PendingCall implements Disposable {
       this.#end(reason);
     };
     this.#cleanups = [];
-    this.#awaitDeadline(this.startedAtMs);
+    this.#startDeadlineTimer(this.startedAtMs);
     this.#cleanups.push(onAbort(closing, endWith('closed')));
     if (signal !== undefined) this.#cleanups.push(onAbort(signal, endWith('aborted')));
   }
 
   /** Aborts when the call ends without a result. Created lazily, because most calls never need it. */
   get signal(): AbortSignal {
-    if (this.#ending === undefined) {
-      const ending = new AbortController();
-      this.#ending = ending;
+    if (this.#abortController === undefined) {
+      const abortController = new AbortController();
+      this.#abortController = abortController;
       this.onEnd(() => {
-        abort(ending);
+        abort(abortController);
       });
     }
-    return this.#ending.signal;
+    return this.#abortController.signal;
   }
 
   /**
@@ -154,12 +154,12 @@ export class PendingCall implements Disposable {
     for (const cleanUp of this.#cleanups) cleanUp();
   }
 
-  #awaitDeadline(nowMs: number): void {
+  #startDeadlineTimer(nowMs: number): void {
     const { endsAtMs } = this.limit;
     this.#cancelDeadline = this.#clock.startTimer(Math.max(1, this.limit.leftMs(nowMs)), () => {
       this.beforeDeadline?.();
       if (this.limit.endsAtMs === endsAtMs) this.#end('deadline');
-      else this.#awaitDeadline(this.#clock.nowMs());
+      else this.#startDeadlineTimer(this.#clock.nowMs());
     });
   }
 

@@ -32,8 +32,8 @@ export function failureOf(context: FailureContext): HeraldClientError {
   const hosts = call.log.attempts
     .filter(({ what }) => what !== 'work')
     .map(({ endpoint }) => hostOf(endpoint));
-  const isEnded = code === 'CLOSED' || code === 'ABORTED';
-  return call.error(code, isEnded ? message : withSlowName(message, hosts), cause);
+  const isEndedByCaller = code === 'CLOSED' || code === 'ABORTED';
+  return call.error(code, isEndedByCaller ? message : withSlowName(message, hosts), cause);
 }
 
 function describeFailure(context: FailureContext): ErrorDescription {
@@ -58,7 +58,7 @@ function describeFailure(context: FailureContext): ErrorDescription {
 
 function describeFromRecord(context: FailureContext): ErrorDescription {
   const { call, election, known, nowMs, optionNames } = context;
-  const within = withinOf(call);
+  const within = timeLimitPhrase(call);
   const last = call.log.attempts.at(-1);
   if (last?.what === 'work' && last.outcome === 'pending') {
     const work = `the work at the leader of ${election} at ${last.endpoint}`;
@@ -84,7 +84,7 @@ function describeFromRecord(context: FailureContext): ErrorDescription {
       const { lineage = record?.version.lineage, minEpoch } = call.requirement;
       return [
         'NO_LEADER',
-        `no leader of ${election} with epoch ${String(minEpoch)}${ofLineage(lineage)} or newer became known ${within}; the newest is epoch ${epoch}${ofLineage(record?.version.lineage)}`,
+        `no leader of ${election} with epoch ${String(minEpoch)}${lineageSuffix(lineage)} or newer became known ${within}; the newest is epoch ${epoch}${lineageSuffix(record?.version.lineage)}`,
       ];
     }
     case 'expired':
@@ -104,37 +104,44 @@ function describeFromRecord(context: FailureContext): ErrorDescription {
 
 /** A suitable leader is known, so the call failed at that leader or at its elector. */
 function describeLeaderFailure({ call, election }: FailureContext): ErrorDescription {
-  const within = withinOf(call);
+  const within = timeLimitPhrase(call);
   const last = call.log.attempts.findLast(({ what }) => what === 'confirm' || what === 'work');
   const cause = call.work.lastFailure;
   if (last === undefined) {
     return ['DEADLINE_EXCEEDED', `the nodes did not confirm the leader of ${election} ${within}`];
   }
   const { endpoint, outcome } = last;
-  const noNewer = `and no newer leader became known ${within}`;
+  const noNewerLeaderPhrase = `and no newer leader became known ${within}`;
   if (last.what === 'work') {
     const leader = `${endpoint} is known as the leader of ${election}, but`;
     if (outcome === 'not-leading') {
       return [
         'NOT_LEADER',
-        `${leader} refuses the work because it does not lead, ${noNewer}`,
+        `${leader} refuses the work because it does not lead, ${noNewerLeaderPhrase}`,
         cause,
       ];
     }
     if (outcome === 'not-listed') {
       if (last.detail === unansweredCheckDetail) {
-        return ['REJECTED', `${leader} got no work${detailOf(last)}`];
+        return ['REJECTED', `${leader} got no work${detailSuffix(last)}`];
       }
       const advice = 'check who named it, or allow it with allowTargets';
-      return ['REJECTED', `${leader} is not an allowed target${detailOf(last)}; ${advice}`];
+      return ['REJECTED', `${leader} is not an allowed target${detailSuffix(last)}; ${advice}`];
     }
     const work = `the work could not be done at the leader of ${election} at ${endpoint}`;
-    return ['UNREACHABLE', `${work} (${outcome}), ${noNewer}${detailOf(last)}`, cause];
+    return [
+      'UNREACHABLE',
+      `${work} (${outcome}), ${noNewerLeaderPhrase}${detailSuffix(last)}`,
+      cause,
+    ];
   }
   const elector = `the elector at ${endpoint}`;
   switch (outcome) {
     case 'not-leading':
-      return ['NOT_LEADER', `${elector} reports that it does not lead ${election}, ${noNewer}`];
+      return [
+        'NOT_LEADER',
+        `${elector} reports that it does not lead ${election}, ${noNewerLeaderPhrase}`,
+      ];
     case 'leading': {
       const claim = `${elector} reports that it leads ${election}`;
       return ['EXPIRED', `${claim}, but its answers had expired when they arrived`];
@@ -147,7 +154,10 @@ function describeLeaderFailure({ call, election }: FailureContext): ErrorDescrip
     default: {
       const codes = { untrusted: 'UNTRUSTED', unreachable: 'UNREACHABLE' } as const;
       const code = outcome in codes ? codes[outcome as keyof typeof codes] : 'REJECTED';
-      return [code, `${elector} could not be asked whether it leads ${election}${detailOf(last)}`];
+      return [
+        code,
+        `${elector} could not be asked whether it leads ${election}${detailSuffix(last)}`,
+      ];
     }
   }
 }
@@ -156,15 +166,15 @@ function describeLeaderFailure({ call, election }: FailureContext): ErrorDescrip
 function describeNoAnswer({ call, optionNames, question }: FailureContext): ErrorDescription {
   const { seeds = 'the seeds', trustedKeys = 'trustedKeys' } = optionNames ?? {};
   const { attempts } = call.log;
-  const within = withinOf(call);
-  const asked = listOf(attempts.map(({ endpoint }) => endpoint));
+  const within = timeLimitPhrase(call);
+  const asked = formatAddresses(attempts.map(({ endpoint }) => endpoint));
   const lastWithOutcome = (outcome: Attempt['outcome']): Attempt | undefined =>
     attempts.findLast((attempt) => attempt.outcome === outcome);
   const untrusted = lastWithOutcome('untrusted');
   if (untrusted !== undefined) {
     const message = `no node answered the request for ${question} with a record that a trusted key has signed (asked ${asked})`;
     const advice = `check that ${trustedKeys} and its cluster are those of the electors`;
-    return ['UNTRUSTED', `${message}${detailOf(untrusted)}; ${advice}`];
+    return ['UNTRUSTED', `${message}${detailSuffix(untrusted)}; ${advice}`];
   }
   const unreachable = lastWithOutcome('unreachable');
   if (unreachable !== undefined) {
@@ -172,14 +182,14 @@ function describeNoAnswer({ call, optionNames, question }: FailureContext): Erro
     // If this machine itself failed (it ran out of file descriptors, for example), no seed can be
     // reached. So only that failure is reported.
     const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
-    if (local !== undefined) return ['UNREACHABLE', `${message}${detailOf(local)}`];
+    if (local !== undefined) return ['UNREACHABLE', `${message}${detailSuffix(local)}`];
     const isTlsError = concernsCertificates(unreachable.detail ?? '');
     const advice = isTlsError ? 'check the keys of this client and of the nodes' : `check ${seeds}`;
-    return ['UNREACHABLE', `${message}${detailOf(unreachable)}; ${advice}`];
+    return ['UNREACHABLE', `${message}${detailSuffix(unreachable)}; ${advice}`];
   }
   const rejected = lastWithOutcome('rejected');
   if (rejected !== undefined) {
-    const message = `the request for ${question} was refused (by ${asked})${detailOf(rejected)}`;
+    const message = `the request for ${question} was refused (by ${asked})${detailSuffix(rejected)}`;
     return ['REJECTED', `${message}; check ${seeds} for addresses that are not Herald nodes`];
   }
   if (attempts.length === 0 && call.endReason === undefined) {
@@ -190,23 +200,23 @@ function describeNoAnswer({ call, optionNames, question }: FailureContext): Erro
   return ['DEADLINE_EXCEEDED', `${question} was not found ${within}: ${why}`];
 }
 
-function ofLineage(lineage = 0): string {
+function lineageSuffix(lineage = 0): string {
   return lineage === 0 ? '' : ` of lineage ${String(lineage)}`;
 }
 
-function withinOf({ limit }: PendingCall): string {
+function timeLimitPhrase({ limit }: PendingCall): string {
   return `within ${String(limit.ms)} ms`;
 }
 
-function detailOf({ detail }: Attempt): string {
+function detailSuffix({ detail }: Attempt): string {
   return detail === undefined ? '' : `: ${detail}`;
 }
 
-const namedMax = 3;
+const addressesShownMax = 3;
 
-function listOf(addresses: readonly string[]): string {
-  const different = [...new Set(addresses)];
-  const named = different.slice(0, namedMax).join(', ');
-  const more = different.length - namedMax;
+function formatAddresses(addresses: readonly string[]): string {
+  const uniqueAddresses = [...new Set(addresses)];
+  const named = uniqueAddresses.slice(0, addressesShownMax).join(', ');
+  const more = uniqueAddresses.length - addressesShownMax;
   return more > 0 ? `${named} and ${String(more)} more` : named;
 }

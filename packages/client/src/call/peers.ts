@@ -55,13 +55,16 @@ export async function areAllAt(peers: readonly Peer[], address: string): Promise
   );
   if (peers.length === 0 || server === undefined) return false;
   const { host } = server;
-  const others = peers.map((peer) => peer.host).filter((other) => other !== host);
-  if (others.length === 0) return true;
-  if (isIP(host) !== 0 || others.some((other) => isIP(other) === 0)) return false;
-  const areAmong = (addresses: readonly string[]): boolean =>
-    others.every((other) => addresses.some((address) => peerOf(address).host === other));
-  const known = await lookUpHost(host).catch(() => []);
-  if (areAmong(known)) return true;
-  // `known` may be an outdated cached DNS result, so wait for a fresh lookup and compare again.
-  return known.length > 0 && areAmong(await lookUpWithoutTimeout(host).catch(() => []));
+  const otherHosts = peers.map((peer) => peer.host).filter((other) => other !== host);
+  if (otherHosts.length === 0) return true;
+  if (isIP(host) !== 0 || otherHosts.some((other) => isIP(other) === 0)) return false;
+  const coversOtherHosts = (addresses: readonly string[]): boolean =>
+    otherHosts.every((other) => addresses.some((address) => peerOf(address).host === other));
+  const resolvedAddresses = await lookUpHost(host).catch(() => []);
+  if (coversOtherHosts(resolvedAddresses)) return true;
+  // `resolvedAddresses` may be an outdated cached DNS result, so wait for a fresh lookup and compare again.
+  return (
+    resolvedAddresses.length > 0 &&
+    coversOtherHosts(await lookUpWithoutTimeout(host).catch(() => []))
+  );
 }

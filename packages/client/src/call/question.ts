@@ -43,14 +43,14 @@ export async function ask<Answer>(request: RequestSpec<Answer>): Promise<Request
   };
   const pending = (): Attempt => attempt('pending');
   /** Logs only the first outcome, because an abandoned request may still be answered. */
-  const write = (outcome: AttemptOutcome, detail?: string): void => {
+  const logOutcome = (outcome: AttemptOutcome, detail?: string): void => {
     if (!log.open.delete(pending)) return;
     log.add(detail === undefined ? attempt(outcome) : { ...attempt(outcome), detail });
   };
-  let endedBy: AttemptOutcome | undefined;
+  let abortOutcome: AttemptOutcome | undefined;
   const endWith = (outcome: AttemptOutcome) => () => {
-    endedBy ??= outcome;
-    write(outcome);
+    abortOutcome ??= outcome;
+    logOutcome(outcome);
     abort(controller);
   };
   log.open.add(pending);
@@ -65,12 +65,12 @@ export async function ask<Answer>(request: RequestSpec<Answer>): Promise<Request
     const answer = await request.ask({ signal: controller.signal }, restart);
     // An answer that arrives after the time-out or an abort is discarded.
     controller.signal.throwIfAborted();
-    write(request.outcomeOf?.(answer) ?? 'answered');
+    logOutcome(request.outcomeOf?.(answer) ?? 'answered');
     return { kind: 'answered', answer, roundTripMs: clock.nowMs() - startedAtMs };
   } catch (thrown) {
     const error = HeraldClientError.from(thrown);
-    const outcome = endedBy ?? outcomes[error.code] ?? 'unreachable';
-    write(outcome, error.message);
+    const outcome = abortOutcome ?? outcomes[error.code] ?? 'unreachable';
+    logOutcome(outcome, error.message);
     return { kind: 'failed', outcome, error };
   } finally {
     cancelTimeout();

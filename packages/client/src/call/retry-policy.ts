@@ -56,13 +56,16 @@ export class RetryPolicy {
       this.#backoff.reset();
       this.#log.redirects = 0;
     }
-    const mayFollow = this.#log.redirects < clientLimits.redirectsMax;
-    if (isReplaced && mayFollow && !isPushback) {
+    const canRedirect = this.#log.redirects < clientLimits.redirectsMax;
+    if (isReplaced && canRedirect && !isPushback) {
       this.#log.redirects++;
       return { kind: 'follow' };
     }
-    const askedMs = Math.min(retryAfterMs, isPushback ? endpointTuning.ejectCapMs : this.#capMs);
-    const delayMs = Math.max(askedMs, this.#backoff.nextMs());
-    return { kind: 'wait', delayMs, endsOnNewLeader: mayFollow };
+    const requestedDelayMs = Math.min(
+      retryAfterMs,
+      isPushback ? endpointTuning.ejectCapMs : this.#capMs,
+    );
+    const delayMs = Math.max(requestedDelayMs, this.#backoff.nextMs());
+    return { kind: 'wait', delayMs, endsOnNewLeader: canRedirect };
   }
 }

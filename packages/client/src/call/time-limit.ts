@@ -25,15 +25,15 @@ export function announcesHandOver(refusal: NotLeaderAnswer, epoch: bigint): bool
 
 export class TimeLimit {
   #startedAtMs: number;
-  readonly #firstMs: number;
+  readonly #initialLimitMs: number;
   readonly #maxMs: number;
   #ms: number;
 
   /** @param givenMs The `timeoutMs` of the call or of its client, if one is set. */
   constructor(startedAtMs: number, givenMs: number | undefined) {
     this.#startedAtMs = startedAtMs;
-    this.#firstMs = givenMs ?? defaults.timeoutMs;
-    this.#ms = this.#firstMs;
+    this.#initialLimitMs = givenMs ?? defaults.timeoutMs;
+    this.#ms = this.#initialLimitMs;
     this.#maxMs = givenMs ?? handOverTuning.timeoutMaxMs;
   }
 
@@ -53,7 +53,7 @@ export class TimeLimit {
    */
   restart(atMs: number): void {
     this.#startedAtMs = atMs;
-    this.#ms = this.#firstMs;
+    this.#ms = this.#initialLimitMs;
   }
 
   leftMs(nowMs: number): number {
@@ -61,7 +61,7 @@ export class TimeLimit {
   }
 
   onHandOver(nowMs: number): void {
-    const wantedMs = Math.ceil(nowMs - this.#startedAtMs) + defaults.timeoutMs;
-    this.#ms = Math.max(this.#ms, Math.min(wantedMs, this.#maxMs));
+    const extendedLimitMs = Math.ceil(nowMs - this.#startedAtMs) + defaults.timeoutMs;
+    this.#ms = Math.max(this.#ms, Math.min(extendedLimitMs, this.#maxMs));
   }
 }

@@ -254,9 +254,10 @@ function peersNotReached(error: Fields): Peer[] | undefined {
   const { errors } = error;
   if (!Array.isArray(errors)) return peersOfAttempt(error);
   // Node tries each address of a host name, and reports them together.
-  const each = errors.map((one) => peersOfAttempt(fieldsOf(one)));
-  if (each.length === 0 || !each.every((peers) => peers !== undefined)) return undefined;
-  return each.some((peers) => peers.length === 0) ? [] : each.flat();
+  const peersPerError = errors.map((attemptError) => peersOfAttempt(fieldsOf(attemptError)));
+  if (peersPerError.length === 0 || !peersPerError.every((peers) => peers !== undefined))
+    return undefined;
+  return peersPerError.some((peers) => peers.length === 0) ? [] : peersPerError.flat();
 }
 
 function peersOfAttempt(error: Fields): Peer[] | undefined {

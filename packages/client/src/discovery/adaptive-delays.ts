@@ -89,10 +89,10 @@ export class AdaptiveDelays {
     if (this.failedSearch !== undefined) this.pausedUntilMs = nowMs + this.#delays.backoffCapMs;
   }
 
-  /** @param leastMs The minimum retry delay that overloaded members have requested. */
-  recordUnreachable(log: AttemptLog, leastMs: number, nowMs: number): void {
+  /** @param minPauseMs The minimum retry delay that overloaded members have requested. */
+  recordUnreachable(log: AttemptLog, minPauseMs: number, nowMs: number): void {
     this.failedSearch = log;
-    this.pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);
+    this.pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), minPauseMs);
   }
 
   recordReachable(): void {

@@ -67,28 +67,28 @@ export class Demand {
   /**
    * Lets `call` wait until `answerCalls` gets a record that meets its requirement.
    *
-   * @param onLeave Called when the wait ends, for any reason.
+   * @param onWaitEnd Called when the wait ends, for any reason.
    * @returns `undefined` if the call ended first.
    */
-  wait(call: PendingCall, onLeave: () => void): Promise<KnownRecord | undefined> {
+  wait(call: PendingCall, onWaitEnd: () => void): Promise<KnownRecord | undefined> {
     return new Promise((resolve) => {
-      const leave = (known: KnownRecord | undefined): void => {
+      const finishWait = (known: KnownRecord | undefined): void => {
         this.#waiting.delete(call);
         stopListening();
-        onLeave();
+        onWaitEnd();
         resolve(known);
       };
       const stopListening = call.onEnd(() => {
-        leave(undefined);
+        finishWait(undefined);
       });
-      this.#waiting.set(call, leave);
+      this.#waiting.set(call, finishWait);
     });
   }
 
   /** Resolves each waiting call that the record `known` satisfies. */
   answerCalls(known: KnownRecord | undefined, nowMs: number): void {
-    for (const [call, leave] of this.#waiting) {
-      if (unmetRequirement(known, call.requirement, nowMs) === undefined) leave(known);
+    for (const [call, finishWait] of this.#waiting) {
+      if (unmetRequirement(known, call.requirement, nowMs) === undefined) finishWait(known);
     }
   }
 
@@ -120,9 +120,10 @@ export class Demand {
 
   /** How many redirects the next search may follow: the smallest remaining allowance among the calls that share it. */
   redirectsLeft(): number {
-    let most = 0;
-    for (const { log } of this.#waiting.keys()) most = Math.max(most, log.redirects);
-    return Math.max(0, clientLimits.redirectsMax - most);
+    let mostRedirects = 0;
+    for (const { log } of this.#waiting.keys())
+      mostRedirects = Math.max(mostRedirects, log.redirects);
+    return Math.max(0, clientLimits.redirectsMax - mostRedirects);
   }
 }
 
@@ -134,11 +135,11 @@ export function versionWantedBy(
   { requirement, work }: PendingCall,
   cache: LeaderCache,
 ): Version | undefined {
-  const firstOf = (epoch: bigint, lineage?: number): Version | undefined =>
+  const firstVersionOf = (epoch: bigint, lineage?: number): Version | undefined =>
     epoch > 0n
       ? { lineage: lineage ?? cache.lineageOf(epoch) ?? 0, epoch, sequence: 0n, renewal: 0 }
       : undefined;
-  const required = firstOf(requirement.minEpoch, requirement.lineage);
-  const hinted = firstOf(work.hintedEpoch);
+  const required = firstVersionOf(requirement.minEpoch, requirement.lineage);
+  const hinted = firstVersionOf(work.hintedEpoch);
   return hinted !== undefined && isNewer(hinted, required) ? hinted : required;
 }

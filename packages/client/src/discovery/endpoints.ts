@@ -85,7 +85,7 @@ export class EndpointPool {
    * @returns `undefined` if all members are excluded or have sent a push-back.
    */
   pick(nowMs: number, exclude = noAddresses, avoid?: string, unanswered = 0): Address | undefined {
-    return this.#best(nowMs, (endpoint) => {
+    return this.#bestEndpoint(nowMs, (endpoint) => {
       const { address, ejectedUntilMs, isElector, isSeed } = endpoint;
       if (exclude.has(address)) return undefined;
       if (ejectedUntilMs > nowMs) return 8;
@@ -105,7 +105,7 @@ export class EndpointPool {
    * members.
    */
   pickNew(nowMs: number, kind: Role | 'seed'): Address | undefined {
-    return this.#best(nowMs, (endpoint) => {
+    return this.#bestEndpoint(nowMs, (endpoint) => {
       const isNew = endpoint !== this.#home && endpoint !== this.#spare;
       const isOfKind =
         kind === 'seed' ? endpoint.isSeed : endpoint.isElector === (kind === 'elector');
@@ -122,7 +122,7 @@ export class EndpointPool {
   pickSeedToRetry(nowMs: number, exclude = noAddresses, isUnanswered = true): Address | undefined {
     const isDue = nowMs >= this.#seedRetryAtMs;
     if (isDue) this.#seedRetryAtMs = nowMs + tuning.seedRetryMs;
-    return this.#best(nowMs, ({ address, failures, isSeed, roundTripMs }) => {
+    return this.#bestEndpoint(nowMs, ({ address, failures, isSeed, roundTripMs }) => {
       const wasAsked = failures > 0 || roundTripMs !== undefined;
       const isWorthAsking = (isUnanswered && this.isConnected(address)) || (wasAsked && isDue);
       return isSeed && isWorthAsking && !exclude.has(address) ? 0 : undefined;
@@ -169,8 +169,8 @@ export class EndpointPool {
     endpoint.ejectedUntilMs = 0;
     endpoint.pushedBackUntilMs = 0;
     // A lower sample replaces the average at once, because the first sample is inflated by the handshake.
-    const before = Math.min(endpoint.roundTripMs ?? roundTripMs, roundTripMs);
-    endpoint.roundTripMs = before + (roundTripMs - before) * tuning.roundTripWeight;
+    const baselineMs = Math.min(endpoint.roundTripMs ?? roundTripMs, roundTripMs);
+    endpoint.roundTripMs = baselineMs + (roundTripMs - baselineMs) * tuning.roundTripWeight;
     endpoint.pickOrder = ++this.#lastPickOrder;
     this.#home ??= endpoint;
     const hasSpareNode = this.#spare?.failures === 0 && !this.#spare.isElector;
@@ -219,11 +219,11 @@ export class EndpointPool {
 
   /** If all members have asked the client to retry later, the time until the first one may be retried. Otherwise 0. */
   pushbackMs(nowMs: number): number {
-    let firstMs = Infinity;
+    let earliestRetryAtMs = Infinity;
     for (const { pushedBackUntilMs } of this.#endpoints.values()) {
-      firstMs = Math.min(firstMs, pushedBackUntilMs);
+      earliestRetryAtMs = Math.min(earliestRetryAtMs, pushedBackUntilMs);
     }
-    return Math.max(0, firstMs - nowMs);
+    return Math.max(0, earliestRetryAtMs - nowMs);
   }
 
   /**
@@ -231,14 +231,14 @@ export class EndpointPool {
    * backup.
    */
   learn(members: readonly { readonly address: Address; readonly role: Role }[]): void {
-    const some = (role: Role, max: number): readonly Address[] => {
+    const sampleByRole = (role: Role, max: number): readonly Address[] => {
       const all = members.filter((member) => member.role === role).map(({ address }) => address);
       return pickSome(all, max, this.#random);
     };
     const chosen = new Set([
       ...this.homeAndSpare,
-      ...some('node', clientLimits.learntEndpointsMax),
-      ...some('elector', tuning.electorsMax),
+      ...sampleByRole('node', clientLimits.learntEndpointsMax),
+      ...sampleByRole('elector', tuning.electorsMax),
     ]);
     for (const { address, isSeed } of this.#endpoints.values()) {
       if (!isSeed && !chosen.has(address)) this.#endpoints.delete(address);
@@ -262,17 +262,25 @@ export class EndpointPool {
   }
 
   /** The endpoint with the lowest rank. Among equal ranks, the lowest `pickOrder` wins. */
-  #best(nowMs: number, rankOf: (endpoint: Endpoint) => number | undefined): Address | undefined {
-    let best: Endpoint | undefined;
+  #bestEndpoint(
+    nowMs: number,
+    rankOf: (endpoint: Endpoint) => number | undefined,
+  ): Address | undefined {
+    let bestEndpoint: Endpoint | undefined;
     let bestRank = Infinity;
     for (const endpoint of this.#endpoints.values()) {
       const rank = endpoint.pushedBackUntilMs > nowMs ? undefined : rankOf(endpoint);
       if (rank === undefined || rank > bestRank) continue;
-      if (rank === bestRank && best !== undefined && best.pickOrder <= endpoint.pickOrder) continue;
-      best = endpoint;
+      if (
+        rank === bestRank &&
+        bestEndpoint !== undefined &&
+        bestEndpoint.pickOrder <= endpoint.pickOrder
+      )
+        continue;
+      bestEndpoint = endpoint;
       bestRank = rank;
     }
-    return best?.address;
+    return bestEndpoint?.address;
   }
 
   #add(address: Address, isSeed: boolean): Endpoint {

@@ -141,21 +141,21 @@ export class NodeWatch {
     const { random } = this.#parts;
     const { carried, status } = this.answer;
     const record = carried?.sealed.record;
-    const isLate = isBehind(record?.version, this.#cache.known?.sealed.record.version);
-    if (carried === undefined || record?.kind !== 'leader' || status !== 'current' || isLate) {
+    const isOutdated = isBehind(record?.version, this.#cache.known?.sealed.record.version);
+    if (carried === undefined || record?.kind !== 'leader' || status !== 'current' || isOutdated) {
       // Further answers without a leader do not postpone `leaderlessAtMs` or `#overdueAtMs`.
       this.#leaderVersion = undefined;
       this.leaderlessAtMs = Math.min(this.leaderlessAtMs, nowMs);
-      const changedAtMs = nowMs + jittered(tuning.changeMs, 0.5, random);
-      this.#overdueAtMs = Math.min(this.#overdueAtMs, changedAtMs);
+      const successorDueAtMs = nowMs + jittered(tuning.changeMs, 0.5, random);
+      this.#overdueAtMs = Math.min(this.#overdueAtMs, successorDueAtMs);
     } else if (isNewer(record.version, this.#leaderVersion)) {
       // The record is overdue once two renewals are missing. A renewal is due every third of `validityMs`, and the
       // jitter keeps all clients from reacting at once.
-      const share = tuning.overdueShare + tuning.overdueSpread * random();
+      const validityFraction = tuning.overdueShare + tuning.overdueSpread * random();
       const issuedAtMs = nowMs - carried.ageMs - waitedMs;
       this.#leaderVersion = record.version;
       this.leaderlessAtMs = issuedAtMs + record.validityMs;
-      this.#overdueAtMs = issuedAtMs + record.validityMs * share;
+      this.#overdueAtMs = issuedAtMs + record.validityMs * validityFraction;
       this.isOverdue &&= this.#overdueAtMs <= nowMs;
     }
     this.#lastAnswerAtMs = nowMs;

@@ -81,7 +81,7 @@ export class Search {
    * catch up.
    */
   #behind: SearchResult | undefined;
-  #isCheckingHint = false;
+  #isCheckingRedirect = false;
   #cancelHedge: CancelTimer = () => undefined;
   #cancelRetry: CancelTimer = () => undefined;
   #resolve: ((found: SearchResult | undefined) => void) | undefined;
@@ -226,7 +226,7 @@ export class Search {
     } else if (isBehind) {
       if (this.#behind === undefined) this.#behind = found;
       else endStream(stream);
-      void this.#follow(endpoint, answer.ask);
+      void this.#followRedirect(endpoint, answer.ask);
     } else {
       // Mark the slower members as failed, so that later searches avoid them.
       for (const slow of slowerStreams) endpoints.failed(slow.endpoint, receivedAtMs);
@@ -251,35 +251,45 @@ export class Search {
    * Follows a redirect from an out-of-date member, if the target belongs to the cluster and the redirect limit allows
    * it.
    */
-  async #follow(redirectedBy: Address, named: readonly Address[]): Promise<void> {
+  async #followRedirect(
+    redirectedBy: Address,
+    suggestedAddresses: readonly Address[],
+  ): Promise<void> {
     const { clock, counters, endpoints, lists, adaptiveDelays, targets } = this.#parts;
-    const mayFollow = (address: Address): boolean =>
-      this.#hasRoom &&
+    const canRedirectTo = (address: Address): boolean =>
+      this.#isBelowRequestLimit &&
       this.log.redirects < this.#plan.redirectsMax &&
       !this.#asked.includes(address);
-    const hints = named.flatMap((address) => targets.routeTo(address) ?? []).filter(mayFollow);
-    const hint =
-      hints.find((address) => endpoints.isConnected(address)) ??
-      hints.find((address) => targets.mayAsk(address)) ??
-      hints[0];
-    if (hint !== undefined && !targets.mayAsk(hint)) {
-      this.#isCheckingHint = true;
-      await lists.checkMembership(hint, redirectedBy);
-      this.#isCheckingHint = false;
+    const redirectTargets = suggestedAddresses
+      .flatMap((address) => targets.routeTo(address) ?? [])
+      .filter(canRedirectTo);
+    const redirectTarget =
+      redirectTargets.find((address) => endpoints.isConnected(address)) ??
+      redirectTargets.find((address) => targets.mayAsk(address)) ??
+      redirectTargets[0];
+    if (redirectTarget !== undefined && !targets.mayAsk(redirectTarget)) {
+      this.#isCheckingRedirect = true;
+      await lists.checkMembership(redirectTarget, redirectedBy);
+      this.#isCheckingRedirect = false;
       if (this.#resolve === undefined) return;
     }
     const mayConnect = (address: Address): boolean =>
       endpoints.isConnected(address) || adaptiveDelays.redirectDials.take(clock.nowMs());
-    if (hint === undefined || !targets.mayAsk(hint) || !mayFollow(hint) || !mayConnect(hint)) {
+    if (
+      redirectTarget === undefined ||
+      !targets.mayAsk(redirectTarget) ||
+      !canRedirectTo(redirectTarget) ||
+      !mayConnect(redirectTarget)
+    ) {
       this.#askNextOrFinish(this.#hedgesLeft > 0 && this.#asked.length === 1);
       return;
     }
     this.log.redirects++;
     counters.redirects++;
-    this.#ask(hint);
+    this.#ask(redirectTarget);
   }
 
-  get #hasRoom(): boolean {
+  get #isBelowRequestLimit(): boolean {
     return this.#asked.length < clientLimits.asksPerSearchMax;
   }
 
@@ -289,8 +299,8 @@ export class Search {
    */
   #askNextOrFinish(mayAskAnother: boolean): void {
     const { clock, endpoints } = this.#parts;
-    const next = mayAskAnother && this.#hasRoom ? this.#pick() : undefined;
-    const isWaiting = this.#isCheckingHint || [...this.#open].some(({ isRetry }) => !isRetry);
+    const next = mayAskAnother && this.#isBelowRequestLimit ? this.#pick() : undefined;
+    const isWaiting = this.#isCheckingRedirect || [...this.#open].some(({ isRetry }) => !isRetry);
     if (next !== undefined && !endpoints.isEjected(next, clock.nowMs())) this.#askExtra(next);
     else if (!isWaiting) this.#finish(this.#behind);
   }
@@ -302,7 +312,7 @@ export class Search {
   #armHedge(asked: Address): void {
     const { clock, counters, delays, endpoints, adaptiveDelays } = this.#parts;
     this.#cancelHedge();
-    if (this.#hedgesLeft === 0 || !this.#hasRoom) return;
+    if (this.#hedgesLeft === 0 || !this.#isBelowRequestLimit) return;
     const nowMs = clock.nowMs();
     const { sinceMs, timeoutMs } = this.#plan;
     const waitedMs = nowMs - sinceMs;
@@ -315,9 +325,9 @@ export class Search {
       this.#askExtra(next);
     };
     const hedgeMs = adaptiveDelays.hedgeDelayMs({ roundTripMs, timeoutMs, waitedMs }, nowMs);
-    const isFull =
+    const isAtConcurrencyLimit =
       this.#open.size >= clientLimits.asksAtOnceMax || this.#open.size >= endpoints.size;
-    const overdueMs = isFull ? delays.attemptTimeoutMs + waitedMs / 2 : 0;
+    const overdueMs = isAtConcurrencyLimit ? delays.attemptTimeoutMs + waitedMs / 2 : 0;
     this.#cancelHedge = startStallTolerantTimer(clock, Math.max(hedgeMs, overdueMs), hedge);
   }
 

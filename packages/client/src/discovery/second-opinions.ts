@@ -37,22 +37,22 @@ export interface WatchedElection {
 
 type Parts = ListParts & { readonly lists: MemberLists; readonly random: Random };
 
-const firstSeedDial = 5;
+const firstSeedDialIndex = 5;
 
 export class SecondOpinions {
   readonly #parts: Parts;
   /** The watched elections. The last one in the set is the next to be cross-checked at another member. */
-  #subjects = new Set<WatchedElection>();
+  #watchedElections = new Set<WatchedElection>();
   readonly #dials: TokenBucket;
   /** When a leader last became overdue, or the client last moved to another member. */
-  #sinceMs = 0;
+  #scheduleStartMs = 0;
   /**
-   * Counts the new connections since `#sinceMs`, including those that were skipped because no
+   * Counts the new connections since `#scheduleStartMs`, including those that were skipped because no
    * member was available.
    */
   #dialCount = 0;
   #askedAtMs = -Infinity;
-  #open = 0;
+  #pendingLookups = 0;
   /**
    * No connection is opened before this time. Slower lookups push it further out, because they indicate that the
    * members or this process are busy.
@@ -65,14 +65,14 @@ export class SecondOpinions {
     this.#dials = new TokenBucket(tuning.dials, parts.clock.nowMs());
   }
 
-  add(subject: WatchedElection): void {
-    if (this.#subjects.size === 0) this.#restart(tuning.spareAfterMs, 1);
-    this.#subjects.add(subject);
+  add(election: WatchedElection): void {
+    if (this.#watchedElections.size === 0) this.#restart(tuning.spareAfterMs, 1);
+    this.#watchedElections.add(election);
   }
 
-  remove(subject: WatchedElection): void {
-    this.#subjects.delete(subject);
-    if (this.#subjects.size === 0) this.#cancelRound();
+  remove(election: WatchedElection): void {
+    this.#watchedElections.delete(election);
+    if (this.#watchedElections.size === 0) this.#cancelRound();
   }
 
   /**
@@ -83,33 +83,33 @@ export class SecondOpinions {
     const { endpoints } = this.#parts;
     if (endpoints.home === endpoint) return;
     endpoints.moveTo(endpoint);
-    if (this.#subjects.size > 0) this.#restart(tuning.spareAfterMs, 1);
-    for (const subject of [...this.#subjects]) {
-      if (needsSecondOpinion(subject) && subject.watch.endpoint !== endpoint)
-        this.#ask(subject, endpoint);
-      subject.onMove();
+    if (this.#watchedElections.size > 0) this.#restart(tuning.spareAfterMs, 1);
+    for (const election of [...this.#watchedElections]) {
+      if (needsSecondOpinion(election) && election.watch.endpoint !== endpoint)
+        this.#ask(election, endpoint);
+      election.onMove();
     }
   }
 
   /** Called when the election's leader has missed renewals. Starts cross-checking the watched node at other members. */
-  suspect(subject: WatchedElection): void {
-    this.#subjects.delete(subject);
-    this.#subjects.add(subject);
+  suspect(election: WatchedElection): void {
+    this.#watchedElections.delete(election);
+    this.#watchedElections.add(election);
     this.#restart(tuning.pauseMinMs, tuning.pauseSpread);
-    this.#ask(subject, this.#spareFor(subject));
+    this.#ask(election, this.#pickOtherMember(election));
   }
 
   /**
    * Called when a call to the leader has failed. Queries a member other than the watched one, at most once per
    * `pauseMinMs`.
    */
-  leaderFailed(subject: WatchedElection): void {
+  leaderFailed(election: WatchedElection): void {
     if (this.#parts.clock.nowMs() - this.#askedAtMs < tuning.pauseMinMs) return;
-    if (!needsSecondOpinion(subject)) this.#ask(subject, this.#spareFor(subject));
+    if (!needsSecondOpinion(election)) this.#ask(election, this.#pickOtherMember(election));
   }
 
   #restart(pauseMs: number, spread: number): void {
-    this.#sinceMs = this.#parts.clock.nowMs();
+    this.#scheduleStartMs = this.#parts.clock.nowMs();
     this.#dialCount = 0;
     this.#schedule(pauseMs, spread);
   }
@@ -118,42 +118,44 @@ export class SecondOpinions {
     const { clock, random } = this.#parts;
     this.#cancelRound();
     this.#cancelRound = startStallTolerantTimer(clock, pauseMs * (1 + spread * random()), () => {
-      this.#round();
+      this.#runRound();
     });
   }
 
-  #round(): void {
+  #runRound(): void {
     const { clock, endpoints, lists, transport } = this.#parts;
     const nowMs = clock.nowMs();
     const { pauseMaxMs, pauseMinMs, pauseShare, pauseSpread } = tuning;
-    const pauseMs = pauseShare * (nowMs - this.#sinceMs - pauseMinMs);
+    const pauseMs = pauseShare * (nowMs - this.#scheduleStartMs - pauseMinMs);
     this.#schedule(Math.min(pauseMaxMs, Math.max(pauseMinMs, pauseMs)), pauseSpread);
     lists.refreshIfDue();
     // P13.2: close the extra connections that searches have opened.
     transport.keepOnly?.(endpoints.homeAndSpare);
-    const subjects = [...this.#subjects].filter(({ watch }) => !watch.isSilent);
+    const watchedElections = [...this.#watchedElections].filter(({ watch }) => !watch.isSilent);
     // P13.4: retry moving watches to the preferred member (`home`). This polls, because no event signals that a failed
     // member may be used again.
-    for (const each of subjects) if (each.watch.endpoint !== endpoints.home) each.onMove();
-    const overdueSubject = subjects.findLast(needsSecondOpinion);
+    for (const each of watchedElections) if (each.watch.endpoint !== endpoints.home) each.onMove();
+    const overdueElection = watchedElections.findLast(needsSecondOpinion);
     // P13.4: choose an election that watches the preferred member (`home`). If that member is an elector, only such an
     // election's lookup can switch the client to a node.
-    const atHome = subjects.findLast(({ watch }) => watch.endpoint === endpoints.home);
-    const subject = overdueSubject ?? atHome ?? subjects.at(-1);
-    if (subject === undefined) return;
-    const isBusy = this.#open > 0 || nowMs < this.#busyUntilMs;
+    const electionWatchingHome = watchedElections.findLast(
+      ({ watch }) => watch.endpoint === endpoints.home,
+    );
+    const election = overdueElection ?? electionWatchingHome ?? watchedElections.at(-1);
+    if (election === undefined) return;
+    const isBusy = this.#pendingLookups > 0 || nowMs < this.#busyUntilMs;
     const endpoint = isBusy
       ? undefined
-      : (this.#dialFor(subject, nowMs) ?? this.#pickForUpkeep(nowMs));
-    this.#ask(subject, endpoint ?? (overdueSubject && this.#spareFor(overdueSubject)));
+      : (this.#pickMemberToDial(election, nowMs) ?? this.#pickForUpkeep(nowMs));
+    this.#ask(election, endpoint ?? (overdueElection && this.#pickOtherMember(overdueElection)));
     // Rotate the leaderless elections once the interval has begun to grow. Until then, the election that lost its
     // leader most recently gets all new connections.
-    if (overdueSubject !== undefined && pauseMs > pauseMinMs) {
-      this.#subjects = new Set([overdueSubject, ...this.#subjects]);
+    if (overdueElection !== undefined && pauseMs > pauseMinMs) {
+      this.#watchedElections = new Set([overdueElection, ...this.#watchedElections]);
     }
   }
 
-  #spareFor({ watch }: WatchedElection): Address | undefined {
+  #pickOtherMember({ watch }: WatchedElection): Address | undefined {
     const { clock, endpoints } = this.#parts;
     return endpoints.pick(clock.nowMs(), new Set([watch.endpoint]));
   }
@@ -163,22 +165,22 @@ export class SecondOpinions {
    * elector, in case all nodes are partitioned. That is normally the third pick. It is the fourth, a minute later, if
    * the watched node knows that the leader gave up or is gone: gossip then still works, so the problem is with etcd.
    */
-  #dialFor({ watch }: WatchedElection, nowMs: number): Address | undefined {
+  #pickMemberToDial({ watch }: WatchedElection, nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     if (nowMs - watch.leaderlessAtMs < monitorTuning.changeMs) return undefined;
     // P5.10: skip ahead to the seeds. Otherwise they would be tried minutes late if an earlier outage has used up the
     // `#dials` rate limit.
-    if (nowMs - this.#sinceMs > tuning.seedAfterMs)
-      this.#dialCount = Math.max(this.#dialCount, firstSeedDial);
+    if (nowMs - this.#scheduleStartMs > tuning.seedAfterMs)
+      this.#dialCount = Math.max(this.#dialCount, firstSeedDialIndex);
     const record = watch.answer.carried?.sealed.record;
     // A leader that loses its lease retracts its record by publishing a renewal with `validityMs` 0.
-    const electorDial = record?.kind === 'vacancy' || record?.validityMs === 0 ? 3 : 2;
+    const electorDialIndex = record?.kind === 'vacancy' || record?.validityMs === 0 ? 3 : 2;
     const shouldDialElector =
-      this.#dialCount % 4 === electorDial || endpoints.isElector(watch.endpoint);
+      this.#dialCount % 4 === electorDialIndex || endpoints.isElector(watch.endpoint);
     // P5.10: try the seeds too, because they may be the only reachable members. They are tried late, because all
     // clients share the same seeds.
     const shouldDialSeed =
-      this.#dialCount >= firstSeedDial && (this.#dialCount - firstSeedDial) % 4 === 0;
+      this.#dialCount >= firstSeedDialIndex && (this.#dialCount - firstSeedDialIndex) % 4 === 0;
     const seed = shouldDialSeed ? endpoints.pickNew(nowMs, 'seed') : undefined;
     const elector = shouldDialElector ? endpoints.pickNew(nowMs, 'elector') : undefined;
     const endpoint = seed ?? elector ?? endpoints.pickNew(nowMs, 'node');
@@ -199,21 +201,21 @@ export class SecondOpinions {
     const endpoint = node ?? endpoints.pick(nowMs, new Set(homeAndSpare.slice(0, 1)));
     if (endpoint === undefined) return undefined;
     const isSettled = endpoints.isConnected(endpoint) && (nodes.length === 0 || nodes[0] === home);
-    const pauseMs = isSettled ? Infinity : (nowMs - this.#sinceMs) / 3;
+    const pauseMs = isSettled ? Infinity : (nowMs - this.#scheduleStartMs) / 3;
     const isDue = nowMs - this.#askedAtMs >= Math.min(pauseMs, endpointTuning.upkeepMs);
     return isDue ? endpoint : undefined;
   }
 
-  #ask(subject: WatchedElection, endpoint: Address | undefined): void {
+  #ask(election: WatchedElection, endpoint: Address | undefined): void {
     const { clock, endpoints, transport } = this.#parts;
     if (endpoint === undefined) return;
     const askedAtMs = clock.nowMs();
     this.#askedAtMs = askedAtMs;
-    this.#open++;
-    void subject.ask(endpoint).then(() => {
+    this.#pendingLookups++;
+    void election.ask(endpoint).then(() => {
       const nowMs = clock.nowMs();
       const cooldownMs = Math.min(tuning.pauseMaxMs, tuning.cooldownFactor * (nowMs - askedAtMs));
-      this.#open--;
+      this.#pendingLookups--;
       this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs + cooldownMs);
       transport.keepOnly?.(endpoints.homeAndSpare);
     });

@@ -35,7 +35,7 @@ export class WatchKeeper {
   readonly #cache: LeaderCache;
   readonly #owner: WatchOwner;
   readonly #reopenBackoff: Backoff;
-  #subject: Watched | undefined;
+  #watchedElection: Watched | undefined;
   #overdueAtMs = -Infinity;
   /** The watch is not opened again before this time. */
   reopenAtMs = 0;
@@ -50,7 +50,7 @@ export class WatchKeeper {
   }
 
   get watch(): NodeWatch | undefined {
-    return this.#subject?.watch;
+    return this.#watchedElection?.watch;
   }
 
   /** The watch, unless its node is silent. */
@@ -67,8 +67,9 @@ export class WatchKeeper {
     const { watch } = this;
     if (watch === undefined) return undefined;
     const { home = watch.endpoint } = endpoints;
-    const isWorse = endpoints.isElector(home) && endpoints.isNode(watch.endpoint);
-    if (watch.endpoint !== home && !isWorse && !endpoints.isEjected(home, nowMs)) return home;
+    const wouldMoveToElector = endpoints.isElector(home) && endpoints.isNode(watch.endpoint);
+    if (watch.endpoint !== home && !wouldMoveToElector && !endpoints.isEjected(home, nowMs))
+      return home;
     return watch.isProvisional ? watch.endpoint : undefined;
   }
 
@@ -89,33 +90,35 @@ export class WatchKeeper {
 
   /** Reports that a call to the leader failed, so the watched node's record may be outdated or false. */
   leaderFailed(): void {
-    if (this.#subject !== undefined) this.#parts.opinions.leaderFailed(this.#subject);
+    if (this.#watchedElection !== undefined)
+      this.#parts.opinions.leaderFailed(this.#watchedElection);
   }
 
   /** @param trouble Why the watch is closed; `undefined` if the node is not at fault. */
   leave(trouble?: string): void {
-    if (this.#subject !== undefined) this.#drop(this.#subject, trouble);
-    this.#subject = undefined;
+    if (this.#watchedElection !== undefined) this.#drop(this.#watchedElection, trouble);
+    this.#watchedElection = undefined;
   }
 
-  #drop(subject: Watched, trouble: string | undefined): void {
-    this.#parts.opinions.remove(subject);
-    subject.watch.leave();
-    if (trouble !== undefined) this.trouble = `${subject.watch.endpoint}: ${trouble}`;
+  #drop(watchedElection: Watched, trouble: string | undefined): void {
+    this.#parts.opinions.remove(watchedElection);
+    watchedElection.watch.leave();
+    if (trouble !== undefined) this.trouble = `${watchedElection.watch.endpoint}: ${trouble}`;
   }
 
   #switchTo(found: SearchResult, nowMs: number): void {
     const { endpoints, opinions } = this.#parts;
-    const former = this.#subject;
+    const former = this.#watchedElection;
     const isReopened = this.responsiveWatch !== undefined;
-    this.#subject = this.#open(found);
-    opinions.add(this.#subject);
+    this.#watchedElection = this.#open(found);
+    opinions.add(this.#watchedElection);
     if (former !== undefined) this.#drop(former, isReopened ? undefined : 'fell silent');
     // Reset the back-off, unless a reopened watch needs reopening again (`isProvisional`).
-    if (!isReopened || !this.#subject.watch.isProvisional) this.#reopenBackoff.reset();
+    if (!isReopened || !this.#watchedElection.watch.isProvisional) this.#reopenBackoff.reset();
     if (isReopened) return;
-    const silent = former?.watch.endpoint;
-    if (silent !== undefined && silent !== found.endpoint) endpoints.failed(silent, nowMs);
+    const silentEndpoint = former?.watch.endpoint;
+    if (silentEndpoint !== undefined && silentEndpoint !== found.endpoint)
+      endpoints.failed(silentEndpoint, nowMs);
     opinions.moveTo(found.endpoint);
   }
 
@@ -127,7 +130,7 @@ export class WatchKeeper {
       onStable: () => owner.onStable(),
       onOverdue: () => {
         const nowMs = clock.nowMs();
-        if (nowMs - this.#overdueAtMs >= tuning.sameIncidentMs) opinions.suspect(subject);
+        if (nowMs - this.#overdueAtMs >= tuning.sameIncidentMs) opinions.suspect(watchedElection);
         this.#overdueAtMs = nowMs;
       },
       onEnd: (trouble) => {
@@ -136,26 +139,26 @@ export class WatchKeeper {
         owner.onChange(true);
       },
     });
-    const subject: Watched = {
+    const watchedElection: Watched = {
       watch,
-      ask: (endpoint) => this.#compare(watch, endpoint),
+      ask: (endpoint) => this.#crossCheck(watch, endpoint),
       onMove: () => owner.onMove(),
     };
-    return subject;
+    return watchedElection;
   }
 
-  async #compare(watch: NodeWatch, other: Address): Promise<void> {
+  async #crossCheck(watch: NodeWatch, other: Address): Promise<void> {
     const { endpoints, opinions } = this.#parts;
     const found = await this.#owner.askForOpinion(other, watch.endpoint);
     if (found === undefined || found.endpoint === watch.endpoint || watch !== this.responsiveWatch)
       return;
-    const isNodeForElector =
+    const canMoveToNode =
       endpoints.isElector(watch.endpoint) && !endpoints.isElector(found.endpoint);
     if (watch.isOverdue && hasNewerRecord(found.answer, watch.answer)) {
       this.leave('others know more');
       opinions.moveTo(found.endpoint);
       this.#owner.onChange(false);
-    } else if (isNodeForElector && isAsUpToDate(found, watch)) {
+    } else if (canMoveToNode && isAsUpToDate(found, watch)) {
       opinions.moveTo(found.endpoint);
     }
   }

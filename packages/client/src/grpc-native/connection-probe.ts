@@ -25,7 +25,7 @@ const quickPingsMax = 2;
  * The number of checks between pings once `quickPingsMax` is reached. 52 checks take five minutes, plus a margin for
  * network jitter.
  */
-const pauseChecks = 52;
+const checksBetweenSlowPings = 52;
 
 /**
  * One probe per connection, because grpc-js shares connections between channels, and a server
@@ -79,10 +79,10 @@ function startKeepAlive({ socket }: ClientHttp2Session): void {
 class ConnectionProbe {
   readonly #session: ClientHttp2Session;
   /** The socket's byte counts at the last check. */
-  #read = 0;
-  #written = 0;
+  #lastBytesRead = 0;
+  #lastBytesWritten = 0;
   /** How many of the written bytes are assumed to have arrived, because the server sent data afterwards. */
-  #acknowledged = 0;
+  #acknowledgedBytes = 0;
   #wasSilent = false;
   /** Pings since the server last answered a call. */
   #pings = 0;
@@ -107,15 +107,16 @@ class ConnectionProbe {
     if (this.#session.destroyed) return;
     this.#checksSincePing++;
     const { bytesRead, bytesWritten } = this.#session.socket;
-    if (bytesRead > this.#read) this.#acknowledged = Math.max(this.#acknowledged, this.#written);
-    const isSilent = bytesRead === this.#read && bytesWritten > this.#acknowledged;
+    if (bytesRead > this.#lastBytesRead)
+      this.#acknowledgedBytes = Math.max(this.#acknowledgedBytes, this.#lastBytesWritten);
+    const isSilent = bytesRead === this.#lastBytesRead && bytesWritten > this.#acknowledgedBytes;
     if (isSilent && this.#wasSilent) this.#ping();
     this.#wasSilent = isSilent;
-    [this.#read, this.#written] = [bytesRead, bytesWritten];
+    [this.#lastBytesRead, this.#lastBytesWritten] = [bytesRead, bytesWritten];
   }
 
   #ping(): void {
-    if (this.#pings >= quickPingsMax && this.#checksSincePing < pauseChecks) return;
+    if (this.#pings >= quickPingsMax && this.#checksSincePing < checksBetweenSlowPings) return;
     this.#pings++;
     this.#checksSincePing = 0;
     const pingTimer = setTimeout(() => {
@@ -125,7 +126,7 @@ class ConnectionProbe {
     }, pingTimeoutMs).unref();
     this.#session.ping((error) => {
       clearTimeout(pingTimer);
-      if (error === null) this.#acknowledged = this.#session.socket.bytesWritten;
+      if (error === null) this.#acknowledgedBytes = this.#session.socket.bytesWritten;
     });
   }
 }

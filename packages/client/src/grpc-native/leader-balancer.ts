@@ -45,7 +45,7 @@ export class LeaderPolicyConfig implements experimental.TypedLoadBalancingConfig
 }
 
 /** The child policy for the current leader's address. */
-interface Following {
+interface ChildPolicy {
   readonly key: string;
   readonly leaf: experimental.LeafLoadBalancer;
   version: unknown;
@@ -55,7 +55,7 @@ interface Following {
 
 export class LeaderBalancer implements experimental.LoadBalancer {
   readonly #helper: Helper;
-  #following: Following | undefined;
+  #childPolicy: ChildPolicy | undefined;
 
   constructor(helper: Helper) {
     this.#helper = withOwnedSockets(helper);
@@ -89,11 +89,11 @@ export class LeaderBalancer implements experimental.LoadBalancer {
   }
 
   exitIdle(): void {
-    this.#following?.leaf.exitIdle();
+    this.#childPolicy?.leaf.exitIdle();
   }
 
   resetBackoff(): void {
-    this.#following?.subchannel?.getRealSubchannel().resetBackoff();
+    this.#childPolicy?.subchannel?.getRealSubchannel().resetBackoff();
   }
 
   destroy(): void {
@@ -107,7 +107,7 @@ export class LeaderBalancer implements experimental.LoadBalancer {
   #follow(endpoint: GrpcEndpoint, options: ChannelOptions, resolutionNote: string): void {
     const key = experimental.endpointToString(endpoint);
     const version: unknown = options[versionAttribute];
-    const current = this.#following;
+    const current = this.#childPolicy;
     if (current?.key === key) {
       // The same address was elected again, perhaps after a restart, so it is dialled without waiting for the back-off.
       if (current.version !== version) this.resetBackoff();
@@ -115,23 +115,23 @@ export class LeaderBalancer implements experimental.LoadBalancer {
       return;
     }
     this.#disconnect();
-    const following: Following = {
+    const childPolicy: ChildPolicy = {
       key,
       version,
       leaf: new experimental.LeafLoadBalancer(
         endpoint,
-        this.#helperOf(() => following),
+        this.#helperOf(() => childPolicy),
         options,
         resolutionNote,
       ),
       subchannel: undefined,
     };
-    this.#following = following;
-    following.leaf.startConnecting();
+    this.#childPolicy = childPolicy;
+    childPolicy.leaf.startConnecting();
   }
 
   /** Creates the `ChannelControlHelper` of a child policy. It drops state updates once the child has been replaced. */
-  #helperOf(owner: () => Following): Helper {
+  #helperOf(owner: () => ChildPolicy): Helper {
     const helper = this.#helper;
     return experimental.createChildChannelControlHelper(helper, {
       createSubchannel: (address, options) => {
@@ -141,15 +141,15 @@ export class LeaderBalancer implements experimental.LoadBalancer {
         return subchannel;
       },
       updateState: (state, picker, errorMessage) => {
-        if (this.#following !== owner()) return;
+        if (this.#childPolicy !== owner()) return;
         helper.updateState(state, withProbes(picker), errorMessage);
       },
     });
   }
 
   #disconnect(): void {
-    const gone = this.#following;
-    this.#following = undefined;
-    gone?.leaf.destroy();
+    const previousPolicy = this.#childPolicy;
+    this.#childPolicy = undefined;
+    previousPolicy?.leaf.destroy();
   }
 }

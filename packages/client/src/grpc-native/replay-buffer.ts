@@ -94,8 +94,8 @@ export class ReplayBuffer<Message> {
       call.sendMessageWithContext(Object.assign({}, next.context, { callback }), next.message);
     }
     // There is no need to wait for the last write, because grpc-js half-closes after it.
-    const isAllHanded = this.#sentCount === this.#messages.length;
-    if (this.#isClosed && isAllHanded && !this.#isCloseSent && this.#call === call) {
+    const areAllMessagesSent = this.#sentCount === this.#messages.length;
+    if (this.#isClosed && areAllMessagesSent && !this.#isCloseSent && this.#call === call) {
       this.#isCloseSent = true;
       call.halfClose();
     }
@@ -108,10 +108,10 @@ export class ReplayBuffer<Message> {
 }
 
 function once(callback: MessageContext['callback']): (error?: Error | null) => void {
-  let isDue = true;
+  let isFirstCall = true;
   return (error) => {
-    if (!isDue) return;
-    isDue = false;
+    if (!isFirstCall) return;
+    isFirstCall = false;
     callback?.(error);
   };
 }

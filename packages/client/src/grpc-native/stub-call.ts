@@ -53,7 +53,7 @@ interface Attempt {
 }
 
 /** The state of the retry loop, which starts at the first NOT_LEADER refusal. */
-interface Search {
+interface RetryLoop {
   readonly controller: AbortController;
   lastRefusal: StatusObject;
   /** Set once the retry loop has given up. Converts a NOT_LEADER refusal into the call's final status. */
@@ -64,7 +64,7 @@ interface Search {
  * Whether the client has seen this epoch. Without this check, a server could invent an epoch, and
  * make the client ask the nodes for a leader that does not exist.
  */
-function isKnown({ leader }: Election, { epoch, lineage }: Version): boolean {
+function isKnownEpoch({ leader }: Election, { epoch, lineage }: Version): boolean {
   return leader?.epoch === epoch && leader.version.lineage === lineage;
 }
 
@@ -85,11 +85,11 @@ export class StubCall implements LowerCall {
   #state: State = 'new';
   /** The current attempt, or the previous one between two attempts. */
   #attempt: Attempt;
-  #search: Search | undefined;
+  #retryLoop: RetryLoop | undefined;
   // The caller's metadata, listener and pending read or cancellation, which apply to every attempt.
   #metadata = new Metadata();
   #listener: Partial<InterceptingListener> = {};
-  #isReadDue = false;
+  #isReadPending = false;
   #isCancelled = false;
 
   constructor(options: InterceptorOptions, nextCall: NextCall, settings: StubCallSettings) {
@@ -124,7 +124,7 @@ export class StubCall implements LowerCall {
   }
 
   startRead(): void {
-    this.#isReadDue = true;
+    this.#isReadPending = true;
     if (this.#isUnderWay()) this.#attempt.call.startRead();
   }
 
@@ -132,7 +132,7 @@ export class StubCall implements LowerCall {
     this.#isCancelled = true;
     if (this.#state === 'refused') {
       this.#end({ code, details, metadata: new Metadata() });
-      if (this.#search !== undefined) abort(this.#search.controller);
+      if (this.#retryLoop !== undefined) abort(this.#retryLoop.controller);
     } else {
       this.#attempt.call.cancelWithStatus(code, details);
     }
@@ -152,7 +152,7 @@ export class StubCall implements LowerCall {
     this.#attempt = attempt;
     attempt.sentAtMs = systemClock.nowMs();
     call.start(this.#callerMetadata(), this.#listenerOf(attempt));
-    if (this.#isReadDue) call.startRead();
+    if (this.#isReadPending) call.startRead();
     this.#messages.attach({
       sendMessageWithContext: (context, message) => message.sendTo(call, context),
       halfClose: () => call.halfClose(),
@@ -191,7 +191,7 @@ export class StubCall implements LowerCall {
           return;
         }
         this.#accept();
-        this.#isReadDue = false;
+        this.#isReadPending = false;
         this.#listener.onReceiveMessage?.(message);
       },
       onReceiveStatus: (ended) => {
@@ -219,27 +219,37 @@ export class StubCall implements LowerCall {
       const roundTripMs = systemClock.nowMs() - this.#attempt.sentAtMs;
       election?.hear({ carried: refusal.known, endpoint: peer, roundTripMs });
     }
-    const mayFollow = this.#state === 'running' && this.#messages.canReplay && !this.#isCancelled;
-    if (!mayFollow || election?.electionName !== refusal.election) {
+    const canRetry = this.#state === 'running' && this.#messages.canReplay && !this.#isCancelled;
+    if (!canRetry || election?.electionName !== refusal.election) {
       this.#end(ended);
       return;
     }
     const { known, retryAfterMs = 0 } = refusal;
     const record = known?.sealed.record;
     const epoch =
-      record?.kind === 'leader' && isKnown(election, record.version) ? record.version.epoch : null;
+      record?.kind === 'leader' && isKnownEpoch(election, record.version)
+        ? record.version.epoch
+        : null;
     const error = new NotLeaderError(ended.details, { retryAfterMs, epoch });
     this.#state = 'refused';
     this.#messages.detach();
-    const search = (this.#search ??= { controller: new AbortController(), lastRefusal: ended });
-    search.lastRefusal = ended;
-    if (search.finalStatusOf !== undefined) this.#end(search.finalStatusOf(ended));
+    const retryLoop = (this.#retryLoop ??= {
+      controller: new AbortController(),
+      lastRefusal: ended,
+    });
+    retryLoop.lastRefusal = ended;
+    if (retryLoop.finalStatusOf !== undefined) this.#end(retryLoop.finalStatusOf(ended));
     else if (this.#attempt.report !== undefined) this.#attempt.report(error);
-    else void this.#follow(search, election, peer, error);
+    else void this.#retryAtLeader(retryLoop, election, peer, error);
   }
 
   /** Sends the call to the leader, until a server accepts it or the time is up. */
-  async #follow(search: Search, election: Election, peer: string, refusal: Error): Promise<void> {
+  async #retryAtLeader(
+    retryLoop: RetryLoop,
+    election: Election,
+    peer: string,
+    refusal: Error,
+  ): Promise<void> {
     const leftMs = timeLeftMs(this.#options);
     const hasDeadline = leftMs <= clientLimits.durationMsMax;
     const timeoutMs = hasDeadline ? Math.max(1, leftMs) : limitWithoutDeadline(election);
@@ -257,21 +267,22 @@ export class StubCall implements LowerCall {
         // The work throws only if the call did not run, so a retry is safe. `idempotent` also makes its signal abort as
         // soon as the leader changes.
         idempotent: true,
-        signal: search.controller.signal,
+        signal: retryLoop.controller.signal,
         ...(timeoutMs !== undefined && { timeoutMs }),
       });
     } catch {
       // Discard the error of `withLeader`. If an attempt is still in progress, that error would claim that the work may
       // have run.
-      search.finalStatusOf = (refused) => {
+      retryLoop.finalStatusOf = (refused) => {
         if (election.isClosed) return refused;
-        if (!hasDeadline) return { ...refused, details: `${refused.details} (${this.#sent()})` };
+        if (!hasDeadline)
+          return { ...refused, details: `${refused.details} (${this.#describeSendCount()})` };
         const details = 'Deadline exceeded while the leader was looked for';
         return { code: status.DEADLINE_EXCEEDED, details, metadata: new Metadata() };
       };
       // End the call only if it is between attempts. Otherwise it was already cancelled, or the running attempt will
       // supply the status.
-      if (this.#state === 'refused') this.#end(search.finalStatusOf(search.lastRefusal));
+      if (this.#state === 'refused') this.#end(retryLoop.finalStatusOf(retryLoop.lastRefusal));
     }
   }
 
@@ -294,25 +305,25 @@ export class StubCall implements LowerCall {
     this.#messages.detach();
     this.#attempt.report?.();
     if (this.#attempt.lacksAnswer) this.#listener.onReceiveMessage?.(null);
-    this.#listener.onReceiveStatus?.(explainUnresolved(this.#explained(ended)));
+    this.#listener.onReceiveStatus?.(explainUnresolved(this.#withDeadlineDetails(ended)));
   }
 
   /**
    * Adds a pending DNS lookup and the last refusal to the details of a DEADLINE_EXCEEDED status. The status may come
    * from gRPC or from the search for the leader, whichever noticed the deadline first.
    */
-  #explained(ended: StatusObject): StatusObject {
+  #withDeadlineDetails(ended: StatusObject): StatusObject {
     if (ended.code !== status.DEADLINE_EXCEEDED) return ended;
     const leader = this.#settings.source.peek()?.leader;
     const hosts =
       leader === undefined || leader.status === 'vacant' ? [] : [hostOf(leader.address)];
     const details = withSlowName(ended.details, hosts);
-    if (this.#search === undefined) return { ...ended, details };
-    const history = `${this.#sent()}, refused last with: ${this.#search.lastRefusal.details}`;
+    if (this.#retryLoop === undefined) return { ...ended, details };
+    const history = `${this.#describeSendCount()}, refused last with: ${this.#retryLoop.lastRefusal.details}`;
     return { ...ended, details: `${details} (${history})` };
   }
 
-  #sent(): string {
+  #describeSendCount(): string {
     return this.#attempt.number === 1 ? 'sent once' : `sent ${this.#attempt.number} times`;
   }
 

@@ -51,7 +51,7 @@ export class ChannelPool<Stub extends Client> {
   ): { readonly stub: Stub; readonly release: () => void } {
     if (this.#isClosed) throw new HeraldClientError('CLOSED', 'the transport was disposed');
     const watches = use === 'watch' ? 1 : 0;
-    const channel = this.#withRoomFor(watches, address);
+    const channel = this.#channelWithCapacity(watches, address);
     this.#channels.delete(channel.key);
     this.#channels.set(channel.key, channel);
     channel.inUse++;
@@ -82,7 +82,7 @@ export class ChannelPool<Stub extends Client> {
     this.#channels.clear();
   }
 
-  #withRoomFor(watches: number, address: Address): Channel<Stub> {
+  #channelWithCapacity(watches: number, address: Address): Channel<Stub> {
     for (let number = 0; ; number++) {
       const channel = this.#getOrOpen(address, `${address} ${number}`);
       if (channel.watches + watches <= watchesPerChannelMax) return channel;

@@ -29,12 +29,12 @@ const rejections: ReadonlySet<number> = new Set([
  */
 export function fromServiceError(thrown: unknown): HeraldClientError {
   if (thrown instanceof HeraldClientError) return thrown;
-  const code = numberOf(thrown);
+  const code = statusCodeOf(thrown);
   const name = code === undefined ? undefined : status[code];
-  const reason = explained(detailsOf(thrown));
+  const reason = explainReason(detailsOf(thrown));
   // The message omits the prefix `UNAVAILABLE`, which adds no information.
-  const isNamed = name !== undefined && code !== status.UNAVAILABLE;
-  const message = isNamed ? `${name}: ${reason}` : reason;
+  const showsStatusName = name !== undefined && code !== status.UNAVAILABLE;
+  const message = showsStatusName ? `${name}: ${reason}` : reason;
   const isRejected = code !== undefined && rejections.has(code);
   return new HeraldClientError(isRejected ? 'REJECTED' : 'UNREACHABLE', message, {
     cause: thrown,
@@ -72,20 +72,22 @@ function retryAfterMs(thrown: unknown): number {
   return pushback === 'never' ? endpointTuning.ejectCapMs : pushback;
 }
 
-function numberOf(thrown: unknown): number | undefined {
+function statusCodeOf(thrown: unknown): number | undefined {
   const { code } = fieldsOf(thrown);
   return typeof code === 'number' ? code : undefined;
 }
 
-const refusedPeer = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resolution note|$)`, 's');
+const refusedPeerPattern = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resolution note|$)`, 's');
 
 /** Rewrites wrong-port and TLS errors in plain words. The original message remains in the error's `cause`. */
-function explained(reason: string): string {
+function explainReason(reason: string): string {
   if (wrongPort.test(reason)) return wrongPortAdvice;
   const tlsFailure = tlsFailureOf(reason);
   if (tlsFailure === undefined) return readableReason(reason);
-  const words = refusedPeer.exec(reason);
-  return words === null ? tlsFailure.explanation : `${tlsFailure.explanation} (${words[0].trim()})`;
+  const peerRefusalMatch = refusedPeerPattern.exec(reason);
+  return peerRefusalMatch === null
+    ? tlsFailure.explanation
+    : `${tlsFailure.explanation} (${peerRefusalMatch[0].trim()})`;
 }
 
 /** The message of the other end, without the code that grpc-js puts before it. */

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { ReplayBody } from './replay-body.ts';
 
-type Given = NonNullable<RequestInit['body']>;
+type BodyInput = NonNullable<RequestInit['body']>;
 
 /** A captured request body. It is a promise while a body of known length is still being encoded. */
 export type Body = null | string | Blob | Uint8Array | Promise<Blob | ArrayBuffer> | ReplayBody;
@@ -14,7 +14,7 @@ export type Body = null | string | Blob | Uint8Array | Promise<Blob | ArrayBuffe
  * Captures `body`. Adds its `content-type` to `headers`, unless the returned value implies the
  * type.
  */
-export function takeBody(body: Given, headers: Headers): Body {
+export function takeBody(body: BodyInput, headers: Headers): Body {
   if (ArrayBuffer.isView(body))
     return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
   // The type is read from the tag, because `instanceof` fails for an object from another realm or
@@ -22,7 +22,7 @@ export function takeBody(body: Given, headers: Headers): Body {
   const tag = Object.prototype.toString.call(body).slice('[object '.length, -1);
   if (tag === 'ArrayBuffer') return new Uint8Array(body as ArrayBuffer).slice();
   if (tag === 'Blob' || tag === 'File') return body as Blob;
-  if (tag === 'FormData') return handled(encodeForm(body as FormData, headers));
+  if (tag === 'FormData') return markRejectionHandled(encodeForm(body as FormData, headers));
   if (Symbol.asyncIterator in Object(body)) {
     // If the stream was read before, `Response` throws the standard TypeError. Such a stream would
     // otherwise arrive incomplete or empty.
@@ -30,7 +30,7 @@ export function takeBody(body: Given, headers: Headers): Body {
     return stream && new ReplayBody(stream);
   }
   if (tag === 'URLSearchParams')
-    suggestType(headers, 'application/x-www-form-urlencoded;charset=UTF-8');
+    setDefaultContentType(headers, 'application/x-www-form-urlencoded;charset=UTF-8');
   // eslint-disable-next-line @typescript-eslint/no-base-to-string -- the standard sends all else as its text
   return String(body);
 }
@@ -38,8 +38,10 @@ export function takeBody(body: Given, headers: Headers): Body {
 export function takeBodyOf(source: Request | undefined): Body {
   if (source?.bodyUsed === true) throw new TypeError('the body of the Request was already used');
   if (!source?.body) return null;
-  const sized = unlessStreamed(source);
-  return sized === undefined ? new ReplayBody(source.body) : handled(sized.arrayBuffer());
+  const fixedLengthRequest = copyUnlessStreamed(source);
+  return fixedLengthRequest === undefined
+    ? new ReplayBody(source.body)
+    : markRejectionHandled(fixedLengthRequest.arrayBuffer());
 }
 
 /**
@@ -47,7 +49,7 @@ export function takeBodyOf(source: Request | undefined): Body {
  * The difference matters because a stream is sent without a length. No field of a `Request` shows
  * the difference, so this uses the mode `no-cors`, in which the Fetch Standard refuses a stream.
  */
-function unlessStreamed(source: Request): Request | undefined {
+function copyUnlessStreamed(source: Request): Request | undefined {
   const Copy =
     source instanceof Request ? Request : ((source as object).constructor as typeof Request);
   try {
@@ -70,29 +72,29 @@ function unlessStreamed(source: Request): Request | undefined {
 function encodeForm(form: FormData, headers: Headers): Promise<Blob> {
   const marker = randomUUID();
   const files: Blob[] = [];
-  const outline = new FormData();
+  const formWithMarkers = new FormData();
   for (const [name, value] of form) {
     if (value instanceof Blob) {
       files.push(value);
-      outline.append(name, new Blob([marker], { type: value.type }), value.name);
+      formWithMarkers.append(name, new Blob([marker], { type: value.type }), value.name);
     } else {
-      outline.append(name, value);
+      formWithMarkers.append(name, value);
     }
   }
-  const encoded = new Response(outline);
-  suggestType(headers, encoded.headers.get('content-type') ?? '');
+  const encoded = new Response(formWithMarkers);
+  setDefaultContentType(headers, encoded.headers.get('content-type') ?? '');
   return encoded.arrayBuffer().then((bytes) => {
     const texts = Buffer.from(bytes).toString('latin1').split(marker);
     return new Blob(texts.flatMap((text, at) => [Buffer.from(text, 'latin1'), files[at] ?? '']));
   });
 }
 
-function suggestType(headers: Headers, type: string): void {
+function setDefaultContentType(headers: Headers, type: string): void {
   if (!headers.has('content-type')) headers.set('content-type', type);
 }
 
 /** Prevents an unhandled rejection. The first attempt reports the failure, but a call may end without any attempt. */
-function handled<Value>(promise: Promise<Value>): Promise<Value> {
+function markRejectionHandled<Value>(promise: Promise<Value>): Promise<Value> {
   promise.catch(() => undefined);
   return promise;
 }

@@ -11,7 +11,7 @@ const misdirectedRequest = 421;
 /**
  * A placeholder status that stops `fetch` from acting on a 421 or a redirect. `fetch` returns a 300 response unchanged.
  */
-const inertStatus = 300;
+const placeholderStatus = 300;
 
 /** The abort function or controller that undici passes to a handler before the first write. */
 type AbortHandle = ((reason: unknown) => void) | { abort(reason: unknown): void };
@@ -23,7 +23,7 @@ type Handler = Partial<Record<string, (...args: unknown[]) => unknown>>;
  * first write, the method that receives the status, the position of the status among its arguments,
  * and the global key under which all copies of undici share the default dispatcher.
  */
-const generations = [
+const handlerApis = [
   {
     beforeWrite: 'onConnect',
     onHead: 'onHeaders',
@@ -38,7 +38,7 @@ const generations = [
   },
 ] as const;
 
-const shared = globalThis as Partial<Record<symbol, FetchDispatcher>>;
+const globalDispatchers = globalThis as Partial<Record<symbol, FetchDispatcher>>;
 
 export class DispatchWatch {
   /**
@@ -64,13 +64,16 @@ export class DispatchWatch {
     // buffers the whole upload in memory (Fetch Standard, "HTTP-network-or-cache fetch").
     const isHidden = (status: unknown): boolean =>
       status === misdirectedRequest ? isForLeader : isStreamed && redirectStatuses.has(status);
-    const fallback = given ?? shared[generations[0].key] ?? shared[generations[1].key];
+    const fallback =
+      given ?? globalDispatchers[handlerApis[0].key] ?? globalDispatchers[handlerApis[1].key];
     const dispatch = (options: never, handler: Handler): boolean => {
-      const known = generations.filter(({ beforeWrite }) => handler[beforeWrite] !== undefined);
+      const supportedApis = handlerApis.filter(
+        ({ beforeWrite }) => handler[beforeWrite] !== undefined,
+      );
       // Resetting `progress` is safe: `fetch` dispatches again only after a 421, which means that the first request did
       // not run.
-      this.progress = known.length === 0 ? 'sent' : 'connecting';
-      for (const { beforeWrite, onHead, statusAt } of known) {
+      this.progress = supportedApis.length === 0 ? 'sent' : 'connecting';
+      for (const { beforeWrite, onHead, statusAt } of supportedApis) {
         intercept(handler, beforeWrite, ([abortHandle]) => {
           this.progress = 'sent';
           if (isStreamed && abortHandle)
@@ -80,10 +83,11 @@ export class DispatchWatch {
           this.status = args[statusAt];
           if (!isHidden(this.status)) return;
           this.#hiddenStatus = Number(args[statusAt]);
-          args[statusAt] = inertStatus;
+          args[statusAt] = placeholderStatus;
         });
       }
-      const target = given ?? (known[0] && shared[known[0].key]) ?? fallback;
+      const target =
+        given ?? (supportedApis[0] && globalDispatchers[supportedApis[0].key]) ?? fallback;
       return target?.dispatch(options, handler as never) ?? false;
     };
     // Forward `isMockActive`, because `fetch` checks it to pass the body in the form that undici's `MockAgent` needs.

@@ -41,7 +41,7 @@ export function addLeader(error: Error, { failure, leader, watch }: LeaderAttemp
 }
 
 /** The messages for a port that the Fetch Standard blocks, and for a proxy that requires authentication. */
-const refusals = /^(?:bad port|Proxy Authentication Required \(407\))$/;
+const fetchRefusalPattern = /^(?:bad port|Proxy Authentication Required \(407\))$/;
 
 /**
  * Adds a code and the leader's address to a `TypeError` with which `fetch` refused a request or a redirect. Other
@@ -49,8 +49,10 @@ const refusals = /^(?:bad port|Proxy Authentication Required \(407\))$/;
  */
 export function explainRefusal(thrown: unknown, tries: LeaderAttempts): void {
   const error = fieldsOf(thrown);
-  const isOwn = error['mayHaveRun'] === true || refusals.test(innermostMessage(thrown));
-  if (!isOwn || error['name'] !== 'TypeError' || !Reflect.set(error, 'code', 'REJECTED')) return;
+  const isFetchRefusal =
+    error['mayHaveRun'] === true || fetchRefusalPattern.test(innermostMessage(thrown));
+  if (!isFetchRefusal || error['name'] !== 'TypeError' || !Reflect.set(error, 'code', 'REJECTED'))
+    return;
   // Leave the message "fetch failed" unchanged, because libraries match it exactly.
   if (error['message'] !== 'fetch failed') addLeader(thrown as Error, tries);
 }

@@ -141,15 +141,15 @@ function sendToLeader(
     const isSameLeader = context.attempt > 1 && call.tries?.leader.address === address;
     call.tries = { leader, failure: isSameLeader ? call.tries?.failure : undefined };
     try {
-      return await tryAt(call.tries, request, context);
+      return await attemptAtLeader(call.tries, request, context);
     } catch (error) {
-      throw body instanceof ReplayBody ? afterTry(body, address, error) : error;
+      throw body instanceof ReplayBody ? handleFailedUpload(body, address, error) : error;
     }
   };
   return withLeader(work, { idempotent, ...(signal && { signal }) }, call.limit);
 }
 
-async function tryAt(
+async function attemptAtLeader(
   tries: LeaderAttempts,
   request: LeaderRequest,
   context: InternalWorkContext,
@@ -160,7 +160,7 @@ async function tryAt(
     const message = `the leader's address ${JSON.stringify(address)} is not host:port: use withLeader`;
     throw new RequestFailure({ ...notSent, final: new HeraldClientError('REJECTED', message) });
   }
-  const watch = watchOf(request);
+  const watch = createDispatchWatch(request);
   tries.watch = watch;
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
   const headers = Object.assign({}, context.headers, dialledHeader(address));
@@ -206,7 +206,7 @@ function lookUpIfLate(address: string, watch: DispatchWatch): NodeJS.Timeout | u
  * Cleans up after a failed attempt to send `body`. Returns `error`, or an error that ends the call
  * if the body cannot be sent again.
  */
-function afterTry(body: ReplayBody, address: string, error: unknown): unknown {
+function handleFailedUpload(body: ReplayBody, address: string, error: unknown): unknown {
   body.detach();
   if (body.noReplayReason === undefined) return error;
   const isRefused = error instanceof NotLeaderError;
@@ -238,7 +238,12 @@ async function sendElsewhere(
     onAbort(closing, end('CLOSED', 'the client was closed')),
   ];
   try {
-    return await send(request, href, { signal: ending.signal, headers: {} }, watchOf(request));
+    return await send(
+      request,
+      href,
+      { signal: ending.signal, headers: {} },
+      createDispatchWatch(request),
+    );
   } catch (error) {
     if (error === ending.signal.reason) throw error;
     const message = `the leader redirected to ${origin}, which failed: ${innermostMessage(error)}`;
@@ -249,11 +254,11 @@ async function sendElsewhere(
 }
 
 /** Removes the abort listener from the caller's signal once the response body is garbage-collected. */
-const heldBodies = new FinalizationRegistry<() => void>((stopListening) => {
+const bodyFinalizers = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
 
-function watchOf({ body, dispatcher, isForLeader }: LeaderRequest): DispatchWatch {
+function createDispatchWatch({ body, dispatcher, isForLeader }: LeaderRequest): DispatchWatch {
   return new DispatchWatch(dispatcher, body instanceof ReplayBody, isForLeader);
 }
 
@@ -281,12 +286,12 @@ async function send(
   // Avoids `AbortSignal.any`, which on Node 20 leaks an entry in a long-lived signal on each use.
   const combined = new AbortController();
   onAbort(context.signal, () => combined.abort(context.signal.reason));
-  const stopListening = onAbort(request.signal, abortWith(request, combined, watch));
+  const stopListening = onAbort(request.signal, createAbortListener(request, combined, watch));
   init.signal = combined.signal;
   try {
     const response = await fetch(url, init);
     if (response.body === null) stopListening();
-    else heldBodies.register(response.body, stopListening);
+    else bodyFinalizers.register(response.body, stopListening);
     return watch.restoreStatus(response);
   } catch (error) {
     stopListening();
@@ -298,7 +303,7 @@ async function send(
  * Creates the abort listener. This is a separate function so that the listener's closure keeps the
  * request alive, but not the response.
  */
-function abortWith(
+function createAbortListener(
   request: LeaderRequest,
   controller: AbortController,
   watch: DispatchWatch,

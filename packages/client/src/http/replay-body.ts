@@ -19,7 +19,7 @@ export class ReplayBody {
   #kept: Promise<Chunk>[] = [];
   #keptBytes = 0;
   /** The number of the current attempt. Streams of earlier attempts fail when they are read. */
-  #tries = 0;
+  #currentAttempt = 0;
 
   constructor(source: ReadableStream<Uint8Array>) {
     this.#reader = source.getReader();
@@ -28,10 +28,10 @@ export class ReplayBody {
   /** Returns a new stream of the whole body, for the next attempt. */
   open(): ReadableStream<Uint8Array> {
     if (this.noReplayReason !== undefined) throw new TypeError(this.noReplayReason);
-    const own = ++this.#tries;
+    const attemptNumber = ++this.#currentAttempt;
     const chunkAt = async (index: number): Promise<Chunk> => {
-      const chunk = own === this.#tries ? await this.#chunkAt(index) : undefined;
-      if (own !== this.#tries) throw new Error('this try has ended');
+      const chunk = attemptNumber === this.#currentAttempt ? await this.#chunkAt(index) : undefined;
+      if (attemptNumber !== this.#currentAttempt) throw new Error('this try has ended');
       return chunk;
     };
     let index = 0;
@@ -45,7 +45,7 @@ export class ReplayBody {
 
   /** Stops the current attempt from reading, so that it cannot overflow the buffer. */
   detach(): void {
-    this.#tries++;
+    this.#currentAttempt++;
   }
 
   /** Frees the source. */

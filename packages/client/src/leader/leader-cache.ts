@@ -83,7 +83,7 @@ export class LeaderCache {
   /**
    * The last known version of the previous lineage. A new lineage begins when epochs restart, as after an etcd restore.
    */
-  #beforeRaise: Version | undefined;
+  #previousLineageVersion: Version | undefined;
 
   constructor(election: ElectionName, parts: LeaderCacheParts) {
     this.#election = election;
@@ -151,10 +151,10 @@ export class LeaderCache {
    */
   lineageOf(epoch: bigint): number | undefined {
     const current = this.#known?.sealed.record.version;
-    const former = this.#beforeRaise;
+    const former = this.#previousLineageVersion;
     if (current === undefined || former === undefined) return current?.lineage;
-    const namesFormer = epoch === former.epoch || epoch === former.epoch + 1n;
-    return namesFormer && epoch > current.epoch + 1n ? former.lineage : current.lineage;
+    const matchesFormerEpoch = epoch === former.epoch || epoch === former.epoch + 1n;
+    return matchesFormerEpoch && epoch > current.epoch + 1n ? former.lineage : current.lineage;
   }
 
   /** @returns `undefined` if the record is acceptable. */
@@ -198,14 +198,15 @@ export class LeaderCache {
     const known = this.#known?.sealed.record.version;
     if (known !== undefined && !isNewer(sealed.record.version, known)) {
       this.#noteRefusal(this.#detectLostHistory(observation));
-      this.#noteAgeIn(observation);
+      this.#updateReportedAge(observation);
       // The first estimate of the age is kept, so that a lower estimate cannot make an old record look fresh.
       if (!isSameChange(sealed.record.version, known)) return 'older';
       this.#confirmedAtMs = receivedAtMs;
       return 'same';
     }
     const version = withJson(sealed.record.version);
-    if (known !== undefined && known.lineage !== version.lineage) this.#beforeRaise = known;
+    if (known !== undefined && known.lineage !== version.lineage)
+      this.#previousLineageVersion = known;
     const ageAtApplyMs = carried.ageMs + transitMs;
     const { record } = sealed;
     const address =
@@ -213,10 +214,10 @@ export class LeaderCache {
     this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source, address };
     this.#reportedAgeMs = carried.ageMs;
     this.#refusal = undefined;
-    const isSame = known?.epoch === version.epoch && known.lineage === version.lineage;
+    const isSameLeadership = known?.epoch === version.epoch && known.lineage === version.lineage;
     this.#signs =
       record.kind === 'leader'
-        ? withRecord(isSame ? this.#signs : noSigns, record, this.#known)
+        ? withRecord(isSameLeadership ? this.#signs : noSigns, record, this.#known)
         : noSigns;
     this.#confirmedAtMs = receivedAtMs;
     this.#notifyListeners();
@@ -235,7 +236,7 @@ export class LeaderCache {
     this.#notifyListeners();
   }
 
-  #noteAgeIn({ carried, receivedAtMs, transitMs }: Observation): void {
+  #updateReportedAge({ carried, receivedAtMs, transitMs }: Observation): void {
     const known = this.#known;
     const { version } = carried.sealed.record;
     if (known === undefined || !isSameChange(version, known.sealed.record.version)) return;

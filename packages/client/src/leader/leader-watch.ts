@@ -49,7 +49,7 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
   /** Gives a waiting reader the next update, if one is due. */
   offer(): void {
     if (this.#reader === undefined) return;
-    const update = this.#due();
+    const update = this.#pendingUpdate();
     if (update === undefined) return;
     this.#lastUpdate = update;
     this.#answer({ done: false, value: update });
@@ -68,14 +68,14 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
     reader?.(step);
   }
 
-  #due(): LeaderUpdate | undefined {
-    const given = this.#lastUpdate;
+  #pendingUpdate(): LeaderUpdate | undefined {
+    const lastUpdate = this.#lastUpdate;
     const { leader } = this.#election;
     if (leader === undefined) {
-      if (given === undefined || given.status === 'vacant') return undefined;
+      if (lastUpdate === undefined || lastUpdate.status === 'vacant') return undefined;
       // The record was dropped because its signing key is no longer trusted. Report a vacancy, so that the reader stops
       // using that leader.
-      const { ageMs, epoch, hops, source, version } = given;
+      const { ageMs, epoch, hops, source, version } = lastUpdate;
       return withJson({
         status: 'vacant',
         unknownHolder: false,
@@ -86,10 +86,10 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
         source,
       });
     }
-    const isDue =
-      given?.status !== leader.status ||
-      !isSameChange(given.version, leader.version) ||
-      (this.#includeRenewals && isNewer(leader.version, given.version));
-    return isDue ? leader : undefined;
+    const hasChanged =
+      lastUpdate?.status !== leader.status ||
+      !isSameChange(lastUpdate.version, leader.version) ||
+      (this.#includeRenewals && isNewer(leader.version, lastUpdate.version));
+    return hasChanged ? leader : undefined;
   }
 }

@@ -25,13 +25,18 @@ export function withRecord(
   { ageAtApplyMs, appliedAtMs }: Pick<HeldRecord, 'ageAtApplyMs' | 'appliedAtMs'>,
 ): SignsOfLife {
   const issuedMs = appliedAtMs - ageAtApplyMs;
-  const isOwn = issuer === leader.id;
+  const isIssuedByLeader = issuer === leader.id;
   const validUntilMs = Math.max(before.validUntilMs, issuedMs + validityMs);
-  if (validityMs > 0) return { validUntilMs, isVouchedFor: !isOwn };
+  if (validityMs > 0) return { validUntilMs, isVouchedFor: !isIssuedByLeader };
   // A healthy leader retracts its record before the record expires. A late retraction means that the leader stalled or
   // lost etcd.
-  const isTimely = isOwn && !before.isVouchedFor && issuedMs < before.validUntilMs;
-  return { ...before, retractedAtMs: isTimely ? issuedMs : before.retractedAtMs, hasFailedCheck };
+  const isRetractedInTime =
+    isIssuedByLeader && !before.isVouchedFor && issuedMs < before.validUntilMs;
+  return {
+    ...before,
+    retractedAtMs: isRetractedInTime ? issuedMs : before.retractedAtMs,
+    hasFailedCheck,
+  };
 }
 
 /** The client's state at the moment when it learnt that the leader was replaced during the work. */

@@ -19,26 +19,26 @@ type Predicate = (address: string) => boolean;
 
 export class Targets {
   /** The addresses that the user configured: the seeds and the values of `addressMap`. */
-  readonly #chosen: ReadonlySet<string>;
+  readonly #configuredAddresses: ReadonlySet<string>;
   readonly #isAllowed: Predicate | undefined;
   readonly #map: ReadonlyMap<string, Address>;
   /**
    * Maps the lower-case form of each `addressMap` key to the key. Entries are removed once warned about, so each warns
    * once.
    */
-  readonly #unwarned: Map<string, string>;
+  readonly #keysByLowerCase: Map<string, string>;
   #members: Set<string> | undefined;
   /** True if `addressMap` contains a member's address, which means that the client is outside the cluster's network. */
-  #isOutside = false;
+  #isOutsideCluster = false;
 
   constructor(
     seeds: readonly Address[],
     isAllowed?: Predicate,
     map: ReadonlyMap<string, Address> = new Map(),
   ) {
-    this.#chosen = new Set([...seeds, ...map.values()]);
+    this.#configuredAddresses = new Set([...seeds, ...map.values()]);
     this.#map = map;
-    this.#unwarned = new Map([...map.keys()].map((key) => [key.toLowerCase(), key]));
+    this.#keysByLowerCase = new Map([...map.keys()].map((key) => [key.toLowerCase(), key]));
     this.#isAllowed = isAllowed;
   }
 
@@ -46,7 +46,7 @@ export class Targets {
   setMembers(members: readonly Address[]): void {
     this.#members = new Set(members);
     for (const address of members) this.#warnOfCase(address);
-    this.#isOutside ||= members.some((address) => this.#map.has(address));
+    this.#isOutsideCluster ||= members.some((address) => this.#map.has(address));
   }
 
   /** Applies `addressMap` to an advertised address. */
@@ -60,10 +60,10 @@ export class Targets {
    * would reroute programs that work today.
    */
   #warnOfCase(address: string): void {
-    if (this.#unwarned.size === 0 || this.#map.has(address)) return;
-    const key = this.#unwarned.get(address.toLowerCase());
+    if (this.#keysByLowerCase.size === 0 || this.#map.has(address)) return;
+    const key = this.#keysByLowerCase.get(address.toLowerCase());
     if (key === undefined) return;
-    this.#unwarned.delete(address.toLowerCase());
+    this.#keysByLowerCase.delete(address.toLowerCase());
     warn(
       `the address map's entry for ${key} is ignored, because letter case matters: write ${address}`,
     );
@@ -72,7 +72,7 @@ export class Targets {
   /** The address to dial for a member, or `undefined` if the client has no route to it. */
   routeTo(address: Address): Address | undefined {
     const mapped = this.mapped(address);
-    return this.#isOutside && !this.#chosen.has(mapped) ? undefined : mapped;
+    return this.#isOutsideCluster && !this.#configuredAddresses.has(mapped) ? undefined : mapped;
   }
 
   /** Allows requests to `address`, whose membership another member has confirmed. */
@@ -83,7 +83,7 @@ export class Targets {
   /** Whether the client may contact an address that it got from a node. Always true before the first member list. */
   mayAsk(address: string): boolean {
     if (this.#members === undefined || this.#members.has(address)) return true;
-    return this.#chosen.has(address) || this.allows(address);
+    return this.#configuredAddresses.has(address) || this.allows(address);
   }
 
   /** Whether `allowTargets` is set and allows `address`. */

@@ -39,7 +39,7 @@ import type { Transport, TransportCall } from '../transport.ts';
 export type MemoryBehaviour = 'answers' | 'hangs' | 'refuses' | 'rejects' | 'busy';
 
 /** The heartbeat interval: a real node resends its answer after this long without an update. */
-const repeatMs = 1_050;
+const heartbeatMs = 1_050;
 
 const unreachable: MemberStanding = {
   status: 'up',
@@ -191,7 +191,7 @@ export class MemoryEndpoint {
     return { election, newest, counted, applied, live: counted, behind: [], entries, nodeId };
   }
 
-  /** Yields the current answer, and again after each new record and each `repeatMs`. A slow reader gets the latest. */
+  /** Yields an answer at once, after each new record, and every `heartbeatMs`. A slow reader gets the latest. */
   async *watch(
     election: ElectionName,
     minVersion: Version | undefined,
@@ -207,7 +207,7 @@ export class MemoryEndpoint {
       const stopListening = onAbort(signal, wake);
       try {
         if (this.behaviour !== 'hangs') yield this.answer(election, minVersion);
-        await sleep(this.#clock, repeatMs, wakeUp.signal);
+        await sleep(this.#clock, heartbeatMs, wakeUp.signal);
       } finally {
         this.#watchers.delete(wake);
         stopListening();
@@ -272,12 +272,14 @@ export class MemoryNetwork {
    * member but never falls back on it, so calls fail if a test breaks all nodes.
    */
   #asSample({ cluster, members }: MemberList): MemberList {
-    const named = new Set([...this.#endpoints.values()].flatMap(({ electors }) => electors));
-    const isOnlyNamed = ({ contact: { address, role } }: MemberInfo): boolean =>
-      role === 'elector' && named.has(address) && !this.electors.includes(address);
-    const mark = (member: MemberInfo): MemberInfo =>
-      isOnlyNamed(member) ? { ...member, facts: unreachable } : member;
-    return { cluster, members: members.map(mark) };
+    const electorsInRecords = new Set(
+      [...this.#endpoints.values()].flatMap(({ electors }) => electors),
+    );
+    const isUnlistedElector = ({ contact: { address, role } }: MemberInfo): boolean =>
+      role === 'elector' && electorsInRecords.has(address) && !this.electors.includes(address);
+    const markIfUnlisted = (member: MemberInfo): MemberInfo =>
+      isUnlistedElector(member) ? { ...member, facts: unreachable } : member;
+    return { cluster, members: members.map(markIfUnlisted) };
   }
 
   async *#watch(

@@ -24,7 +24,7 @@ export async function atLeader<Result>(
   followed: ElectionContext,
   call: PendingCall,
   isVerifying: boolean,
-  first: KnownRecord | undefined,
+  cachedRecord: KnownRecord | undefined,
   act: (
     leader: LeaderResult,
     known: KnownRecord,
@@ -32,7 +32,7 @@ export async function atLeader<Result>(
 ): Promise<Result> {
   const { cache, monitor, parts } = followed;
   const policy = new RetryPolicy(parts.delays, parts.random, call.log);
-  let known = first ?? (await monitor.wait(call));
+  let known = cachedRecord ?? (await monitor.wait(call));
   while (known !== undefined && call.endReason === undefined) {
     const confirmed = isVerifying ? await confirm(followed, call, known) : undefined;
     let end: AttemptResult<Result> = retry;
@@ -57,7 +57,12 @@ export async function atLeader<Result>(
     }
     // The node that reported this leader may have an outdated or false record.
     monitor.leaderFailed();
-    await untilDue(followed, call, next.delayMs, () => next.endsOnNewLeader && isReplaced());
+    await sleepBeforeRetry(
+      followed,
+      call,
+      next.delayMs,
+      () => next.endsOnNewLeader && isReplaced(),
+    );
     known = await monitor.wait(call);
     if (known !== undefined) call.log.retries++;
   }
@@ -65,20 +70,20 @@ export async function atLeader<Result>(
 }
 
 /**
- * Sleeps for `delayMs`. Wakes early if the call ends, or if `isOver` is true after the known record
+ * Sleeps for `delayMs`. Wakes early if the call ends, or if `shouldWake` is true after the known record
  * has changed.
  */
-async function untilDue(
+async function sleepBeforeRetry(
   { cache, parts }: ElectionContext,
   call: PendingCall,
   delayMs: number,
-  isOver: () => boolean,
+  shouldWake: () => boolean,
 ): Promise<void> {
   const waiting = new AbortController();
   const end = (): void => {
     abort(waiting);
   };
-  const cleanups = [call.onEnd(end), cache.onChange(() => isOver() && end())];
+  const cleanups = [call.onEnd(end), cache.onChange(() => shouldWake() && end())];
   await sleep(parts.clock, delayMs, waiting.signal);
   for (const cleanUp of cleanups) cleanUp();
 }

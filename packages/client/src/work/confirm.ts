@@ -37,7 +37,7 @@ export async function confirm(
   const { clock, counters, lists, adaptiveDelays, transport, trust } = parts;
   const { record } = known.sealed;
   const elector = record.kind === 'leader' ? record.leader.electorAddress : undefined;
-  if (elector === undefined) throw foreignLeader(known, call);
+  if (elector === undefined) throw foreignLeaderError(known, call);
   const fallbackAddress = hints.unreachedElector === elector ? fallbackAddressOf(known) : undefined;
   const endpoint = fallbackAddress ?? parts.targets.mapped(elector);
   const facts = { endpoint, what: 'confirm' } as const;
@@ -85,10 +85,11 @@ export async function confirm(
   if (announcesHandOver({ epoch, retryAfterMs: answer.retryAfterMs }, version.epoch))
     call.limit.onHandOver(clock.nowMs());
   const newest = cache.known ?? known;
-  const isAboutNewest = best !== undefined && isSameChange(best, newest.sealed.record.version);
-  const isEnough = unmetRequirement(newest, call.requirement, clock.nowMs()) === undefined;
+  const confirmsNewestRecord =
+    best !== undefined && isSameChange(best, newest.sealed.record.version);
+  const meetsRequirement = unmetRequirement(newest, call.requirement, clock.nowMs()) === undefined;
   const leadingForMs = answer.leadingForMs - roundTripMs;
-  return answer.leading && isAboutNewest && isEnough && leadingForMs > 0
+  return answer.leading && confirmsNewestRecord && meetsRequirement && leadingForMs > 0
     ? { kind: 'confirmed', known: newest, leadingForMs }
     : { kind: 'retry', retryAfterMs: answer.retryAfterMs, isPushback: false };
 }
@@ -122,8 +123,8 @@ function untilSuccessorKnown(
  * record. `undefined` unless that elector itself sent the record.
  */
 function fallbackAddressOf({ sealed: { record }, source }: KnownRecord): Address | undefined {
-  const isOwn = record.kind === 'leader' && record.leader.id === source.nodeId;
-  return isOwn && source.via !== 'refusal' ? parseAddress(source.endpoint) : undefined;
+  const isSentByLeader = record.kind === 'leader' && record.leader.id === source.nodeId;
+  return isSentByLeader && source.via !== 'refusal' ? parseAddress(source.endpoint) : undefined;
 }
 
 /** @throws HeraldClientError `UNTRUSTED` when the answer carries a record that no trusted key has signed. */
@@ -134,7 +135,10 @@ export function checkTrusted({ carried }: LeaderAnswer, trust: RecordCheck | und
 }
 
 /** A leader from outside Herald has no elector that could confirm it, so the call fails instead of waiting. */
-function foreignLeader({ sealed: { record } }: KnownRecord, call: PendingCall): HeraldClientError {
+function foreignLeaderError(
+  { sealed: { record } }: KnownRecord,
+  call: PendingCall,
+): HeraldClientError {
   const id = record.kind === 'leader' ? record.leader.id : 'nobody';
   const { attempts, redirects, retries } = call.log;
   return new HeraldClientError(

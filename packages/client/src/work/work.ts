@@ -69,7 +69,7 @@ interface WorkRules {
 }
 
 /** Work without a timeout must run this long before its back-off is reset. This prevents a tight retry loop. */
-const steadyMs = 1_000;
+const backoffResetAfterMs = 1_000;
 
 type WorkEnd<T> =
   | { readonly kind: 'returned'; readonly value: T }
@@ -90,7 +90,7 @@ export async function runAt<T>(
   const { clock, counters } = followed.parts;
   const unlisted = unlistedElector(followed, leader);
   if (unlisted !== undefined) return awaitMembershipCheck(followed, call, unlisted, leader);
-  if (!idempotent && isLeaving(followed, call, leader)) return retry;
+  if (!idempotent && isLeaderDeposed(followed, call, leader)) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
   using workRun = new WorkRun(followed, call, known, rules);
@@ -128,8 +128,8 @@ export async function runAt<T>(
   counters.repeats++;
   // If the call has already ended, skip this error, so that the caller sees the timeout, abort or close instead.
   if (mayHaveRun && !idempotent && call.endReason === undefined)
-    throw notRepeated(followed, call, leader, failure, error);
-  const resetsBackoff = hasNoTimeout && durationMs >= steadyMs;
+    throw notRetriedError(followed, call, leader, failure, error);
+  const resetsBackoff = hasNoTimeout && durationMs >= backoffResetAfterMs;
   if (resetsBackoff || (hasNoTimeout && mayHaveRun)) call.limit.restart(leaseEndMs(followed));
   if (failure.kind !== 'not-leader')
     return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0, resetsBackoff };
@@ -137,8 +137,11 @@ export async function runAt<T>(
   if (epoch > call.work.hintedEpoch) call.work.hintedEpoch = epoch;
   if (epoch > leader.epoch && !mayHaveRun) followed.hints.deposedRecord = known;
   const { known: carried } = failure;
-  const named = carried?.sealed.record;
-  const refusal = { epoch: named?.kind === 'leader' ? named.version.epoch : epoch, retryAfterMs };
+  const refusalRecord = carried?.sealed.record;
+  const refusal = {
+    epoch: refusalRecord?.kind === 'leader' ? refusalRecord.version.epoch : epoch,
+    retryAfterMs,
+  };
   if (leader.status === 'current' && announcesHandOver(refusal, leader.epoch))
     call.limit.onHandOver(clock.nowMs());
   // The server may have sent the refusal at any time during the run, so the run's duration is added to the record's
@@ -257,7 +260,7 @@ async function awaitMembershipCheck(
  * any moment, and a non-idempotent request that loses its connection cannot be retried. A client with a watch learns
  * of the successor long before that.
  */
-function isLeaving(
+function isLeaderDeposed(
   { cache, hints, monitor }: ElectionContext,
   call: PendingCall,
   leader: LeaderResult,
@@ -306,7 +309,7 @@ function mentionsAbort({ name, code, message }: Fields): boolean {
   );
 }
 
-function notRepeated(
+function notRetriedError(
   { name }: ElectionContext,
   call: PendingCall,
   { address, epoch }: LeaderResult,
