@@ -24,7 +24,7 @@ const start = fc.array(fc.constantFrom<Kind>(...kinds, 'extra-pass'));
 const failures = fc.array(fc.constantFrom(...kinds), { maxLength: 6 });
 const limit = fc.integer({ min: 1, max: 5 });
 
-test('K1: a leader tolerates as many failed checks after a passing extra check as after a passing regular check', () => {
+test('K1: a passing extra check during startup gives a leader the normal failure tolerance', () => {
   fc.assert(
     fc.property(start, failures, limit, (before, after, max) => {
       for (const pass of ['pass', 'extra-pass'] as const) {
@@ -36,7 +36,7 @@ test('K1: a leader tolerates as many failed checks after a passing extra check a
   );
 });
 
-test('K1: a service that has never passed a check is unhealthy, and its command fails at the start timeout', () => {
+test('K1: a command that never passes a health check fails at the start timeout', () => {
   fc.assert(
     fc.property(failures, limit, (checks, max) => {
       const health = healthAfter(checks, max);
@@ -45,7 +45,7 @@ test('K1: a service that has never passed a check is unhealthy, and its command 
   );
 });
 
-test('until a regular check passes, a command is ready only if its latest check passed, and cannot fail before the start timeout', () => {
+test('during startup, a failed health check puts a command back to starting instead of failed', () => {
   fc.assert(
     fc.property(start, limit, (checks, max) => {
       const health = healthAfter(checks, max);
@@ -56,7 +56,7 @@ test('until a regular check passes, a command is ready only if its latest check 
   );
 });
 
-test('once a regular check has passed, a command is ready until too many checks fail, regardless of the start timeout', () => {
+test('after startup, a command fails only when too many health checks fail', () => {
   fc.assert(
     fc.property(start, failures, limit, (before, after, max) => {
       const state = commandState(healthAfter([...before, 'pass', ...after], max), false);

@@ -11,7 +11,7 @@
  */
 import { pace } from '../config.ts';
 
-/** The ways in which a check does not pass, from the strongest evidence against the service to none. */
+/** The kinds of failed check, ordered from the strongest evidence that the service is broken to no evidence. */
 export const kinds = ['failure', 'own-timeout', 'timeout', 'inconclusive', 'not-started'] as const;
 
 export interface FailedCheck {
@@ -30,8 +30,8 @@ export interface Health {
   /** A regular check has passed. */
   readonly hasStarted: boolean;
   /**
-   * The check has been seen to work, so failures are attributed to the service. A thrown error counts too, because a
-   * database may refuse connections for a long time. An error that indicates a bug in the check does not count.
+   * Whether the check has ever passed or failed explicitly, which shows that the check itself works. A thrown error
+   * counts (a database may refuse connections for a long time), unless it indicates a bug in the check.
    */
   readonly hasAnswered: boolean;
   readonly passesInRow: number;

@@ -27,9 +27,9 @@ export type CampaignState = 'joining' | 'waiting' | 'leading' | 'paused' | 'refu
 
 /** The part of the control loop that campaigns use. */
 export interface LoopHandle {
-  /** Starts a pass of the control loop that includes this election. */
+  /** Schedules an iteration of the control loop that re-evaluates this election. */
   wake(election: ElectionName): void;
-  /** Runs the work alongside the loop, which reports any failure. */
+  /** Tracks `work` without blocking the control loop. The loop reports the error if `work` rejects. */
   inBackground(work: Promise<void>): void;
 }
 
@@ -55,17 +55,17 @@ export class Campaign {
    * etcd are published.
    */
   #stored = { value: '', revision: 0n };
-  /** The leader's id, addresses and metadata, as published under the ticket's current version. */
+  /** The leader's id, addresses and metadata to publish. They match the last known revision of the candidate key. */
   #publishedLeader: Leader;
   readonly #writes = new SerialQueue();
   #isRepairing = false;
-  /** An ended ticket is kept until its key has been released, or etcd has failed to answer. */
+  /** The current attempt to lead. After it ends, it stays here until its etcd key is deleted or the deletion fails. */
   #ticket: Ticket | undefined;
   #lastTerm: Term | undefined;
   #lastTicket: Ticket | undefined;
   /**
-   * A ticket whose epoch is still being written to the state folder. It must not lead yet, because
-   * a crash could lose that epoch.
+   * Set while a new candidate key's epoch is being written to disk. The key's ticket must not lead yet, because a crash
+   * could lose that epoch.
    */
   #unsavedTicket: Ticket | undefined;
   /** The earliest time at which this elector may become a candidate again. */
@@ -101,13 +101,13 @@ export class Campaign {
     return phase === 'leading' || phase === 'waiting' ? phase : 'joining';
   }
 
-  /** The current ticket. If the lease's deadline has passed, reading this ends the ticket. */
+  /** The active attempt to lead, if any. If the lease's deadline has passed, this getter ends the attempt. */
   get ticket(): Ticket | undefined {
     const ticket = this.#ticket;
     return ticket?.lease.isHeld() === true && ticket.phase !== 'ended' ? ticket : undefined;
   }
 
-  /** The latest ticket that had a key. It may have ended. */
+  /** The latest attempt to lead whose candidate key was seen in etcd. The attempt may have ended. */
   get lastTicket(): Ticket | undefined {
     return this.#lastTicket;
   }
@@ -173,7 +173,7 @@ export class Campaign {
     return this.#changes.next(signal);
   }
 
-  /** Resolves when the ended ticket's key has been released, or etcd has failed to answer. */
+  /** Resolves once the ticket's candidate key has been deleted from etcd, or the deletion has failed. */
   async untilLeft(ticket: Ticket): Promise<void> {
     while (this.#ticket === ticket) await this.#changes.next();
   }
@@ -190,7 +190,7 @@ export class Campaign {
     await this.#writeProfile();
   }
 
-  /** Applies a pause or a resume. */
+  /** Re-evaluates the campaign after a pause, a resume, or a change in whether etcd's data is trusted. */
   reconsider(): void {
     if (this.#context.pauseKey.isSet) this.#ticket?.end('paused');
     this.#changes.notify();
@@ -213,8 +213,8 @@ export class Campaign {
   }
 
   /**
-   * Steps down if it leads, and leaves the election permanently. Resolves when its key has been
-   * released, or etcd has failed to answer.
+   * Steps down if leading, and leaves the election permanently. Resolves once the candidate key has been deleted from
+   * etcd, or the deletion has failed.
    */
   async close(): Promise<void> {
     this.#closing.abort();
@@ -225,7 +225,7 @@ export class Campaign {
 
   // The members below are for the control loop and its helpers.
 
-  /** When this campaign next needs a key; Infinity if it has one or may not be a candidate. */
+  /** When to create the next candidate key; Infinity if the campaign has a key, is unhealthy or is closing. */
   get nextTicketAtMs(): number {
     const mayCampaign = this.#isHealthy && !this.#closing.signal.aborted;
     const hasKey = this.#ticket !== undefined && this.#ticket.phase !== 'entering';
@@ -233,8 +233,9 @@ export class Campaign {
   }
 
   /**
-   * Begins a ticket (an attempt to lead) on the lease, unless one has begun already. @returns the
-   * key to create, which may already exist in etcd
+   * Begins a ticket (an attempt to lead) on the lease, unless one has begun already.
+   *
+   * @returns the key to create, which may already exist in etcd
    */
   startTicket(lease: Lease): Pick<EtcdKey, 'key' | 'leaseId' | 'value'> {
     if (this.#ticket === undefined) this.#publishedLeader = toLeader(this.#profile);
@@ -243,9 +244,9 @@ export class Campaign {
   }
 
   /**
-   * Whether a key on this elector's lease belongs to the current ticket. The key may stem from an
-   * earlier ticket, because a create request that timed out can still reach etcd later. Such a key
-   * is never reused, because its revision is the fencing token.
+   * Whether a key on this elector's lease was created for the current attempt to lead (ticket). An earlier attempt's
+   * timed-out create request can still reach etcd. Such a key is never reused, because its revision is the fencing
+   * token.
    */
   isOfTicket({ createRevision }: EtcdKey): boolean {
     const { ticket } = this;
@@ -255,8 +256,8 @@ export class Campaign {
   }
 
   /**
-   * Looks for the ticket's key in a read of etcd. The first read that shows the key gives the
-   * ticket its epoch. Later reads update the cached value of the key.
+   * Finds this campaign's candidate key in an etcd read. The first match sets `ticket.epoch` to the key's create
+   * revision. Later matches update the cached value of the key.
    */
   findOwnKey({ candidates, lineage }: Pick<ElectionView, 'candidates' | 'lineage'>): void {
     const { ticket } = this;
@@ -272,8 +273,8 @@ export class Campaign {
   }
 
   /**
-   * Called when this campaign's key is the lowest. Starts to lead, unless the lease has expired or
-   * the epoch is not saved yet.
+   * Called when this campaign's key has the lowest create revision. Starts to lead, unless the lease has expired or the
+   * epoch is not on disk yet.
    */
   lead(): void {
     this.begin();
@@ -331,10 +332,7 @@ export class Campaign {
     this.#loop.inBackground(this.#writeProfile().finally(() => (this.#isRepairing = false)));
   }
 
-  /**
-   * Whether this campaign's key has to be released, because the ticket has ended or the campaign is
-   * closing.
-   */
+  /** Whether the candidate key has to be deleted, because the attempt to lead has ended or the campaign is closing. */
   get isLeaving(): boolean {
     return this.#ticket?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
   }
@@ -344,12 +342,14 @@ export class Campaign {
     return this.#isHanging;
   }
 
-  /** Whether the ticket was ended by a failed health check, and the service hangs. */
+  /** Whether the attempt to lead ended because of a failed health check, and the service is unresponsive. */
   get hasEndedByHang(): boolean {
     return this.#ticket?.ending === 'unhealthy' && this.#isHanging;
   }
 
-  /** Retracts the ended ticket's leader record, so callers stop using this elector while its key is still in etcd. */
+  /**
+   * Publishes this elector's leader record as expired, so callers stop using it even before its etcd key is deleted.
+   */
   retract(): void {
     if (this.#ticket !== undefined)
       this.publisher.retract(this.#ticket.version, this.hasEndedByHang);
@@ -429,7 +429,7 @@ export class Campaign {
     ticket.changed(revision);
   }
 
-  /** If the state folder cannot be written, the campaign leads anyway, and a warning is logged. */
+  /** Keeps the ticket from leading while its epoch is written to disk. A failed write only logs a warning. */
   async #untilSaved(ticket: Ticket, saving: Promise<void>): Promise<void> {
     this.#unsavedTicket = ticket;
     await saving;
@@ -450,8 +450,8 @@ export class Campaign {
   };
 
   /**
-   * The lab parses these log lines. `leaderUntilMs` is the latest time at which the leadership can
-   * have ended, even if a frozen process writes the line later.
+   * Logs the start or end of a leadership, in a format that the test lab parses. `leaderUntilMs` is the lease deadline,
+   * which bounds the leadership's end even if a frozen process logs late.
    */
   #log(level: 'info' | 'warn', text: string, ticket: Ticket, more: object): void {
     const { epoch, lease, lineage } = ticket;

@@ -113,7 +113,7 @@ describe('succession', { concurrency: 4 }, () => {
     assert.equal(watch.overlaps, 0);
   });
 
-  test("after a step-down, no vacancy record is published later than the successor's leader record", async () => {
+  test("after a step-down, a no-leader record never follows the successor's leader record", async () => {
     await using fixture = newFixture();
     const a = await fixture.join('a');
     await waitForLeader([a]);

@@ -23,7 +23,7 @@ export class CandidateValues {
    * revisions again.
    */
   #source = '';
-  /** This number is halved whenever an answer is too large or too slow. */
+  /** How many values one call fetches. Halved whenever a response is too large or times out. */
   #keysPerCall: number = electorLimits.rangesPerReadMax;
 
   constructor(etcd: Pick<Etcd, 'readValues'>, isCandidate: (key: string) => boolean) {

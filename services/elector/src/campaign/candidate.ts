@@ -71,8 +71,8 @@ export interface Profile {
   /** The address of the candidate's elector. */
   readonly electorAddress: Address;
   /**
-   * False if the candidate does not listen. `electorAddress` is then a placeholder for readers that
-   * require one. Default: true.
+   * False if the candidate has no gossip listener. `electorAddress` is then a placeholder, because parsers require the
+   * field. Default: true.
    */
   readonly isMember?: boolean;
   /** Entries that clients receive while this candidate leads. */
@@ -93,14 +93,11 @@ export interface Proposal {
    */
   readonly ttlSeconds: number | undefined;
   readonly priority: number;
-  /**
-   * Whether the candidate's version of Herald supports operators' orders for jobs
-   * (`jobs/orders.ts`).
-   */
+  /** Whether the candidate's Herald version supports operator commands for jobs (`jobs/orders.ts`). */
   readonly takesOrders: boolean;
   /**
-   * Set if other members accept the candidate. A candidate sets this only after a stranger (a
-   * candidate with another CA or cluster name) has been ahead of it. See `strangers.ts`.
+   * Set if other gossip members accept this candidate's connections. Only written after a candidate with another CA or
+   * cluster name has been ahead in the election (`strangers.ts`).
    */
   readonly isAccepted?: true;
 }

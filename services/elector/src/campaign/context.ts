@@ -59,7 +59,7 @@ export interface LeadershipRecorder {
   close(limitMs: number): Promise<void>;
 }
 
-/** Is notified of every lease that this process holds. `LastWill` implements it. */
+/** Receives every lease that this process holds, so that `LastWill` can revoke the lease if the process dies. */
 export interface LeaseObserver {
   /**
    * @param untilMs The time, on the elector's clock, at which a leader with this lease has to stop.

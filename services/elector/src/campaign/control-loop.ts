@@ -55,7 +55,7 @@ export class ControlLoop implements LoopHandle {
   readonly #reads = new Changes();
   readonly #closing = new AbortController();
   readonly #background = new Set<Promise<void>>();
-  /** Elections that the next pass must reconcile even if their keys are unchanged. */
+  /** Elections that the next loop iteration must reconcile even if their keys are unchanged. */
   readonly #due: Set<ElectionName>;
   #signingKeyId = '';
   #renewer: Renewer | undefined;
@@ -78,7 +78,7 @@ export class ControlLoop implements LoopHandle {
     this.#reader = new ElectionReader([...profiles.keys()], context, (election) => {
       this.#setAside(election);
     });
-    // If etcd has lost its history, every failure results from that, and needs no report of its own.
+    // After etcd was wiped or restored, other failures are only symptoms, so they are not reported separately.
     const isExcused = (): boolean => lineageTracker.refusal !== undefined;
     this.#trouble = new Trouble({ activity: 'campaigning', isExcused }, conditions, logger);
     this.#membership = new MembershipCheck(gossip, logger, () => clock.nowMs());
@@ -102,7 +102,7 @@ export class ControlLoop implements LoopHandle {
       this.#keepRenewing(lease);
     });
     lineageTracker.onChange(() => {
-      // P2.4: leases and revisions from before etcd lost its history are not valid afterwards.
+      // P2.4: leases and revisions from before an etcd wipe or restore are no longer valid.
       const isAccepted = lineageTracker.refusal === undefined;
       this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'lineage-lost');
       if (isAccepted) cache.forgetRevisions();
@@ -123,10 +123,7 @@ export class ControlLoop implements LoopHandle {
     });
   }
 
-  /**
-   * Describes the current problem with etcd, in all elections or in this one; empty if there is
-   * none.
-   */
+  /** Describes the problem with etcd or cluster membership that affects this election; empty if there is none. */
   troubleIn(election: ElectionName): string {
     const shared =
       this.#context.lineageTracker.refusal ?? this.#membership.refusal ?? this.#trouble.text;
@@ -153,7 +150,7 @@ export class ControlLoop implements LoopHandle {
     return this.#renewer?.inProgress;
   }
 
-  /** A promise that is pending while a pass carries out its decisions, such as taking over elections. Never rejects. */
+  /** Pending while the loop carries out its decisions, such as starting leaderships. Never rejects. */
   get acting(): Promise<unknown> | undefined {
     return this.#acting?.catch(() => undefined);
   }
@@ -205,7 +202,7 @@ export class ControlLoop implements LoopHandle {
       }
       if (!isLast) await this.#timer.untilDue(signal);
     }
-    // P1.7: this is the last chance to repeat a failed release, because no pass follows.
+    // P1.7: the loop has ended, so retry any failed key deletion or lease revocation one last time.
     if (this.#keeper.isStuck) await this.#release();
     await Promise.all(this.#background);
   }
@@ -286,7 +283,7 @@ export class ControlLoop implements LoopHandle {
     try {
       const read = await this.#reader.read();
       this.#readsFailingSinceMs = undefined;
-      // This read covers all changes that triggered the pass.
+      // Cancel pending wake-ups if this read already includes every reported change.
       if (this.#reader.cache.isUpToDate && this.#due.size === 0) this.#timer.clear();
       this.#reads.notify();
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
@@ -308,7 +305,8 @@ export class ControlLoop implements LoopHandle {
   }
 
   /**
-   * P15.1: a standby that renews its lease but cannot read would block all candidates behind it.
+   * P15.1: withdraws standby keys once etcd reads have failed for too long. Such a standby would never learn that it
+   * has won, and would block all candidates behind it.
    */
   #withdrawIfReadsFail(): void {
     const { clock, ttlSeconds } = this.#context;
@@ -322,8 +320,8 @@ export class ControlLoop implements LoopHandle {
     const campaign = this.campaigns.get(election);
     if (campaign === undefined) return;
     this.#strangers.review(campaign);
-    // An elector that yields to a stranger (`strangers.ts`) keeps its key for a while, so a later
-    // pass has to release the key.
+    // An elector that withdraws in favour of a candidate from another cluster (`strangers.ts`) keeps its key for a
+    // while. Keep the election due, so that a later iteration deletes the key.
     if (this.#isYielding(campaign) && campaign.ticket !== undefined) this.#due.add(election);
   }
 
@@ -371,7 +369,7 @@ export class ControlLoop implements LoopHandle {
       onFailure: (error) => {
         this.#recordFailure(error);
         for (const { twins } of this.#all) twins.interrupt();
-        // A pass finds the elections that etcd refuses, or that contradict the gossip.
+        // Wake the loop, whose read finds out which elections etcd denies access to, or which contradict gossip.
         if (isRefusedForKeys(error) || this.#due.size > 0) this.#timer.request();
       },
     };
@@ -379,7 +377,7 @@ export class ControlLoop implements LoopHandle {
     this.inBackground(this.#renewer.run());
   }
 
-  /** Whether there is work for a pass that no event will trigger. */
+  /** Whether the loop has pending work for which no event will wake it. */
   get #hasWork(): boolean {
     return (
       this.#due.size > 0 ||
@@ -411,7 +409,7 @@ export class ControlLoop implements LoopHandle {
     }
   }
 
-  /** Reports the error. A lost lease or lost etcd history ends the lease at once. Other errors leave it to expire. */
+  /** Reports the error. `LEASE_LOST` and `HISTORY_LOST` (etcd was wiped or restored) also end the lease at once. */
   #recordFailure(error: unknown): void {
     if (isElectorError(error, 'CLOSED')) return;
     this.#trouble.report(error);

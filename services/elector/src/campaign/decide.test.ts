@@ -149,7 +149,7 @@ describe("the elector's own candidacy", () => {
     assert.equal(decisionFor({ revision: 9n, own: 0n }), '');
   });
 
-  test('P1: while a candidate key without a lease exists, an elector neither leads nor publishes a leader', () => {
+  test('P1: a candidate key without a lease blocks the election', () => {
     const queue: Queue = [['me', 5n]];
     assert.equal(decisionFor({ revision: 9n, queue, own: 5n, strays: [3n] }), '');
     assert.equal(
@@ -195,7 +195,7 @@ describe('the records that an elector publishes', () => {
     );
   });
 
-  test('publishes a vacancy record whose sequence is the revision of the last key deletion, if that is known', () => {
+  test('uses the revision of the last key deletion as the sequence of a no-leader record', () => {
     const before = held('leader', { epoch: 5n });
     assert.equal(decisionFor({ revision: 9n, before, deletedAt: 8n }), 'vacancy 0.5.8.0');
     assert.equal(decisionFor({ revision: 9n, before }), 'vacancy 0.5.9.0');
@@ -224,7 +224,7 @@ describe('the records that an elector publishes', () => {
     assert.equal(decisionFor({ revision: 9n, queue, now: held('leader', { epoch: 7n }) }), '');
   });
 
-  test('P2.4: refuses etcd if a read is older than a record that was gossiped before the read began', () => {
+  test("P2.4: treats etcd's data as lost if a read is older than a previously gossiped record", () => {
     const lost = (each: Case) => assert.equal(decisionFor(each), 'refuse');
     const queue: Queue = [['a', 5n]];
     lost({ revision: 9n, before: held('leader', { epoch: 12n }) });
@@ -270,7 +270,7 @@ describe('the records that an elector publishes', () => {
     assert.equal(decisionFor({ revision: 9n, queue: [['a', 5n]], lineage: 1, before }), 'vouch 5');
   });
 
-  test('P7.7: publishes a foreign leader as an unknown holder if records are signed and allowForeign is off', () => {
+  test('P7.7: signed records do not name a non-Herald leader unless allowForeign is set', () => {
     const queue: Queue = [['foreign', 5n, 6n]];
     const signing = { signingKeyId: 'k' };
     assert.equal(decisionFor({ revision: 9n, queue }), 'vouch 5');
@@ -321,7 +321,7 @@ describe('P4.3: publishing a record on behalf of a leader', () => {
     return vouchedForMs(leader.proposal, { raftTerm: '1', remainingMs, ttlMs: 3_000 }, termAgeMs);
   };
 
-  test('a Herald leader is vouched for only if its lease must have been renewed in the current Raft term', () => {
+  test('publishing on behalf of a Herald leader requires proof of a lease renewal in the current Raft term', () => {
     assert.equal(vouched('a', 60_000, 2_000), 2_000);
     assert.equal(vouched('a', 60_000, 0), 0);
     assert.deepEqual([vouched('a', 3_999, 2_000), vouched('a', 4_000, 2_000)], [0, 2_000]);
@@ -333,7 +333,7 @@ describe('P4.3: publishing a record on behalf of a leader', () => {
     }
   });
 
-  test('a foreign candidate is vouched for as long as its lease lasts', () => {
+  test('a record published on behalf of a non-Herald leader is valid for the rest of its lease', () => {
     assert.equal(vouched('foreign', 0, 2_000), 2_000);
   });
 });
@@ -437,7 +437,7 @@ function snapshotsOf(
   return snapshots;
 }
 
-test("P2: electors whose etcd reads complete in any order publish only increasing versions, and converge on etcd's leader", () => {
+test("P2: published records converge monotonically on etcd's leader, in whatever order reads complete", () => {
   const step = fc.record({
     kind: fc.constantFrom('join' as const, 'leave' as const, 'change' as const),
     at: fc.nat(10),
@@ -485,7 +485,7 @@ test("P2: electors whose etcd reads complete in any order publish only increasin
   );
 });
 
-test('P4.3: an elector publishes on behalf of a leader whose record is overdue, but gives a new leader time to publish first', () => {
+test("P4.3: an elector publishes on a leader's behalf only after the leader has had time to publish", () => {
   const queue: Queue = [
     ['a', 5n],
     ['b', 7n],

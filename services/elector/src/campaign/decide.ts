@@ -37,7 +37,7 @@ import type { CandidateKey, ElectionKeys } from './election-cache.ts';
 
 /** An election as a linearizable read of etcd showed it. */
 export interface ElectionView extends ElectionKeys {
-  /** The lineage of the etcd history that was read. */
+  /** The generation of etcd's data. An operator increases it after etcd is wiped or restored. */
   readonly lineage: number;
   /** etcd's revision at the read. */
   readonly revision: bigint;
@@ -48,7 +48,7 @@ export interface ElectionView extends ElectionKeys {
 /** This elector's key, while its lease is held. */
 export interface OwnKey {
   readonly lineage: number;
-  /** Create revision; 0 before it is created. */
+  /** The key's create revision; 0 until the key exists. */
   readonly epoch: bigint;
 }
 
@@ -70,10 +70,7 @@ export interface Situation {
   /** The record that the local gossip member holds now. `nowMs` is on the member's clock. */
   readonly gossip: HeldRecord | undefined;
   readonly nowMs: number;
-  /**
-   * The fraction of a record's validity after which a leader that has not renewed it counts as
-   * silent.
-   */
+  /** The fraction of a leader record's validity period after which its renewal is overdue. */
   readonly patience: number;
 }
 
@@ -123,7 +120,7 @@ function correctGossip(situation: Situation): Step | undefined {
   const { deletedAt } = view;
   const { election, id: issuer } = self;
   const record = gossip?.sealed.record;
-  // A record of an older lineage is older than everything that this etcd can show.
+  // Ignore a record from an older lineage (before an etcd wipe or restore), because any read supersedes it.
   const known = record !== undefined && record.version.lineage >= view.lineage ? record : undefined;
   if (known !== undefined && contradiction(view, known.version) !== undefined) return undefined;
 
@@ -159,7 +156,7 @@ function signAgain({ self, gossip }: Situation): Step | undefined {
 }
 
 /**
- * The milliseconds until this elector has to vouch for the leader; Infinity if it must not.
+ * The milliseconds until this elector has to publish the leader's record on the leader's behalf; Infinity for never.
  *
  * Rule P4.3: A record's validity counts from the request to etcd, and never exceeds the rest of the lease. A leader
  * publishes its own record, and retracts it when it steps down, even if etcd does not answer. If its records stop
@@ -188,13 +185,13 @@ export interface LeaderRead {
   readonly changedCount: number;
   readonly atMs: number;
   readonly isClosing: boolean;
-  /** The `mayVouch` that `planVouch` returned when the read completed; undefined before that call. */
+  /** Whether this read allows publishing on the leader's behalf; undefined until `planVouch` has decided. */
   readonly mayVouch: boolean | undefined;
 }
 
 /**
- * Whether this elector may vouch after this read, and when it has to read again in order to vouch.
- * A new leader gets time to publish its own record, unless this elector is closing and cannot wait.
+ * Decides whether this elector may vouch (publish the leader's record on the leader's behalf) now, and when to read
+ * etcd again for that. A new leader gets time to publish first, unless this elector is closing.
  *
  * Rule P13.10: Nobody vouches for a leader whose own records keep arriving, in any election. Its remaining records are
  * late because it or this elector is slow, and vouching would slow down both.
@@ -218,7 +215,7 @@ export function planVouch(
 }
 
 /**
- * For how many milliseconds this elector may vouch for a silent leader; 0 if it may not.
+ * The validity, in milliseconds, of a record published on a silent leader's behalf; 0 if none may be published.
  *
  * A dead leader must not reappear after an outage, but etcd resets all leases when it restarts or
  * changes its own leader. A reset lease lasts for the TTL plus etcd's election timeout, which is
@@ -251,7 +248,7 @@ export function isUrgent(
   own: OwnKey | undefined,
 ): boolean {
   const next = after[0];
-  // No other known candidate would publish the vacancy.
+  // No known candidate is left, so this elector has to publish that there is no leader.
   if (next === undefined) return true;
   // This elector's leadership must end before a successor's begins.
   if (own !== undefined && !after.some((key) => key.createRevision === own.epoch)) return true;
@@ -270,8 +267,8 @@ export function hasSuccessor(
 }
 
 /**
- * Returns the version with its next renewal number: 0 if `gossip` has a different lineage, epoch or sequence, or else
- * the renewal number of `gossip` plus one.
+ * Returns `version` with its `renewal` counter one above that of the gossiped record. The counter restarts at 0 if the
+ * lineage, epoch or sequence differs.
  */
 export function nextRenewal(version: Version, gossip: HeldRecord | undefined): Version {
   const known = gossip?.sealed.record.version;
@@ -283,10 +280,7 @@ export function versionOf({ lineage }: Pick<ElectionView, 'lineage'>, key: EtcdK
   return { lineage, epoch: key.createRevision, sequence: key.modRevision, renewal: 0 };
 }
 
-/**
- * Compares id and address, so that it also matches a key that this elector left behind when it was
- * killed.
- */
+/** Whether the key belongs to this elector. Comparing id and address also matches a key left over from a crash. */
 function isOwn({ proposal }: CandidateKey, { id, electorAddress }: ThisElector): boolean {
   return proposal.leader.id === id && proposal.leader.electorAddress === electorAddress;
 }
@@ -300,7 +294,7 @@ function isNamed({ proposal }: CandidateKey, { allowForeign, signingKeyId }: Thi
   return proposal.kind === 'herald' || allowForeign || signingKeyId === '';
 }
 
-/** Explains why `version` cannot have come from the etcd that was read; undefined if it can. */
+/** Describes how the gossiped `version` is ahead of the etcd read; undefined if the two are consistent. */
 export function contradiction(
   view: Pick<ElectionView, 'candidates' | 'lineage' | 'revision'>,
   version: Version,

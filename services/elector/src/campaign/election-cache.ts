@@ -19,7 +19,7 @@ export interface CandidateKey extends EtcdKey {
 
 /** The keys of one election. */
 export interface ElectionKeys {
-  /** The leader first: the lowest create revision leads. */
+  /** Sorted by create revision, so the leader is first. */
   readonly candidates: readonly CandidateKey[];
   /**
    * Candidate keys without a lease, as left by mirrors and by backups made with get and put. No
@@ -31,8 +31,8 @@ export interface ElectionKeys {
 }
 
 /**
- * Identifies the last read that validated the cache. If the next read does not continue from these values, it may come
- * from a restored or replaced etcd, or be stale.
+ * The etcd state at the last read that validated the cache. A later read with a lower revision, or with any other field
+ * changed, may be stale or come from a restored or replaced etcd.
  */
 export interface Proof extends Pick<KeysRead, 'clusterId' | 'raftTerm' | 'revision'> {
   readonly markRevision: bigint | undefined;
@@ -78,7 +78,7 @@ export class ElectionCache {
     return this.#proof === undefined ? 0n : this.#proof.revision + 1n;
   }
 
-  /** The revision of the read that proved the cache correct; 0 if there is no such proof. */
+  /** The revision of the read that last validated the cache; 0 while the cache is invalid. */
   get revision(): bigint {
     return this.#proof?.revision ?? 0n;
   }
@@ -107,8 +107,8 @@ export class ElectionCache {
   }
 
   /**
-   * Resets the cache for a new history of etcd, which will use the same revisions again. The next
-   * read fetches all keys.
+   * Clears the cache after an etcd wipe or restore, because revision numbers will be reused. The next read fetches all
+   * keys.
    */
   forgetRevisions(): void {
     this.invalidate();
@@ -217,8 +217,7 @@ export class ElectionCache {
     this.#keys.set(election, keys);
     const { createRevision, modRevision, value } = keys.get(key.key) ?? {};
     const isSame = createRevision === key.createRevision && modRevision === key.modRevision;
-    // A restored or wiped etcd uses the same revisions again, so revisions alone do not identify a
-    // history.
+    // Compare the value too, because a restored or wiped etcd reuses revision numbers.
     if (isSame && value === key.value) return;
     keys.set(key.key, { ...key, proposal: readProposal(key.value, key.leaseId) });
     this.#touch(election);

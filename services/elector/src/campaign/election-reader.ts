@@ -23,7 +23,7 @@ import { findPlan, fullPlan, type ReadPlan } from './read-plan.ts';
 
 /** All elections as one linearizable read of etcd showed them. Their keys are in the cache. */
 export interface ElectionsRead {
-  /** The lineage of the etcd history that was read. */
+  /** The generation of etcd's data. An operator increases it after etcd is wiped or restored. */
   readonly lineage: number;
   /** etcd's revision at the read. */
   readonly revision: bigint;
@@ -45,10 +45,7 @@ interface ElectionChange {
   readonly after: readonly CandidateKey[];
 }
 
-/**
- * The remaining time of a lease. Like a leader's deadline, it counts from the request, because the
- * answer may have been delayed.
- */
+/** A lease's remaining TTL, counted from when the request was sent, because the response may have been delayed. */
 export interface DatedTimeToLive extends LeaseTimeToLive {
   readonly askedAtMs: number;
   readonly termAgeMs: number;
@@ -62,15 +59,12 @@ export class ElectionReader {
   readonly #onSetAside: (election: ElectionName) => void;
   /** The key ranges that are read and watched. */
   #plan: ReadPlan;
-  /**
-   * A new read plan that probing has found. It takes effect with the next read, because a read must
-   * not change its plan halfway.
-   */
+  /** New key ranges found by `keepProbing`. They apply from the next read, so a running read is not affected. */
   #nextPlan: ReadPlan | undefined;
   readonly #planChanges = new Changes();
   /** Aborts the etcd watch on the current plan's key ranges. */
   #watching: AbortController | undefined;
-  /** After a search that found no readable election, the next search waits until this time. */
+  /** The earliest time to search for readable elections again, after etcd has refused all of them. */
   #searchAtMs = 0;
   readonly #searchBackoff: Backoff;
   /** Elections whose keys have changed since the last read that was returned. */
@@ -129,8 +123,8 @@ export class ElectionReader {
   }
 
   /**
-   * The linearizable read that accompanies a lease renewal. The lineage tracker verifies it like any other read. It
-   * does not modify the cache, so it can run concurrently with `read` and with other renewals.
+   * Reads the keys on the lease linearizably, as part of a renewal, and checks that etcd was not wiped or restored. The
+   * cache is not modified, so this can run concurrently with `read` and with other renewals.
    *
    * @throws ElectorError
    */
@@ -279,7 +273,7 @@ export class ElectionReader {
         const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.held(each)]));
         const { since } = cache;
         const read = await lineageTracker.verify(() => this.#fetch(this.#plan.calls, since));
-        // The lineage was raised during the read, so the result is obsolete.
+        // An operator started a new generation of etcd's data (lineage) during the read, so read again.
         if (read === undefined) continue;
         const changed = cache.applyRead(read, since);
         if (changed === undefined) continue;

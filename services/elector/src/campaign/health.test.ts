@@ -116,7 +116,7 @@ for (const [failuresMax, checks, expected] of [
   });
 }
 
-test('elections with the same service address share extra checks, but not regular checks', async (t) => {
+test('elections with the same service address share only the extra health checks during startup', async (t) => {
   const ask = t.mock.fn(() => Promise.resolve(undefined));
   const checker = sharingExtraChecks({ intervalMs: 30_000, ask }, ({ address }) => address);
   const countFor = async (isExtra: boolean): Promise<number> => {

@@ -68,8 +68,8 @@ export function failedCheck(
 }
 
 /**
- * Thrown by an inconclusive check. It takes several in a row to make a service unhealthy, and they never count as a
- * hang.
+ * Thrown by an inconclusive health check. A service becomes unhealthy only after several consecutive such errors, and
+ * is not considered hung.
  */
 export class NoAnswer extends Error {}
 
@@ -163,7 +163,7 @@ async function* resultsOf(
     const startedAtMs = clock.nowMs();
     const next = clock.sleep(checker.intervalMs, signal);
     const found = await checker.ask(service(), signal);
-    // Stop the extra checks early enough that one as slow as this check would not delay the next regular check.
+    // Extra startup checks must not delay the next regular check, so stop them one check duration before it.
     const extrasUntilMs = startedAtMs + checker.intervalMs - (clock.nowMs() - startedAtMs);
     yield found ?? { kind: 'pass' };
     if (!hasStarted() && (await passesBefore(extrasUntilMs, runExtraCheck, context, signal)))

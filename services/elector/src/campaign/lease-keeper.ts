@@ -41,15 +41,12 @@ export class LeaseKeeper {
   readonly #leasesToRevoke = new Set<bigint>();
   /** Since when the deletion of ended keys has been failing. */
   #stuckSinceMs: number | undefined;
-  /**
-   * The delay before the next attempt to delete keys, if a key in etcd differed from the cached
-   * one; otherwise 0.
-   */
+  /** The back-off delay after a key deletion failed its revision compare; otherwise 0. */
   #deleteInMs = 0;
   readonly #deleteBackoff: Backoff;
   /**
-   * When each campaign may try again to create its key. If the key already existed, the campaign
-   * waits, because a read may show that the key is its own.
+   * When each campaign may retry creating its key. If the key already existed, the retry is delayed, because the next
+   * read may show that an earlier request succeeded.
    */
   readonly #retryAtMs = new Map<Campaign, number>();
   /** Why etcd refuses to create the key of an election. */
@@ -156,8 +153,7 @@ export class LeaseKeeper {
   }
 
   /**
-   * An ended key that stays in etcd blocks all other candidates. So if deletions fail for a whole
-   * TTL, the lease is given up.
+   * Ends the lease if key deletions have failed for a whole TTL, because a leftover key blocks all other candidates.
    */
   giveUpIfStuck(): void {
     const { clock } = this.#context;
@@ -168,7 +164,7 @@ export class LeaseKeeper {
   /**
    * Creates a key for each campaign that wants one.
    *
-   * @param wanting Called again after the lease is granted. A campaign that was closed or paused
+   * @param campaignsNeedingKey Called again after the lease is granted. A campaign that was closed or paused
    *   meanwhile must not get a key, because that key would never be released.
    * @returns whether there was anything to create
    * @throws ElectorError
@@ -177,7 +173,7 @@ export class LeaseKeeper {
     const { mark } = this.#context.lineageTracker;
     if (campaignsNeedingKey().length === 0 || mark === undefined) return false;
     const lease = this.#lease ?? (await this.#grant());
-    // Even a new lease can have expired, if the grant was answered late. The next pass revokes it.
+    // Even a new lease can have expired, if the grant response was late. The next `release` revokes it.
     if (!lease.isHeld()) return false;
     const campaigns = campaignsNeedingKey();
     const edits = campaigns.map((each): KeyEdit => ({
@@ -253,10 +249,7 @@ export class LeaseKeeper {
     );
   }
 
-  /**
-   * The keys to delete: candidate keys without a lease, and keys on this elector's lease that
-   * belong to no current ticket.
-   */
+  /** The candidate keys that have no lease, plus this elector's keys left over from earlier attempts to lead. */
   #keysToDelete(): readonly EtcdKey[] {
     const leaseId = this.#lease?.id;
     const isDue = (key: EtcdKey): boolean =>

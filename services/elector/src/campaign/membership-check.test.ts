@@ -26,7 +26,7 @@ test('P1: a refusal by another member disqualifies an elector only during the fi
   assert.equal(other.refusal, undefined);
 });
 
-test('P1: an elector that all members refuse campaigns only once it is admitted, and ignores later refusals', async () => {
+test('P1: an elector that the cluster has refused becomes permanently eligible once it is admitted', async () => {
   await using etcd = await startEtcd();
   const gossip = new MemoryGossip(parseNodeId('tier'));
   gossip.refusal = '10.0.0.1:7400: wrong cluster';

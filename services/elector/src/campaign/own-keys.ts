@@ -8,7 +8,7 @@
 import { formatLeaseId, type KeyHead, type KeysRead } from '../etcd/etcd.ts';
 import { continuesHistory, proofOf, type Proof } from './election-cache.ts';
 
-/** With at most this many keys, every read lists them all, which never needs a second round trip. */
+/** Up to this key count, reads list all keys, because an incremental read can need a second round trip. */
 const listedMax = 64;
 
 export interface OwnKeys extends Proof {

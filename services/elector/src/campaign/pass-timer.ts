@@ -1,4 +1,4 @@
-/** Schedules the control loop's next pass: after an event, after a failure, or when a leader's record is overdue. */
+/** Schedules the control loop's next iteration (pass): after an event, a failure, or an overdue leader record. */
 import { Backoff } from '@herald/core';
 import { pace } from '../config.ts';
 import type { Lease } from '../term/lease.ts';
@@ -11,7 +11,7 @@ export class PassTimer {
   readonly #context: TimerContext;
   readonly #vouchAtMs: () => number;
   readonly #backoff: Backoff;
-  /** When the next pass begins, at the latest. */
+  /** The latest time at which the control loop runs again. */
   #atMs = 0;
   readonly #changes = new Changes();
   #hasFailed = false;
@@ -25,12 +25,12 @@ export class PassTimer {
     this.#backoff = new Backoff({ ...pace.retryBackoff, random: context.random });
   }
 
-  /** Schedules a pass within `delayMs`. If a pass is running, another pass follows it. */
+  /** Schedules a control loop iteration within `delayMs`. An iteration that is already running does not count. */
   request(delayMs = 0): void {
     this.#bringForward(this.#context.clock.nowMs() + delayMs);
   }
 
-  /** Forgets all requests so far, because the current pass covers them. */
+  /** Cancels the scheduled iteration, because the running iteration covers all requests so far. */
   clear(): void {
     this.#atMs = Infinity;
   }
@@ -55,8 +55,8 @@ export class PassTimer {
   async untilDue(closing: AbortSignal): Promise<void> {
     const { clock, ttlSeconds } = this.#context;
     while (!closing.aborted) {
-      // Ignore overdue leader records after a failed pass. They stay overdue until a read succeeds, so they would
-      // trigger passes continuously and defeat the back-off.
+      // After a failure, ignore overdue leader records. They stay overdue until a read succeeds, so they would wake the
+      // loop continuously and defeat the back-off.
       const vouchAtMs = this.#hasFailed ? Infinity : this.#vouchAtMs();
       const waitMs = Math.min(this.#atMs, vouchAtMs) - clock.nowMs();
       if (waitMs <= 0) return;
@@ -73,7 +73,7 @@ export class PassTimer {
   }
 }
 
-/** Infinity if there are no items. */
+/** Returns the smallest `timeOf(item)`; Infinity if there are no items. */
 export function earliest<T>(items: Iterable<T>, timeOf: (item: T) => number): number {
   let earliestMs = Infinity;
   for (const item of items) earliestMs = Math.min(earliestMs, timeOf(item));

@@ -85,10 +85,7 @@ export class Reconciler {
     });
   }
 
-  /**
-   * Called when the election cannot be read. Until the next `decide`, this reconciler decides
-   * nothing and vouches for no leader.
-   */
+  /** Discards the last read and its pending steps. Called when etcd refuses to read this election. */
   suspend(): void {
     this.#view = undefined;
     this.#steps = [];
@@ -109,7 +106,7 @@ export class Reconciler {
     this.#campaign.announce();
   }
 
-  /** @returns the leader to vouch for, if there is one */
+  /** Publishes the records that `decide` chose. Returns the leader's key if a record is needed on its behalf. */
   act(): CandidateKey | undefined {
     const steps = this.#steps;
     this.#steps = [];

@@ -17,9 +17,9 @@ const ttlFractions = {
   late: 0.6,
   /** The suggested TTL is chosen so that the observed gap between renewals is at most this fraction of it. */
   safe: 0.4,
-  /** A pause of this process, or a wait for etcd, that takes this long is named as a cause. */
+  /** A process stall or a wait for etcd is reported as a cause if it lasts this fraction of the TTL. */
   notable: 0.1,
-  /** Process stalls are the main cause if they add up to this. Shorter stalls alone cannot expire the lease (P15). */
+  /** Process stalls are the main cause if they total this fraction of the TTL. Less cannot expire the lease (P15). */
   blocked: 0.4,
 };
 
@@ -83,7 +83,7 @@ export class RenewalReport {
     return (this.cause.code === 'blocked' ? causes.reverse() : causes).join(', and ');
   }
 
-  /** A sleep that takes longer than it should shows that the event loop was blocked. */
+  /** Awaits `sleeping` and records when it ends. Waking up late shows that the event loop was blocked. */
   async whileSleeping(delayMs: number, sleeping: Promise<void>): Promise<void> {
     const { clock } = this.#lease;
     const fromMs = clock.nowMs();
@@ -102,7 +102,7 @@ export class RenewalReport {
     if (!isElectorError(error, 'ETCD_TIMEOUT')) this.#error = error;
   }
 
-  /** To be called before the lease is extended. */
+  /** Records a successful renewal, and warns if it was late. Call this before extending the lease. */
   succeeded(sentAtMs: number): void {
     if (this.isLate) this.#warnOfLateRenewal(sentAtMs === this.#sentAtMs[0]);
     this.#sleeps = this.#sleeps.filter(({ wokeMs = Infinity }) => wokeMs > sentAtMs);

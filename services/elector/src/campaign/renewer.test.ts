@@ -147,7 +147,7 @@ test('every renewal notifies the lease observer, and every second renewal republ
   assert.deepEqual(seen.publishedAtMs, [1_000, 2_000]);
 });
 
-test('P1.4: after a failed renewal, reads are not incremental until a renewal succeeds', async () => {
+test('P1.4: after a failed renewal, reads fetch all keys until a renewal succeeds', async () => {
   const { next, renewer, seen, sent } = start('leading');
   const isFailing = [renewer.isFailing];
   for (const error of [undefined, unreachable, undefined, undefined]) {
@@ -163,7 +163,7 @@ test('P1.4: after a failed renewal, reads are not incremental until a renewal su
   assert.deepEqual(seen.failures, ['ETCD_UNREACHABLE']);
 });
 
-test('P2.4: once a newer renewal has succeeded, errors of older renewals are ignored, except HISTORY_LOST', async () => {
+test('P2.4: HISTORY_LOST is the only error reported from a renewal that a newer success has overtaken', async () => {
   const { next, seen } = start('leading');
   const [first, second, third] = [await next(), await next(), await next()];
   await third.answer();
@@ -195,7 +195,7 @@ test('P15.4: unanswered renewals are reported as ETCD_TIMEOUT when the lease is 
   assert.deepEqual([seen.failures.length, seen.untilMs, sent.length], [count, [2_700], 5]);
 });
 
-test('P1.4: a ticket ends if the read with the highest revision lacks its key, even if responses arrive out of order', async () => {
+test('P1.4: the read with the highest revision decides whether a candidate key is gone, in any response order', async () => {
   const { campaigns, next, renewer } = start('entering');
   const ticket = campaigns[0]!.ticket!;
   await (await next()).answer({ revision: 5n, hasKeys: false });
@@ -208,7 +208,7 @@ test('P1.4: a ticket ends if the read with the highest revision lacks its key, e
   assert.equal(ticket.ending, 'key-lost');
 });
 
-test('P1.4: a renewal does not end a ticket that belongs to another lease', async () => {
+test('P1.4: renewing one lease does not end a candidacy on another lease', async () => {
   const { campaigns, clock, next } = start('none');
   const ticket = new Ticket(new Lease({ leaseId: 2n, ttlMs: 3_000 }, 0, clock), ignore);
   ticket.enter(0, { createRevision: epoch, modRevision: epoch });
@@ -217,7 +217,7 @@ test('P1.4: a renewal does not end a ticket that belongs to another lease', asyn
   assert.equal(ticket.phase, 'waiting');
 });
 
-test('P15.2: a new Raft term triggers an immediate renewal, and a late response does not restore the old term', async () => {
+test('P15.2: only an increase of the Raft term triggers an immediate renewal', async () => {
   const { next, seen, sent } = start('leading');
   await (await next()).answer({ raftTerm: '2' });
   const [first, second] = [await next(), await next()];
@@ -249,7 +249,7 @@ test('inProgress resolves when the renewal is answered, the next renewal is sent
   }
 });
 
-test('renewals continue while records are being published, without starting a concurrent round of publishing', async () => {
+test('slow publishing of leader records neither blocks renewals nor runs twice at once', async () => {
   const { clock, next } = start('leading');
   await (await next()).answer();
   let finish = ignore;

@@ -38,7 +38,7 @@ export class Renewer {
   readonly #report: RenewalReport;
   /** Notified when a renewal begins or ends. */
   readonly #progress = new Changes();
-  /** The newest read. */
+  /** The keys on the lease, from the renewal read with the highest revision. */
   #keys: RenewalRead | undefined;
   /** The highest raft term that a read has shown. */
   #raftTerm = '0';
@@ -62,7 +62,8 @@ export class Renewer {
   }
 
   /**
-   * Undefined unless a renewal is in progress. Resolves when its records are published, or the next renewal is sent.
+   * Resolves once the running renewal has republished the leader records, or the next renewal is sent. Undefined if no
+   * renewal is running.
    */
   get inProgress(): Promise<void> | undefined {
     const isBusy = this.#latest.state === 'open' || this.#isPublishing;
@@ -93,8 +94,8 @@ export class Renewer {
   }
 
   /**
-   * P1.4: ends each ticket whose key is missing from the newest renewal's read. The control loop calls this too,
-   * because its own, older read may show a key that has since been deleted.
+   * P1.4: ends each attempt to lead (ticket) whose key is missing from the newest renewal read. The control loop calls
+   * this too, because the loop's own read may be older and still show a deleted key.
    */
   endLostTickets(): void {
     if (this.#keys === undefined) return;
@@ -106,8 +107,8 @@ export class Renewer {
   }
 
   /**
-   * The time between renewals. P6.1: in steady state, only an elector that leads at least half of its elections uses
-   * the short interval. Among electors with the same elections, that is at most two.
+   * The time between renewals. P6.1: in steady state, the short interval applies only if this elector leads at least
+   * half of its elections. So at most two electors that share the same elections use it.
    */
   get #intervalMs(): number {
     const { campaigns } = this.#parts;
@@ -118,7 +119,7 @@ export class Renewer {
     return isFast ? pace.renewIntervalMs(ttlMs) : pace.publishIntervalMs(ttlMs);
   }
 
-  /** Never rejects. */
+  /** Sends one keep-alive together with a read of the lease's keys. Never rejects. */
   async #renew(): Promise<void> {
     const { clock, etcd } = this.#context;
     const lease = this.#lease;
@@ -162,8 +163,8 @@ export class Renewer {
   }
 
   /**
-   * Ends lost tickets and extends the lease in one synchronous step, so a ticket without a key never gets the new
-   * deadline.
+   * Ends leaderships whose key is gone, and then extends the lease. Both happen synchronously, so a leadership without
+   * a key is never extended.
    */
   #apply(sentAtMs: number, ttlMs: number, keys: RenewalRead): boolean {
     const lease = this.#lease;

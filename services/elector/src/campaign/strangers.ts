@@ -21,9 +21,8 @@ import type { Campaign } from './campaign.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 /**
- * An elector that yields to a stranger keeps its key in etcd for this long, unless it would lead.
- * The key lets electors that yielded earlier find this one, and together they outnumber the
- * stranger.
+ * How long an elector keeps its standby key after giving way to a candidate with another CA or cluster name. The key
+ * lets electors that gave way earlier discover this elector, so that together they outnumber that candidate.
  */
 export const findableMs = 3_000;
 
@@ -41,7 +40,7 @@ interface StrangersOptions {
 export class Strangers {
   readonly #options: StrangersOptions;
   readonly #yielding = new Map<ElectionName, Yielding>();
-  /** One stranger can be a candidate in a thousand elections, but is logged only once. */
+  /** The last warning, kept so that a candidate in a thousand elections is logged only once. */
   #logged = '';
 
   /** @param reconsider Called when all elections need another `review`. */
@@ -59,14 +58,15 @@ export class Strangers {
     return reason && `the cluster refuses this elector, so it is not a candidate: ${reason}`;
   }
 
-  /** Names a stranger (another CA or cluster name) among the candidates, if there is one. */
+  /** Returns a warning if one of the election's candidates has another CA or cluster name. */
   warningIn(campaign: Campaign): string | undefined {
     const [stranger] = this.#strangersAmong(otherElectorsIn(campaign));
     return stranger && `the cluster refuses the candidate ${stranger.text}`;
   }
 
   /**
-   * Call this after a read has shown the elector's own key, and before the elector leads with it.
+   * Decides whether to withdraw in favour of a candidate with another CA or cluster name. Call this after a read has
+   * shown this elector's key, and before starting to lead.
    */
   review(campaign: Campaign): void {
     const { clock, gossip, logger } = this.#options;
@@ -114,7 +114,7 @@ export class Strangers {
   }
 }
 
-/** Candidates that do not listen, such as `herald once`, neither refuse nor accept an elector. */
+/** The other candidates that have a gossip address. The rest, such as `herald once`, cannot refuse a connection. */
 function otherElectorsIn({ candidates, profile }: Campaign): readonly CandidateKey[] {
   return candidates.filter(({ proposal }) => {
     const { electorAddress } = proposal.leader;

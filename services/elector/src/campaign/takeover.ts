@@ -16,15 +16,14 @@ import type { Reconciler } from './reconciler.ts';
  */
 const fewElections = 100;
 /**
- * Limits how long records are deferred: `msEach` per election, plus `timesOwnWork` times the time spent in `begin`. If
- * application code makes the leaderships start slowly, deferring gains little, hence the limit. On a slow or throttled
- * machine `begin` is slow too, which raises the limit, because publishing early would take CPU time from the remaining
- * starts.
+ * Publishing leader records is deferred by at most `msEach` per election, plus `timesOwnWork` times the time spent in
+ * `begin`. The limit exists because deferring gains little if application code is slow. The second term extends it on a
+ * slow machine, where publishing would take CPU time from starting the remaining leaderships.
  */
 const deferralLimit = { msEach: 1, timesOwnWork: 20 } as const;
 /**
- * While records are deferred, one is still published at this interval, so that no other elector publishes on this
- * elector's behalf (`recordPauseMs`).
+ * While publishing is deferred, one leader record still goes out at this interval. Otherwise other electors would start
+ * publishing on this elector's behalf (`recordPauseMs`).
  */
 const progressMs = 150;
 /**

@@ -16,8 +16,8 @@ export interface SilentLeader {
 
 export class Vouching {
   /**
-   * The fraction of a record's validity after which this elector vouches. It is random, so that
-   * usually only one elector does. It is the same in all elections, so that one pass covers them all.
+   * The fraction of a leader record's validity after which this elector republishes it on the leader's behalf. Random
+   * per elector, so that usually only one republishes. Shared by all elections, so that one read covers them all.
    */
   readonly patience: number;
   readonly #clock: LoopContext['clock'];
@@ -33,15 +33,15 @@ export class Vouching {
   }
 
   /**
-   * Postpones vouching for a leader that has published this record itself, because its records for other elections
-   * probably follow.
+   * If a leader has published this record itself, its records for other elections probably follow. So publishing on
+   * that leader's behalf is postponed.
    */
   noteRecord({ sealed: { record } }: HeldRecord): void {
     if (record.kind === 'leader' && record.leader.id === record.issuer)
       this.#expectedUntilMs.set(record.issuer, this.#clock.nowMs() + this.#recordPauseMs);
   }
 
-  /** See `planVouch`. */
+  /** The time until which this leader is expected to publish more records itself. See `planVouch`. */
   expectedUntilMs(leaderId: NodeId): number {
     return this.#expectedUntilMs.get(leaderId) ?? 0;
   }
@@ -52,8 +52,8 @@ export class Vouching {
   }
 
   /**
-   * Fetches the remaining TTL once per lease, and vouches for its leaders. Returns one promise per lease, so that every
-   * failure is reported.
+   * Publishes records on behalf of the silent leaders, fetching each lease's remaining TTL once. Returns one promise
+   * per lease, so that every failure is reported.
    */
   vouchFor(silent: readonly SilentLeader[]): readonly Promise<void>[] {
     const byLease = new Map<bigint, SilentLeader[]>();

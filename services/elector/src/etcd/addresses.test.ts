@@ -88,7 +88,7 @@ test("P15.7: if the connected etcd member has no leader, the call is retried at 
   ]);
 });
 
-test('P15.7: spare connections avoid the address that actually answered, even if another address was dialled first', async (t) => {
+test('P15.7: fallback connections avoid the IP address that the current connection actually reached', async (t) => {
   const f = start(t, { 'all.test': [a, b, c] });
   f.members.set(a, 'refuses');
   assert.equal(await f.read(), b);
@@ -119,7 +119,7 @@ test('P15.7: a reconnect rotates the addresses within each IP family, and keeps 
   assert.deepEqual(f.dials[1], ['fd00::2', 'fd00::1', b, a]);
 });
 
-test('P15.8: once the cluster id is known, a session dials the cached address after ENOTFOUND, and errors mention the failed lookup', async (t) => {
+test('P15.8: once the cluster id is known, a session falls back to the cached address after ENOTFOUND', async (t) => {
   const f = start(t, { 'one.test': [a] });
   await f.read();
   f.names.set('one.test', 'ENOTFOUND');
@@ -147,7 +147,7 @@ test('P15.8: before the cluster id is known, a session does not dial the cached 
   await assert.rejects(f.read(), /host one.test is unknown/);
 });
 
-test("P15.8: a spare endpoint's cached address is dropped if a different etcd cluster answers there", async (t) => {
+test("P15.8: a fallback endpoint's cached address is dropped if a different etcd cluster answers there", async (t) => {
   const f = start(t, { 'a.test': [a], 'b.test': [b], 'c.test': [c] });
   await f.read();
   await f.session.addresses.lookUpSpares();
@@ -202,7 +202,7 @@ test("P15.8: while DNS fails, a different etcd cluster's response is returned on
   assert.equal(answers.at(-1), a);
 });
 
-test('lookUpSpares() resolves host names one at a time, continues after ENOTFOUND, and stops when the session closes', async (t) => {
+test('lookUpSpares() resolves host names one at a time until the session closes, even after ENOTFOUND', async (t) => {
   const f = start(t, { 'a.test': [a], 'dead.test': [], 'b.test': [b], 'c.test': [c] });
   f.names.set('dead.test', 'ENOTFOUND');
   await f.read();

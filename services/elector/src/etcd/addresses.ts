@@ -32,7 +32,7 @@ interface HostState {
   readonly host: string;
   /** The addresses from the last successful DNS lookup; empty before the first. */
   cached: Addresses;
-  /** Whether a lookup made for a connection attempt has succeeded, and no lookup has failed with ENOTFOUND since. */
+  /** Set when the DNS lookup for a connection attempt succeeds. Cleared when any lookup fails with ENOTFOUND. */
   isDialled: boolean;
   /** The addresses that connections have used, the most recent last. */
   used: Addresses;
@@ -86,8 +86,8 @@ export class EtcdAddresses {
   }
 
   /**
-   * Looks up the names that no connection has needed yet. It takes one at a time, because the
-   * process can run only two look-ups at once, and a dial must not have to wait for these.
+   * Resolves the host names that have no cached address yet. Lookups run sequentially, because the process can run only
+   * two at once, and one slot must stay free for connection attempts.
    */
   async lookUpSpares(): Promise<void> {
     for (const name of this.#names.values()) {

@@ -116,8 +116,8 @@ export class EtcdConnection {
   }
 
   /**
-   * Await this before each call. It fetches a token if a user is configured and there is no token
-   * that this member may accept.
+   * Signs in if a user is configured and the auth token is missing or was rejected on this connection. Await this
+   * before each call.
    *
    * @param timeoutMs How long this call waits. The fetch continues afterwards for the next call,
    *   because on a busy machine etcd takes longer to check a password than a short timeout allows.
@@ -142,13 +142,13 @@ export class EtcdConnection {
   }
 
   /**
-   * Stops using `token` on this connection if the error of a call shows that it is invalid at this etcd member.
+   * Stops using the auth token on this connection if `error` shows that the etcd member has rejected the token.
    *
    * @returns whether etcd did not execute the call, so the call may be repeated with a new token
    */
   dropIfInvalid(token: Token | undefined, error: unknown): boolean {
     if (token === undefined || this.#signIn?.isTokenRejected(token, error) !== true) return false;
-    // Several calls can fail with the same token, also after it was replaced.
+    // Record each rejection once: several calls can fail with the same token, even after a new token has arrived.
     if (token === this.#signIn.token && token !== this.#rejectedToken) {
       this.#rejectedToken = token;
       this.#signIn.noteRefusal(token, error);
@@ -189,9 +189,8 @@ export class EtcdConnection {
   }
 
   /**
-   * The state of etcd's raft log. It is fetched once per connection, because a restored etcd is a
-   * new process and therefore has a new connection. An etcd member that has just started may not
-   * answer yet, or may lag. In that case the next call asks again.
+   * Returns etcd's Raft index and revision. They are cached per connection, because restoring etcd breaks the
+   * connection. If a starting etcd member does not answer or lags, the next call fetches them again.
    *
    * @returns undefined if the other end does not report its log
    */
@@ -206,7 +205,7 @@ export class EtcdConnection {
     return this.#raftLog;
   }
 
-  /** Whether etcd shows its raft log only to root, as some releases do. */
+  /** Whether etcd has denied the Status RPC, which some releases allow only for root. */
   get isStatusRefused(): boolean {
     return this.#isStatusRefused;
   }
@@ -224,9 +223,7 @@ export class EtcdConnection {
   }
 }
 
-/**
- * Undefined if the server has no raft log, as with other servers that implement etcd's protocol.
- */
+/** Extracts the Raft index and revision. Undefined for etcd-compatible servers that have no Raft log. */
 export function toRaftLog({ header, raftIndex }: IStatusResponse): RaftLog | undefined {
   const index = BigInt(raftIndex);
   return index === 0n ? undefined : { index, revision: BigInt(header.revision) };

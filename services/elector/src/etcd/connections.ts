@@ -15,10 +15,7 @@ import type { EtcdConnection } from './connection.ts';
 
 /** A five-member etcd cluster tolerates two failed members, so any three endpoints include a working one. */
 const endpointsPerCallMax = 3;
-/**
- * How long an idle spare connection stays open. This outlasts a Raft election, so each spare connects only once during
- * it.
- */
+/** How long an idle fallback connection stays open. Longer than a Raft election, to avoid reconnecting during one. */
 const spareIdleMs = 3_000;
 
 export class Connections implements Disposable {
@@ -54,13 +51,13 @@ export class Connections implements Disposable {
     return this.#at(this.#index);
   }
 
-  /** One getter for the current connection, then one for each spare. A getter opens its connection on demand. */
+  /** Functions that return the connections for a hedged call, the current connection first. Each connects on demand. */
   inHedgeOrder(): readonly (() => EtcdConnection)[] {
     const indexes = this.#indexes().slice(0, endpointsPerCallMax);
     return indexes.map((index) => () => this.#at(index));
   }
 
-  /** A connection to each etcd member. All except the current connection are spares. */
+  /** Returns a connection to each etcd member. All but the current connection are closed again when idle. */
   all(): readonly EtcdConnection[] {
     return this.#indexes().map((index) => this.#at(index));
   }
@@ -110,7 +107,7 @@ export class Connections implements Disposable {
     return this.#endpoints.flatMap(indexesOf).sort((one, other) => one - other);
   }
 
-  /** The slot of the current connection, followed by the slots of the spares in round-robin order. */
+  /** The slot of the current connection, followed by the other slots in round-robin order. */
   #indexes(): readonly number[] {
     const [members, current] = [this.#members(), this.#index];
     // A single address may be a load balancer, where a second connection reaches another member.
@@ -124,7 +121,7 @@ export class Connections implements Disposable {
     assert(endpoint !== undefined, 'the endpoint index is within the list');
     const connection = (this.#open[index] ??= this.#dial(endpoint));
     if (index === this.#index) return connection;
-    // P2.4: discard the cached Raft log, because gRPC silently reconnects an idle connection, possibly to a restored
+    // P2.4: discard the cached Raft index, because gRPC silently reconnects an idle connection, possibly to a restored
     // etcd.
     connection.invalidateRaftLog();
     this.#cancelTrim();

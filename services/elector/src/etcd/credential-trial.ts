@@ -50,7 +50,7 @@ export class CredentialTrial {
     this.#accepted = options.latest();
   }
 
-  /** Call this regularly. It never rejects. */
+  /** Tests the credentials if they have changed or a retry is due. Call this regularly. It never rejects. */
   async check(): Promise<void> {
     const { clock, closing, latest } = this.#options;
     if (this.#isTrying || closing.aborted) return;
@@ -67,8 +67,8 @@ export class CredentialTrial {
   }
 
   /**
-   * Tries the endpoints in order until one accepts or refuses the credentials. If none does, the condition is
-   * unchanged.
+   * Tries the endpoints in order until one accepts or refuses the credentials. If none does, `ETCD_CREDENTIALS_REFUSED`
+   * is neither set nor cleared.
    */
   async #try(credentials: EtcdCredentials): Promise<boolean> {
     const { conditions, endpoints } = this.#options;

@@ -8,7 +8,7 @@ import { isElectorError } from '../errors.ts';
 import { isUnreachable } from './etcd-errors.ts';
 import { EtcdSession } from './session.ts';
 
-test('if role edits invalidate the auth token twice, the call fails with an error that explains this, and the connection stays open', async () => {
+test('if role edits invalidate the auth token twice, the call fails without dropping the connection', async () => {
   await using folder = await temporaryFolder('herald-jwt');
   const key = `${folder.path}/key.pem`;
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });

@@ -43,7 +43,7 @@ const leaseChecksMax = 10_000;
  * Splits edits into transactions, which are to be sent one after the other.
  *
  * @param keysOnLease How many keys the lease of the created keys has before the first edit.
- * @param mayBeUser Whether the client may be authenticated. etcd skips the permission checks otherwise.
+ * @param mayBeUser Whether the client sends credentials. etcd skips the permission checks otherwise.
  */
 export function splitEdits(
   edits: readonly KeyEdit[],

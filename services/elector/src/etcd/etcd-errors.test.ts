@@ -42,7 +42,7 @@ test('an error specific to one etcd member causes a switch of endpoint, but a cl
   }
 });
 
-test('a call whose channel closed before connecting is reported as a failed connection attempt, and counts as unsent', () => {
+test('a call whose channel closes before connecting is reported as never sent', () => {
   const closed = new Error('14 UNAVAILABLE: Channel closed before call started');
   const error = fromEtcd(closed, 'reading', 'http://etcd:2379');
   assert.equal(

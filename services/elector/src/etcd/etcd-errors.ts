@@ -89,7 +89,10 @@ export function refusalKindOf(error: unknown): RefusalKind | undefined {
 export const editedReason =
   'an edit of its users or roles has voided the token (revision of auth store is old)';
 
-/** Whether the error is `ETCD_UNREACHABLE`, other than for an auth token that a user or role edit has invalidated. */
+/**
+ * Whether the error is `ETCD_UNREACHABLE`. Excludes auth tokens invalidated by a user or role edit, which share that
+ * code.
+ */
 export function isUnreachable(error: unknown): boolean {
   return isElectorError(error, 'ETCD_UNREACHABLE') && refusalKindOf(error) !== 'edited';
 }
@@ -160,7 +163,7 @@ export function isConnectionFailure(error: ElectorError): boolean {
   return refusalKindOf(error) === 'member';
 }
 
-/** etcd3 drops gRPC's codes, and leaves them in the text: `4 DEADLINE_EXCEEDED: …`. */
+/** Classifies an error by its message, because etcd3 keeps the gRPC code only there: `4 DEADLINE_EXCEEDED: …`. */
 function codeOf(thrown: unknown): ElectorErrorCode {
   if (thrown instanceof ClientClosedError) return 'ETCD_UNREACHABLE';
   const refusal = refusalKindOf(thrown);

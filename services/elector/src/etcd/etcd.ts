@@ -2,7 +2,7 @@
  * The elector's etcd client: atomic reads, conditional writes, and leases. Revisions are bigints,
  * bytes are strings (`bytes.ts`), and no type of etcd3 is exposed.
  *
- * Rule P1.5: Each write of a leader requires that its key still has the same create revision. The one exception is the
+ * Rule P1.5: A leader's writes succeed only while its candidate key keeps its create revision. The exception is the
  * history of leaderships (P16), which is only informational. A former leader writes to it too, so it requires only an
  * unchanged `.lineage` key (`lineage/judge.ts`).
  */
@@ -29,13 +29,13 @@ export type { EtcdKey, KeyEdit };
 /** A key without its value and lease. */
 export type KeyHead = Pick<EtcdKey, 'key' | 'createRevision' | 'modRevision'>;
 
-/** The data in a read that identifies the etcd cluster and its history. */
+/** The parts of a read that reveal whether etcd was wiped, restored or replaced. */
 export interface LineageRead {
   readonly clusterId: string;
   readonly revision: bigint;
-  /** The mark, which is the key that identifies etcd's history (`lineage/judge.ts`). */
+  /** The `.lineage` key, which electors write to detect a wipe or restore (`lineage/judge.ts`). */
   readonly markKey: EtcdKey | undefined;
-  /** The raft log when the connection was opened; undefined if etcd did not report it. */
+  /** The Raft index and revision, cached per connection; undefined if etcd did not report them. */
   readonly raftLog?: RaftLog | undefined;
   /** Whether etcd refuses to report the raft log to this user. */
   readonly isStatusRefused?: boolean;
@@ -94,7 +94,7 @@ export class Etcd implements Disposable {
    * on two connections, each of which would have to find a working etcd member.
    */
   readonly #session: EtcdSession;
-  /** Whether etcd may authenticate this client, by password or by the name in its client certificate. */
+  /** Whether this client has a password or a client certificate, either of which can identify an etcd user. */
   readonly #mayBeUser: () => boolean;
 
   constructor(options: EtcdSessionOptions) {
@@ -104,8 +104,8 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * A linearizable read, so it shows everything that was committed before the call. It accepts an
-   * answer from any etcd cluster, so the caller must check the result.
+   * Reads `markKey` linearizably. A response from any etcd cluster is accepted, so the caller must check the cluster
+   * id.
    */
   async readLineage(markKey: string, limits?: CallLimits): Promise<LineageRead> {
     return this.#read(`reading ${markKey}`, markKey, [], toHead, limits);
@@ -141,9 +141,8 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Fetches the values of at most 100 candidate keys, at the revision of the read that listed them.
-   * A value that is too long for a proposal is truncated to one byte over the limit, so it still
-   * counts as too long.
+   * Fetches the values of at most 100 candidate keys, at the revision of the read that listed them. An oversized value
+   * is truncated to one byte over the limit, so the parser still sees that it is too long.
    */
   async readValues(
     heads: readonly KeyHead[],
@@ -195,7 +194,7 @@ export class Etcd implements Disposable {
     }
   }
 
-  /** Unlike `EtcdConnection.raftLog`, this is not cached. */
+  /** Fetches etcd's Raft index and revision, bypassing the cache of `EtcdConnection.raftLog`. */
   async readRaftLog(): Promise<RaftLog | undefined> {
     const what = "asking how far etcd's log has come";
     const limits = { anyCluster: true };
@@ -329,8 +328,8 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Writes the mark if its revision is still `modRevision` (0 if there was no mark). The cluster id
-   * is not checked.
+   * Writes the `.lineage` key if its mod revision is still `modRevision` (0 for a missing key). The cluster id is not
+   * checked.
    *
    * @returns false if the mark has changed, so nothing was written
    */

@@ -99,8 +99,8 @@ class EtcdClient extends Etcd3 {
     super(options);
     const [host] = (this.pool as unknown as { readonly hosts: readonly [EtcdHost] }).hosts;
     this.#host = host;
-    // etcd3 calls this after a call that timed out or was refused (`withConnection` and `markFailed`
-    // in its `connection-pool.ts`), which would break the watch and all other calls.
+    // Disable `resetAllServices`, which would break the watch and all other calls. etcd3 invokes it after a timeout or
+    // refusal (`withConnection` and `markFailed` in its `connection-pool.ts`).
     this.#closeServices = host.resetAllServices;
     host.resetAllServices = () => undefined;
     // If etcd3 uses another copy of grpc-js than Herald does, leave its channels as they are.
@@ -144,8 +144,8 @@ const performers: Performers = {
 };
 
 /**
- * etcd3's own `Lease` renews automatically, and notices a loss only after twice the TTL, on the wall clock. So each
- * renewal is a stream of its own, with one request, one answer and a deadline.
+ * Renews a lease on a new keep-alive stream, with one request, one response and a deadline. etcd3's `Lease` is not
+ * used, because it renews automatically and notices a loss only after two TTLs of wall-clock time.
  */
 async function renewOnce(
   { leaseClient }: Etcd3,
@@ -188,7 +188,7 @@ function authTokenInterceptor(token: () => string): Interceptor {
     });
 }
 
-/** Keeps each call in `open` until it has ended, and then reports its peer. */
+/** Tracks running calls in `open`, and reports each finished call's remote IP address to `dialling`. */
 function callTrackingInterceptor(
   open: Set<InterceptingCall>,
   dialling: Dialling | undefined,

@@ -67,7 +67,7 @@ test('P15.2: a fast lease renewal does not lower the adaptive timeout of reads',
   assert.equal(f.session.callTimeoutMs, 9_000);
 });
 
-test('P15.2: a fast read does not reset the longer timeout that lease calls get after timing out', async () => {
+test('P15.2: a fast read does not reset the increased timeout of lease calls', async () => {
   using f = start();
   const limitsMs: number[] = [];
   const revoke = (_: unknown, untilMs: number) => {
@@ -81,7 +81,7 @@ test('P15.2: a fast read does not reset the longer timeout that lease calls get 
   assert.deepEqual(limitsMs, [2_000, 4_000]);
 });
 
-test('P15.2: the session keeps its current connection if a spare connection answers a lease renewal first', async () => {
+test('P15.2: a hedged lease renewal does not switch the session to the faster connection', async () => {
   using f = start();
   f.breakWatch();
   const current = f.session.connect();

@@ -72,14 +72,11 @@ export interface EtcdSessionOptions {
 export interface CallLimits {
   /** The call's timeout in milliseconds. If the session has a `callTimeoutMs`, that is the maximum. */
   readonly timeoutMs?: number;
-  /**
-   * Accepts an answer from any etcd cluster. Used for reads of etcd's history, where the caller
-   * checks the cluster itself.
-   */
+  /** Skips the check of the response's cluster id, for callers that check the id themselves. */
   readonly anyCluster?: boolean;
   /** The call is hedged, so etcd may carry it out several times. */
   readonly isRepeatable?: boolean;
-  /** Default: `data`. */
+  /** The category of the call, which selects its adaptive timeout. Default: `data`. */
   readonly subject?: Subject;
 }
 
@@ -92,7 +89,7 @@ type Perform<Response> = (connection: EtcdConnection, untilMs: number) => Promis
 /** The latency assumed for the first call, which includes a handshake and a password check. */
 const firstAnswerMs = 500;
 
-/** Undefined if no user is configured. */
+/** Creates the manager of the session's auth token; undefined if no etcd user is configured. */
 function signInOf(options: EtcdSessionOptions): SignIn | undefined {
   const { access, clock = processClock, onSignIn, random } = options;
   const { user, refresh } = access ?? {};
@@ -206,7 +203,7 @@ export class EtcdSession implements Disposable {
       if (index > 0 && timeoutMs <= 0)
         throw new ElectorError('ETCD_TIMEOUT', `${what}: no time left`);
       const connection = connect();
-      // Spares always check the cluster id, so that a misconfigured endpoint is not mistaken for a replaced etcd.
+      // Fallback attempts always check the cluster id, so that a wrong endpoint is not mistaken for a replaced etcd.
       const limits = { timeoutMs, anyCluster: anyCluster && index === 0, isRepeatable, subject };
       return {
         connection,
@@ -326,10 +323,8 @@ export class EtcdSession implements Disposable {
   }
 
   /**
-   * `etcd grpc-proxy` answers some requests itself, and then names no cluster. This happens when a
-   * watch joins one that the proxy already has (`add` in etcd's
-   * `server/proxy/grpcproxy/watch_broadcast.go`). Such an answer does not count as another
-   * cluster's.
+   * Throws if the response comes from an unexpected etcd cluster. Cluster id 0 is accepted: `etcd grpc-proxy` sends it
+   * when merging a new watch into an existing one (`add` in etcd's `server/proxy/grpcproxy/watch_broadcast.go`).
    */
   #checkCluster(
     { cluster_id: id }: RawHeader,

@@ -92,7 +92,7 @@ export class SignIn {
   }
 
   /**
-   * Resolves with the newest token, once that differs from `rejected`. Signs in unless another connection already does.
+   * Resolves with an auth token other than `rejected`. Signs in if needed, unless another connection is signing in.
    *
    * @throws the error of `authenticate`. If etcd refused the user, the same error is thrown again
    *   during the back-off, without a call.
@@ -110,7 +110,7 @@ export class SignIn {
   }
 
   /**
-   * P15.6: sends the token to all members, if that is due.
+   * P15.6: sends the auth token to all etcd members so that it does not expire, at most once per `keepAliveMs`.
    *
    * @param inUse The connection on which to sign in again. The endpoint that rejected the token may belong to another
    *   etcd, whose token would work nowhere else.
@@ -141,7 +141,7 @@ export class SignIn {
     this.#backoff.reset();
   }
 
-  /** Whether the error of a call shows that etcd did not execute it, and that a new token may help. */
+  /** Whether etcd rejected the call without executing it, for a reason that a new auth token may fix. */
   isTokenRejected({ text, user }: Token, error: unknown): boolean {
     const refusal = refusalKindOf(error);
     const isOther = () => text === '' || !isDeepStrictEqual(this.#options.user(), user);

@@ -11,7 +11,7 @@ import { editedReason, refusalKindOf } from './etcd-errors.ts';
 import type { EtcdSession } from './session.ts';
 import type { Token } from './sign-in.ts';
 
-/** All keys that start with a prefix; or those with the prefix `first`, those with `last`, and all in between. */
+/** Either one key prefix, or all keys from the prefix `first` through the prefix `last`, inclusive. */
 export type KeyRange = string | { readonly first: string; readonly last: string };
 
 /** A watch event: a key was put or deleted. The value is not included, and needs a separate read. */

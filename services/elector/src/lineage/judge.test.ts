@@ -47,7 +47,7 @@ function assertLost(verdict: LineageVerdict, says: RegExp, lineage: number): voi
   assert.equal(verdict.lineage, lineage, 'only a higher lineage leads out');
 }
 
-test('an etcd without a lineage key counts as new if no earlier history is known', () => {
+test('an etcd without a lineage key counts as new if the elector knows of no earlier data', () => {
   assert.equal(judgeLineage(read(1n), starting).kind, 'unmarked');
 });
 
@@ -56,12 +56,12 @@ test('P2: an etcd without a lineage key counts as wiped if gossip has any record
   assertLost(verdict, /has no marker key, but the members know version 3\.2\.2\.0/, 3);
 });
 
-test('P2: the history counts as lost if the lineage key disappears', () => {
+test('P2: data loss is detected if the lineage key disappears from etcd', () => {
   const verdict = judgeLineage(read(9_000n), { accepted: accepted(2, 8n), gossip: undefined });
   assertLost(verdict, /its marker key is gone/, 2);
 });
 
-test('P2: the history counts as lost if the lineage key contains a different cluster id', () => {
+test('P2: data loss is detected if the lineage key contains a different etcd cluster id', () => {
   assertLost(judgeLineage(read(9n, marked(1), '8'), starting), /marked by cluster 7, and is/, 1);
 });
 
@@ -89,7 +89,7 @@ test('P2: a restore is detected from a restarted Raft log, even if the cluster i
   assert.ok(isAccepted({ ...at(90n), raftLog: { index: 0n, revision: 1n } }));
 });
 
-test('P2: the lineage key of a lost history stores the reason, in a format that older versions also refuse', () => {
+test('P2: a data loss recorded in the lineage key makes older Herald versions refuse etcd too', () => {
   const value = formatLostMark(2, 'its revision went back');
   assertLost(judgeLineage(read(9n, value), starting), /^its revision went back$/, 2);
   assertLost(judgeLineage(read(9n, value, '0'), starting), /^its revision went back$/, 2);
@@ -111,14 +111,14 @@ test('the format of the lineage key is backward and forward compatible', () => {
   assert.equal(readMark(formatMark({ ...mark, surplus: -5n }))?.surplus, -5n);
 });
 
-test('P2: the history counts as lost if the lineage or the revision decreases', () => {
+test("P2: data loss is detected if etcd's lineage or revision decreases", () => {
   const before = { accepted: accepted(2, 8n), gossip: undefined };
   assertLost(judgeLineage(read(9n, marked(1)), before), /lineage went back from 2 to 1/, 2);
   assertLost(judgeLineage(read(7n, marked(2)), before), /revision went back from 8 to 7/, 2);
   assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
 });
 
-test('P2.4: the history counts as lost if gossip has a higher revision or lineage than etcd', () => {
+test('P2.4: data loss is detected if gossip has a higher revision or lineage than etcd', () => {
   // A standby that was cut off from etcd has accepted a history, but has not read its last revisions.
   for (const known of [undefined, accepted(2, 6n)]) {
     const before = { accepted: known, gossip: gossipAt(2, 5n), gossipRevision: 8n };

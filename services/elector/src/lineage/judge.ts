@@ -18,20 +18,20 @@ import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
 export const lineageMax = 2 ** 32 - 1;
 
 interface Mark {
-  /** Counter of etcd's histories; 0 is the first. */
+  /** The generation of etcd's data. Starts at 0, and is increased by an operator after a wipe or restore. */
   readonly lineage: number;
   /**
-   * The cluster that the mark was written in. etcd makes this id from the peers' addresses and the token
-   * (`RaftCluster.genID`), so a restore with the same flags keeps the same id.
+   * The id of the etcd cluster in which this value was written. etcd derives it from the peer addresses and the cluster
+   * token (`RaftCluster.genID`), so a restore with the same flags keeps the id.
    */
   readonly clusterId: string;
   /**
-   * A lower bound of the raft log's index minus the revision. It never shrinks in normal operation, but
-   * `snapshot restore` begins a new log. It is only a hint, because the new log can reach the same difference within a
-   * few dozen requests, such as lease grants. Absent if etcd did not report its log, and in marks of earlier builds.
+   * A lower bound of (Raft index - revision), used to detect `snapshot restore`, which restarts the Raft log. The
+   * difference never shrinks otherwise. A restore can still be missed, because a few dozen requests, such as lease
+   * grants, can close the gap. Absent if etcd reported no Raft index, or an older Herald version wrote the value.
    */
   readonly surplus?: bigint | undefined;
-  /** Why this history was lost; absent while it is intact. */
+  /** The evidence that etcd was wiped or restored; absent while its data is intact. */
   readonly lost?: string | undefined;
 }
 
@@ -41,8 +41,8 @@ const valueFormat = 1;
 const valueBytesMax = 1_024;
 const lostLengthMax = 200;
 /**
- * No etcd has this cluster id. The mark of a lost history carries it, so that older builds, which
- * ignore the field `lost`, refuse that history too.
+ * A cluster id that no etcd has. It is stored together with `lost`, so that older Herald versions, which ignore that
+ * field, also refuse this etcd.
  */
 const sentinelClusterId = '0';
 
@@ -55,12 +55,12 @@ export function formatMark({ surplus, ...mark }: Mark): string {
   return JSON.stringify({ herald: valueFormat, ...mark, surplus: surplus?.toString() });
 }
 
-/** The mark of a lost history, which makes all electors refuse it. */
+/** Formats a `.lineage` value that records a wipe or restore, which makes all electors refuse this etcd. */
 export function formatLostMark(lineage: number, why: string): string {
   return formatMark({ lineage, clusterId: sentinelClusterId, lost: why.slice(0, lostLengthMax) });
 }
 
-/** Undefined when the value is not a mark; never throws. */
+/** Parses the value of the `.lineage` key. Returns undefined if it is invalid, and never throws. */
 export function readMark(value: string): Mark | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
   try {
@@ -77,7 +77,7 @@ export function readMark(value: string): Mark | undefined {
   }
 }
 
-/** Identifies a history, and a revision that it is known to have reached. */
+/** Identifies one generation of an etcd cluster's data, with the highest revision seen in it. */
 export interface KnownLineage {
   readonly clusterId: string;
   readonly lineage: number;
@@ -86,13 +86,13 @@ export interface KnownLineage {
 }
 
 export interface AcceptedLineage extends KnownLineage {
-  /** The revision at which the mark was last written. */
+  /** The mod revision of the `.lineage` key. */
   readonly markRevision: bigint;
 }
 
-/** What was known when the read was begun. */
+/** What the elector knew about etcd before sending a read. */
 export interface KnownBefore {
-  /** The accepted history; undefined if the elector has just started and has no saved state. */
+  /** The last trusted state of etcd; undefined if the elector has just started and has no saved state. */
   readonly accepted: KnownLineage | undefined;
   /** The newest gossiped record version across this elector's elections. */
   readonly gossip: Version | undefined;
@@ -102,17 +102,14 @@ export interface KnownBefore {
 
 export type LineageVerdict =
   | { readonly kind: 'accepted'; readonly accepted: AcceptedLineage }
-  /** This etcd has no mark, and no earlier history is known. */
+  /** etcd looks new: it has no `.lineage` key, and neither this elector nor gossip knows of earlier data. */
   | { readonly kind: 'unmarked' }
   | {
       readonly kind: 'lost';
       readonly detail: string;
-      /**
-       * Another cluster answered. If only this endpoint is wrong, the right cluster may answer
-       * next.
-       */
+      /** Whether a different etcd cluster answered. That may only mean that one endpoint is misconfigured. */
       readonly isElsewhere: boolean;
-      /** Only a lineage above this one ends the refusal. */
+      /** The elector refuses etcd until the `.lineage` key holds a higher number than this. */
       readonly lineage: number;
     };
 
@@ -141,7 +138,7 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
   };
 
   const objection = mark && whyMarkIsInvalid(mark, read);
-  // If no history is known yet, lineage -1 makes any valid mark count as newer.
+  // If no etcd state was accepted yet, -1 makes any valid `.lineage` value count as newer.
   const last = accepted ?? { clusterId, lineage: -1, revision: 0n };
   if (mark !== undefined && objection === undefined && mark.lineage > last.lineage) {
     return acceptUnlessBehindGossip(mark.lineage, 0n);
@@ -167,7 +164,7 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
   return acceptUnlessBehindGossip(mark.lineage, last.revision);
 }
 
-/** Why the mark is not valid for the etcd that it was read from; undefined if it is valid. */
+/** Why the `.lineage` value shows that this etcd was restored or replaced; undefined if it does not. */
 function whyMarkIsInvalid(mark: Mark, read: LineageRead): string | undefined {
   if (mark.lost !== undefined) return mark.lost;
   if (mark.clusterId !== read.clusterId) {
@@ -179,14 +176,10 @@ function whyMarkIsInvalid(mark: Mark, read: LineageRead): string | undefined {
     : undefined;
 }
 
-/**
- * Whether etcd's log is younger than the mark, which means that the mark was restored from a
- * backup.
- */
+/** Whether the Raft log has restarted since the `.lineage` key was written, which indicates a restore from backup. */
 function hasRaftLogRestarted({ surplus }: Mark, { markKey, raftLog }: LineageRead): boolean {
   if (surplus === undefined || markKey === undefined || raftLog === undefined) return false;
-  // An etcd member that has not applied the mark's write yet reports an older surplus, which proves
-  // nothing.
+  // An etcd member that has not applied the `.lineage` write yet is only lagging, so its Raft index proves nothing.
   if (raftLog.revision < markKey.modRevision) return false;
   return raftLog.index - raftLog.revision < surplus;
 }

@@ -38,15 +38,15 @@ export async function raiseLineage(
 ): Promise<RaiseAnswer> {
   const { etcd, lineageTracker } = context;
   const isRefusing = (): boolean => lineageTracker.refusal !== undefined;
-  // While the elector accepts its etcd, use its own client, because another endpoint might belong to the wrong cluster.
+  // While etcd is trusted, keep using the elector's client, because another endpoint might reach the wrong cluster.
   if (!isRefusing()) {
     const read = await lineageTracker.look(etcd).catch((error: unknown) => {
       if (!isRefusing()) throw error;
     });
     if (read !== undefined && !isRefusing()) return raiseAt(etcd, read, context, request, by);
   }
-  // An elector that refuses etcd keeps rotating through its endpoints, including unreachable ones. A single-endpoint
-  // client cannot switch, so the mark is written to the etcd from which it was read.
+  // Use single-endpoint clients, so that `.lineage` is read and written on the same etcd. While the elector refuses
+  // etcd, its own client keeps rotating through all endpoints, including unreachable ones.
   const clients = context.openEach();
   try {
     const living = await firstToAnswer(clients, lineageTracker.markKey);
@@ -80,8 +80,7 @@ async function raiseAt(
   const { lineageBefore, raisedTo, trouble } = found;
   if (!(await replaceMark(etcd, lineageTracker.markKey, read, raisedTo))) {
     const { markKey } = await lineageTracker.look(etcd);
-    // The mark also changes when an elector records a loss in it. That is no competing raise, so
-    // try again.
+    // Retry if the conflicting write was only an elector recording the data loss, rather than a concurrent raise.
     if (markKey !== undefined && readMark(markKey.value)?.lost !== undefined) {
       return raiseLineage(context, request, by);
     }

@@ -47,7 +47,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     assert.equal(revisionIn(state), held);
   });
 
-  test('is named in the error if it is the only evidence of lost history, in the wording that released CLIs parse', async () => {
+  test('is named in the error message if it is the only evidence that etcd lost data', async () => {
     await using folder = await temporaryFolder('herald-state');
     const state = join(folder.path, 'state');
     {

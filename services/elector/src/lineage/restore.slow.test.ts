@@ -94,7 +94,7 @@ for (const way of ['a new token', 'the same flags'] as const) {
   });
 }
 
-test('P2.4: an elector warns once if etcd denies the Status RPC, and otherwise does not warn', async () => {
+test('P2.4: an elector warns once about the Status RPC, and only if etcd denies it', async () => {
   await using scene = await Scene.start();
   const user = { username: 'herald', password: 'secret' };
   await scene.etcd.admitOnly(user, 'herald/');

@@ -34,7 +34,7 @@ async function assertHealthy(scene: Scene, lineage: number): Promise<void> {
   assert.deepEqual([mark?.lineage, mark?.lost], [lineage, undefined]);
 }
 
-test("P2.4: a stale read neither stops an elector nor marks etcd's history as lost", async (t) => {
+test('P2.4: a stale read is not mistaken for data loss in etcd', async (t) => {
   await using scene = await Scene.start();
   const reads = interceptReads(t);
   const a = await scene.join('a');

@@ -65,7 +65,7 @@ export class StateFile {
     this.#suffix = `.${hash.slice(0, 8)}.json`;
   }
 
-  /** Returns the newest history that any elector of this cluster has saved in the folder. */
+  /** Returns the highest lineage and revision that any elector of this cluster has saved in the folder. */
   async read(): Promise<KnownLineage | undefined> {
     const { folder } = this.#options;
     let newest: KnownLineage | undefined;
@@ -76,7 +76,7 @@ export class StateFile {
         if (known !== undefined && !covers(newest, known)) newest = known;
       }
     } catch (error) {
-      // The first write makes the folder.
+      // A missing folder is no error, because the first write creates it.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#reportFailure(error);
     }
     return newest;

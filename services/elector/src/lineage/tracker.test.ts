@@ -101,7 +101,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     assert.equal(a.candidacy.version?.lineage, 5);
   });
 
-  test("an elector keeps refusing etcd after etcd's revision has caught up", async () => {
+  test('an etcd that lost data stays refused even after its revision has caught up', async () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();

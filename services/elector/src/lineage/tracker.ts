@@ -65,20 +65,14 @@ export class LineageTracker {
   readonly #options: LineageTrackerOptions;
   readonly #stateFile: StateFile | undefined;
   readonly #listeners = new Set<() => void>();
-  /**
-   * The last accepted history. It is kept while this elector refuses etcd, because the next read is
-   * still compared with it.
-   */
+  /** The last trusted state of etcd. Kept even after a detected data loss, because later reads are compared with it. */
   #accepted: AcceptedLineage | undefined;
-  /** The history that the state folder held at the start. */
+  /** The etcd state that was loaded from the state folder at startup. */
   #remembered: KnownLineage | undefined;
   #refusal: LineageLoss | undefined;
-  /** The read that suggested a loss of history. Set until a second read confirms or refutes the loss. */
+  /** The read that suggested an etcd wipe or restore. Set until a second read confirms or refutes that. */
   #doubt: { readonly read: LineageRead } | undefined;
-  /**
-   * The witness: the latest write seen in the accepted history. An etcd that was rolled back to an
-   * earlier point never contains this write again.
-   */
+  /** The latest write seen in etcd. Used to detect a rollback, after which etcd no longer contains this write. */
   #witness: Pick<EtcdKey, 'key' | 'modRevision'> | undefined;
   #marking: Promise<void> | undefined;
 
@@ -110,26 +104,26 @@ export class LineageTracker {
     this.elections = options.elections;
   }
 
-  /** The accepted history; undefined while this elector refuses etcd. */
+  /** The trusted state of etcd; undefined while this elector refuses etcd as wiped, restored or replaced. */
   get accepted(): AcceptedLineage | undefined {
     return this.#refusal === undefined ? this.#accepted : undefined;
   }
 
-  /** The etcd cluster id of the last accepted history; undefined until one is accepted. */
+  /** The id of the last trusted etcd cluster; undefined until a read has been accepted. */
   get clusterId(): string | undefined {
     return this.#accepted?.clusterId;
   }
 
   /**
-   * The mark, which is the key that identifies etcd's history. Every write is conditional on it,
-   * because a replaced etcd has another mark, or none. Undefined while this elector refuses etcd.
+   * The `.lineage` key and its mod revision. Writes compare this revision, so that they fail on a replaced etcd.
+   * Undefined while this elector refuses etcd.
    */
   get mark(): Pick<EtcdKey, 'key' | 'modRevision'> | undefined {
     const { accepted } = this;
     return accepted && { key: this.markKey, modRevision: accepted.markRevision };
   }
 
-  /** The lineage of the last accepted history; 0 before the first. */
+  /** The last accepted generation of etcd's data; 0 until a read has been accepted. */
   get lineage(): number {
     return this.#accepted?.lineage ?? 0;
   }
@@ -144,17 +138,14 @@ export class LineageTracker {
   }
 
   /**
-   * The lineage that this elector refuses, or undefined if it refuses none. Only a higher lineage
-   * ends the refusal.
+   * The generation of etcd's data that was found to be lost, if any. The elector refuses etcd until an operator sets a
+   * higher lineage.
    */
   get refusedLineage(): number | undefined {
     return this.#refusal?.lineage;
   }
 
-  /**
-   * Calls `listener` synchronously when another history is accepted, and when this elector begins
-   * to refuse.
-   */
+  /** Calls `listener` synchronously when this elector starts or stops trusting etcd's data, or the lineage changes. */
   onChange(listener: () => void): void {
     this.#listeners.add(listener);
   }
@@ -171,7 +162,7 @@ export class LineageTracker {
   }
 
   /**
-   * Performs a read of etcd, and judges the history that it shows.
+   * Runs the read `perform`, and checks its result for signs that etcd was wiped, restored or replaced.
    *
    * @param limits Limits for the extra calls that confirm or refute a suspected loss.
    * @returns the read with its lineage; undefined when a later read has shown a higher lineage meanwhile
@@ -199,7 +190,7 @@ export class LineageTracker {
   }
 
   /**
-   * Reads etcd's history mark. If the read shows a loss, `refusal` reports it afterwards.
+   * Reads the `.lineage` key, and sets `refusal` if etcd turns out to be wiped, restored or replaced.
    *
    * @param etcd The client for this read, and for the calls that follow from it.
    * @throws ElectorError when etcd cannot be reached
@@ -222,8 +213,8 @@ export class LineageTracker {
   }
 
   /**
-   * Refuses etcd because an election contradicts the cluster's records of `lineage`. Call this only
-   * for a read made after `catchUp`.
+   * Treats etcd's data as lost, because gossip has a newer leader record than etcd. Call this only for a read made
+   * after `catchUp`, which cannot be stale.
    */
   lose(detail: string, lineage: number): void {
     // The lineage has been raised since the read that showed the contradiction.
@@ -232,7 +223,7 @@ export class LineageTracker {
   }
 
   /**
-   * Saves for the next start that etcd has reached this revision.
+   * Saves this etcd revision to disk, so that a rollback is detected even after the elector restarts.
    *
    * @returns a promise that resolves when the write has succeeded or failed, and never rejects.
    *   Undefined if there is no state folder, or the file already covers the revision.
@@ -252,8 +243,8 @@ export class LineageTracker {
   }
 
   /**
-   * The first read of etcd. Writes a mark if etcd is new, and refuses etcd if it contradicts what
-   * is already known.
+   * Makes the first read of etcd. Creates the `.lineage` key if etcd is new, and refuses etcd if the read contradicts
+   * the saved state or gossip.
    *
    * @param foundingDelayMs How long to wait for the cluster's records before an unmarked etcd counts
    *   as new.
@@ -269,18 +260,18 @@ export class LineageTracker {
         await this.#options.clock.sleep(foundingDelayMs, signal);
         return this.open(0, signal);
       }
-      // If another elector writes its mark first, that one counts.
+      // If another elector creates the `.lineage` key first, this write has no effect.
       await replaceMark(etcd, this.markKey, first, 0);
       return this.open();
     }
     const read = await this.#judge(first, before, etcd);
-    // The start succeeds despite a refusal, so that an operator can send this elector the raise command. `herald once`
-    // exits instead, so wait until the loss is recorded in etcd for electors that start later.
+    // Do not throw, because the elector must stay up to receive `herald lineage raise`. Wait until the data loss is
+    // recorded in etcd for other electors, because `herald once` exits right after this.
     if (this.#refusal !== undefined) return this.#marking;
     // Write once at the start, to find out early whether the folder is usable.
     await this.remember(read.revision);
-    // Earlier builds write the mark without the surplus (`judge.ts`). Add it, or a restore of etcd
-    // under the same flags would go unnoticed.
+    // Older Herald versions omit `surplus` (Raft index minus revision). Add it, or a restore that keeps etcd's cluster
+    // id would go unnoticed.
     const isIncomplete = readMark(read.markKey?.value ?? '')?.surplus === undefined;
     if (isIncomplete && read.raftLog !== undefined)
       await replaceMark(etcd, this.markKey, read, this.lineage);
@@ -308,7 +299,9 @@ export class LineageTracker {
     return read;
   }
 
-  /** Whether another read has shown a higher lineage since this one began. */
+  /**
+   * Whether the verdict is obsolete, because a concurrent read has found a newer generation (lineage) of etcd's data.
+   */
   #isOvertaken(verdict: LineageVerdict, before: KnownBefore): boolean {
     const lineage = verdict.kind === 'accepted' ? verdict.accepted.lineage : -1;
     const isRaised = (before.accepted?.lineage ?? -1) < (this.#accepted?.lineage ?? -1);
@@ -316,8 +309,8 @@ export class LineageTracker {
   }
 
   #needsConfirmation(verdict: LineageVerdict): boolean {
-    // Another cluster is refused at once, unless a higher lineage is known. The read may then
-    // simply predate the new cluster's mark.
+    // A different cluster id needs a second read only if a higher lineage is known. The first read may then predate the
+    // operator's update of `.lineage` in the new cluster.
     if (verdict.kind === 'lost' && verdict.isElsewhere) {
       return this.#refusal === undefined && verdict.lineage > this.lineage;
     }
@@ -342,16 +335,16 @@ export class LineageTracker {
   ): Promise<LineageRead> {
     // Switch to another etcd member, because one that lags would give the same stale answer again.
     if (this.#doubt === undefined) etcd.distrust();
-    // Replace `#doubt` only if this read also suggests a loss. Otherwise overlapping reads would never clear it.
+    // A new object keeps concurrent checks from clearing the suspicion. Create one only if this read also suggests data
+    // loss, or overlapping reads would keep the suspicion alive for ever.
     const open = this.#doubt;
     const doubt = open && kind === 'accepted' ? open : { read: open?.read ?? discarded };
     this.#doubt = doubt;
     const before = this.#before();
     const read = await etcd.readLineageThroughLog(this.markKey, limits);
     let verdict = judgeLineage(read, before);
-    // Also judge by the first read's raft log, because a restored etcd may have caught up in
-    // surplus and revision since then. A restored copy at a wrong endpoint has the same mark, but
-    // its log says nothing about this etcd.
+    // Also check the Raft index from the first read, because a restored etcd may have caught up since. This is valid
+    // only if both reads reached the same cluster: a restored copy at a wrong endpoint has the same `.lineage` key.
     const isSameEtcd =
       read.clusterId === doubt.read.clusterId &&
       isDeepStrictEqual(read.markKey, doubt.read.markKey);
@@ -394,7 +387,7 @@ export class LineageTracker {
       this.#noteStatus(read);
       return;
     }
-    // An elector marks a new etcd when it starts, so a mark that is missing now has been removed.
+    // Electors create the `.lineage` key at startup, so a missing key means that it has been removed.
     if (verdict.kind === 'unmarked') this.#refuse({ ...wiped, lineage: this.lineage });
     if (verdict.kind === 'lost') this.#refuse(this.#withSource(verdict, read, before));
     this.#markAsLost(read, etcd);
@@ -428,7 +421,7 @@ export class LineageTracker {
     else if (raftLog !== undefined) conditions.clear('ETCD_HIDES_STATUS');
   }
 
-  /** @returns false if this elector refuses etcd, and the given history does not end the refusal */
+  /** Trusts the given etcd state. Returns false instead if data was lost and the lineage has not been raised since. */
   #accept(accepted: AcceptedLineage): boolean {
     const refusal = this.#refusal;
     const isRaised = accepted.lineage > (refusal?.lineage ?? -1);
@@ -487,7 +480,7 @@ export class LineageTracker {
 }
 
 /**
- * Replaces the mark that was read with a new mark for `lineage`.
+ * Writes `lineage` to the `.lineage` key (the mark), provided that the key is unchanged since the given read.
  *
  * @returns false if the mark has changed since the read, so nothing was written
  */

@@ -13,9 +13,9 @@ const causes = {
   'etcd-restored': { text: 'etcd restored or replaced', isPlanned: false },
   revoked: { text: 'revoked in etcd', isPlanned: false },
   'cluster-refused': { text: 'refused by the cluster', isPlanned: false },
-  /** The history has the start of the leadership, but the leader never recorded its end. */
+  /** The leader recorded the start of its leadership, but never the end. */
   vanished: { text: 'vanished', isPlanned: false },
-  /** The leader recorded nothing, so there is no reason to raise an alarm. */
+  /** The leader recorded neither start nor end. This counts as planned, to avoid false alarms. */
   unknown: { text: 'unknown', isPlanned: true },
 } as const;
 
@@ -23,7 +23,7 @@ export type CauseCode = keyof typeof causes;
 
 export interface Cause {
   readonly code: CauseCode;
-  /** The operator who asked for the end. */
+  /** The operator who ended the leadership. */
   readonly by?: string | undefined;
   /** The reason of a step-down, or the text of an error. */
   readonly detail?: string | undefined;

@@ -1,9 +1,9 @@
-/** Why a ticket or a lease ended. */
+/** The reasons why a lease or an attempt to lead (ticket) can end. */
 import type { Cause, CauseCode } from './cause.ts';
 
 type Wording = readonly [text: string, code: CauseCode, detail?: string];
 
-/** For each ending: its log text, its cause code in the history, and a detail if several endings share that code. */
+/** Maps each end reason to its log text, its `herald history` cause code, and a detail if the code is ambiguous. */
 const endings = {
   deadline: ['own deadline passed without a renewal', 'etcd-unreachable'],
   'lease-lost': ['etcd no longer knows the lease', 'revoked', 'the lease was gone'],

@@ -16,7 +16,7 @@ export interface HandOverMode {
    * is `none`, which does not wait for the run itself.
    */
   readonly resultMs?: number | undefined;
-  /** True if the application itself requested the hand-over, possibly from within work that the hand-over waits for. */
+  /** Whether the application itself requested the hand-over. The caller may then be part of the awaited work. */
   readonly isOwn?: boolean;
   /** Overrides the recorded cause, which is otherwise derived from the kind of request. */
   readonly cause?: Cause | undefined;

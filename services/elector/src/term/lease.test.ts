@@ -56,7 +56,7 @@ test('P1.1: once isLeader() is false it stays false, even if a renewal arrives l
   assert.deepEqual([ticket.isLeader(), ticket.lead(), ends.length], [false, false, 1]);
 });
 
-test('P1.1: a ticket does not begin to lead after the deadline', (t) => {
+test('P1.1: a candidate cannot start leading after the lease deadline', (t) => {
   const { ticket, clock, ends } = newLease(t);
   ticket.enter(0, key);
   clock.atMs = 2_700;
@@ -79,7 +79,7 @@ test('a late response to an older renewal does not move the lease deadline back'
   assert.deepEqual([lease.untilMs, lease.renewedAtMs], [3_700, 1_000]);
 });
 
-test('a ticket that is ended twice keeps the first reason', () => {
+test('calling Ticket.end() twice keeps the first reason', () => {
   const { ticket, lease, ends } = newLease(undefined);
   ticket.end('stepped-down', 'asked');
   lease.end('lease-lost');
@@ -87,7 +87,7 @@ test('a ticket that is ended twice keeps the first reason', () => {
   assert.match((ticket.signal.reason as Error).message, /stepped down: asked/);
 });
 
-test('P1.1: a ticket cannot lead before its key exists or after it has ended', (t) => {
+test('P1.1: Ticket.lead() fails before the candidate key exists, and after end()', (t) => {
   const { ticket, lease, ends } = newLease(t);
   assert.deepEqual([ticket.epoch, ticket.lead()], [0n, false]);
   ticket.enter(0, key);
@@ -102,14 +102,14 @@ test('P1.1: a ticket cannot lead before its key exists or after it has ended', (
   assert.throws(() => new Ticket(lease, () => undefined));
 });
 
-test("P2: a late etcd response does not lower a ticket's version", (t) => {
+test('P2: a late etcd response does not lower Ticket.version', (t) => {
   const { ticket } = newLease(t);
   ticket.enter(0, key);
   for (const sequence of [9n, 8n]) ticket.changed(sequence);
   assert.equal(ticket.version.sequence, 9n);
 });
 
-test('P16: a ticket reports how long it has led and why it ended', (t) => {
+test('P16: a Ticket reports the duration and the end cause of its leadership', (t) => {
   const { clock, lease, newTicket, ticket } = newLease(t);
   ticket.enter(0, key);
   clock.atMs = 100;
@@ -133,7 +133,7 @@ test('P16: a ticket reports how long it has led and why it ended', (t) => {
   }
 });
 
-test('ending a ticket affects no other ticket, whereas ending the lease ends all its tickets', (t) => {
+test('candidacies that share a lease end independently, unless the lease itself ends', (t) => {
   const { lease, ticket, newTicket, ends } = newLease(t);
   const [other, another] = [newTicket(), newTicket()];
   other.end('unhealthy');

@@ -49,12 +49,12 @@ export class Lease {
     this.#armTimer();
   }
 
-  /** The tickets that have not ended. */
+  /** The active tickets on this lease. Each represents one candidate key in one election. */
   get tickets(): ReadonlySet<AttachedTicket> {
     return this.#tickets;
   }
 
-  /** The deadline on this clock: the end of the lease minus the margin. */
+  /** When this elector must stop leading: the lease's expiry minus a safety margin, as a `clock.nowMs()` value. */
   get untilMs(): number {
     return this.#untilMs;
   }
@@ -106,7 +106,7 @@ export class Lease {
     return true;
   }
 
-  /** Ends the lease and all its tickets synchronously. */
+  /** Synchronously ends the lease, and every leadership and candidacy that depends on it. */
   end(ending: Ending): void {
     if (this.#ending !== undefined) return;
     this.#ending = ending;
@@ -115,7 +115,7 @@ export class Lease {
     for (const ticket of [...this.#tickets]) ticket.end(ending);
   }
 
-  /** Called by the constructor of `Ticket`. */
+  /** Registers an attempt to lead, so that it ends with this lease. Called by the `Ticket` constructor. */
   add(ticket: AttachedTicket): void {
     assert(this.#ending === undefined, 'a ticket needs a lease that is held');
     this.#tickets.add(ticket);

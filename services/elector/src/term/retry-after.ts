@@ -10,7 +10,7 @@ import { pace } from '../config.ts';
  * The retry delay in whole milliseconds. It is 0 if the record names another elector that can lead,
  * so the caller should go there at once.
  *
- * @param best the member's answer to the caller
+ * @param leaderAnswer what the local gossip member knows about the leader
  * @param self the answering elector, and the TTL of its leases
  */
 export function retryAfterMs(

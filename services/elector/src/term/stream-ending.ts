@@ -27,7 +27,7 @@ export interface ResponseStream {
    * @param onInput Must be called when input arrives that is lost unless `stopSender` is called.
    */
   mute(onInput: () => void): void;
-  /** Called just before each of the two leadership signals aborts, when the handler may write a final message. */
+  /** Announces that the handler may write a final message. Called just before `Term.open` or `Term.held` aborts. */
   expectGoodbye?(): void;
   /** Makes the caller stop sending. Later writes are dropped. */
   stopSender?(): void;
@@ -47,14 +47,14 @@ export interface ResponseStream {
 
 const roundMs = 50;
 
-/** Bounds the wait for a thread pool that stays busy. */
+/** The maximum number of polls, so that a permanently busy libuv thread pool cannot keep streams open. */
 const roundsMax = 100;
 
 /** A compressed final message goes through the thread pool three times: for the write, the flush and the end. */
 const poolPasses = 3;
 
 /**
- * Writes delay the cut for at most this many polling rounds. A stream that writes for longer is sending ordinary data.
+ * For how many polls a stream can delay its closing by writing. Later writes are ordinary data, not a final message.
  */
 const roundsPerStream = 3;
 
@@ -70,7 +70,7 @@ export class Streams {
   readonly #open = new Map<ResponseStream, Progress>();
   readonly #emptied = new Changes();
   #stage: 'open' | 'dismissed' | 'awaited' | 'cut' = 'open';
-  /** Aborts the signal of `Term.held`. Set while only the polling of the streams delays that abort. */
+  /** Aborts `Term.held.signal`. Set once all other work has ended and only streams remain. */
   #lastSignal: (() => void) | undefined;
   #cancelRound: (() => void) | undefined;
   #rounds = 0;
@@ -121,13 +121,13 @@ export class Streams {
     this.#cutAll(cutGently);
   }
 
-  /** Like `cut`, but first aborts the signal of `Term.held` if that is pending, so that its listeners run. */
+  /** Force-closes all streams now. A pending abort of `Term.held.signal` happens first, so that its listeners run. */
   skipRounds(): void {
     this.#abortLastSignal();
     this.cut();
   }
 
-  /** Cuts all streams at once, and also those that begin later. */
+  /** Force-closes all open streams, and any stream that is added later. */
   cut(): void {
     this.#cutAll((stream) => stream.cut());
   }
@@ -229,7 +229,7 @@ export class Streams {
     this.#probed = undefined;
   }
 
-  /** A fingerprint that changes whenever a compressed stream that is still being waited for writes or closes. */
+  /** A fingerprint of the unfinished compressed streams. It changes whenever one of them writes or closes. */
   #compressedOutput(): string {
     let [count, written] = [0, 0];
     for (const [stream, { isDone, rounds }] of this.#open) {

@@ -56,7 +56,7 @@ test("P12.3: a hand-over waits for the kinds of work that waitsFor selects, up t
   }
 });
 
-test('P12.2: when a job run exceeds its finishMs during a hand-over, term.open ends while term.held continues', async () => {
+test('P12.2: a job run that exceeds finishMs during a hand-over is told to stop while leadership is still held', async () => {
   const { begin, clock, handOver, term } = lead();
   begin('call', 9_000);
   begin('call', 9_000);
@@ -83,7 +83,7 @@ test('P1.1: isLeader() is false at the lease deadline, even before any timer has
   assert.equal(term.open.isLeader(), false);
 });
 
-test('P12.5: a hand-over that a job run requests waits for all work except that run', async () => {
+test('P12.5: a hand-over requested from inside a job run waits only for other work', async () => {
   for (const [mode, expectedMs] of [
     [ownMode(true), [0, 200]],
     [planned, [500, 500]],
@@ -113,7 +113,7 @@ test('P1.10: a hand-over kills killable work at the stop timeout, and waits unti
   assert.deepEqual([killedAtMs, timesMs], [[1_000], [0, 5_000]]);
 });
 
-test('a hand-over stops waiting when the ticket ends, and does not call prepare() afterwards', async () => {
+test('if leadership is lost during a hand-over, the hand-over returns without calling prepare()', async () => {
   for (const kind of ['run', 'call'] as const) {
     const { begin, clock, handOver, ticket, warnings } = lead();
     begin(kind, 9_000);
@@ -138,7 +138,7 @@ test('the leadership continues if a hand-over is aborted or its prepare() reject
   assert.deepEqual([term.open.isLeader(), term.isHandingOver], [true, false]);
 });
 
-test('concurrent hand-overs end at the shortest timeout, but join() makes a close wait for a graceful hand-over', async () => {
+test('the shortest of several concurrent hand-overs ends the leadership, unless it uses join()', async () => {
   const { begin, clock, handOver, term, timesMs } = lead();
   const hurried = { waitsFor: 'none', resultMs: 200 } as const;
   begin('result', 9_000);
@@ -149,7 +149,7 @@ test('concurrent hand-overs end at the shortest timeout, but join() makes a clos
   assert.deepEqual([await clock.runUntil(handing), timesMs], [200, [0, 200]]);
 });
 
-test('abandoned work expires after a minute or the stop timeout, whichever is longer, and leaks no timer', async () => {
+test('abandoned work expires after a minute or the stop timeout, whichever is longer', async () => {
   for (const stopTimeoutMs of [1_000, 2 * abandonedMs]) {
     const { clock, lease, term } = lead(stopTimeoutMs);
     term.abandon(term.begin('call'));

@@ -92,9 +92,11 @@ const isAny: WorkFilter = () => true;
  */
 export class Term {
   readonly ticket: Ticket;
-  /** The leadership that `leadership()` loops and job runs get. It ends when no new work may start (step 2). */
+  /** The view of the leadership for `leadership()` loops and job runs. It ends as soon as no new work may start. */
   readonly open: Leadership;
-  /** The leadership that work in progress gets. It lasts through a hand-over, and ends before a successor can lead. */
+  /**
+   * The view of the leadership for running work. It stays valid during a hand-over, and ends before a successor leads.
+   */
   readonly held: Leadership;
   /** Why the leader is idle, for `herald status`; undefined if it is not known to be idle. */
   idleBecause: string | undefined;
@@ -104,12 +106,12 @@ export class Term {
   readonly #work = new WorkInProgress();
   readonly #stopping = new AbortController();
   readonly #ending = new AbortController();
-  /** The requests in progress, each with the deadline of its current wait. */
+  /** The pending hand-over requests, each with the deadline of its current wait. */
   readonly #requests = new Map<HandOverRequest, number>();
   /** The functions that cancel the timers of abandoned work. */
   readonly #abandoned = new Set<() => void>();
 
-  /** @param ticket Must already lead. */
+  /** @param ticket Must be in the `leading` phase. */
   constructor(ticket: Ticket, options: TermOptions) {
     this.ticket = ticket;
     this.#options = options;
@@ -137,8 +139,8 @@ export class Term {
   }
 
   /**
-   * Adjusts the mode in which an elector closes. If a planned change is under way, closing waits
-   * for that change instead of cutting it short.
+   * Returns the hand-over mode for closing the elector. If a graceful hand-over is running, the result waits for all
+   * work, so that closing does not cut that hand-over short.
    */
   join(mode: HandOverMode): HandOverMode {
     return this.isPlanned ? { ...mode, waitsFor: 'all' } : mode;
@@ -192,8 +194,8 @@ export class Term {
   }
 
   /**
-   * Resolves when the ticket has ended, or the request was withdrawn. If there is nothing to wait for, the ticket ends before
-   * this returns.
+   * Gives up the leadership. Resolves when it has ended, or the request was cancelled. If there is nothing to wait for,
+   * the leadership ends synchronously.
    */
   async handOver(request: HandOverRequest): Promise<void> {
     const { cause, ending, prepare, reason, signal } = request;
@@ -221,8 +223,7 @@ export class Term {
 
   async #letRunFinish(request: HandOverRequest, isRun: WorkFilter): Promise<void> {
     const { clock, stopTimeoutMs } = this.#options;
-    // Yield once even if there is nothing to wait for, because the program may have seen a run
-    // return before the job has recorded that.
+    // Yield once even if there is nothing to wait for: a job run may just have returned without being recorded yet.
     if (request.waitsFor !== 'all' || !this.#work.has(isRun)) return clock.sleep(0);
     const limitMs = this.#work.list(isRun)[0]?.finishMs ?? stopTimeoutMs;
     const { signal = this.open.signal } = request;
@@ -241,8 +242,8 @@ export class Term {
     const hint =
       'if this work awaits close(), stepDown() or pause(), it waits for itself: make that call after the work';
     this.#log('warn', text, { waitingFor, limitMs, ...(mayWaitForItself && { hint }) });
-    // A non-graceful hand-over waits only for a job result to be stored. An etcd outage delays that, so report no
-    // overrun.
+    // Report `WORK_OVERRUNS` only for a graceful hand-over. Other hand-overs wait only for a job result to be stored,
+    // which an etcd outage can delay.
     if (!isPlanned(request)) return;
     const { conditions, election } = this.#options;
     const warning = `${text} after ${limitMs} ms: ${waitingFor}${mayWaitForItself ? `; ${hint}` : ''}`;

@@ -42,27 +42,27 @@ export class Ticket {
     return this.#ending;
   }
 
-  /** Undefined until the ticket has ended. */
+  /** Why this attempt to lead ended; undefined while it is active. */
   get cause(): Cause | undefined {
     return this.#cause;
   }
 
-  /** Create revision of the key; 0 before it is known. */
+  /** The create revision of the candidate key in etcd; 0 until it is known. */
   get epoch(): bigint {
     return this.#version.epoch;
   }
 
-  /** The lineage of etcd that the key was created in. */
+  /** The generation of etcd's data in which the key was created. Increased after a wipe or restore. */
   get lineage(): number {
     return this.#version.lineage;
   }
 
-  /** The version of the record that names this ticket's elector as the leader, without renewals. */
+  /** The version for this candidate's leader record. Its `renewal` counter is always 0. */
   get version(): Version {
     return this.#version;
   }
 
-  /** Aborts when the ticket ends, with an `ElectorError` that gives the reason. */
+  /** Aborts when this attempt to lead ends, with an `ElectorError` that gives the reason. */
   get signal(): AbortSignal {
     return this.#ended.signal;
   }
@@ -75,26 +75,26 @@ export class Ticket {
     return this.#phase === 'leading' && this.lease.isHeld();
   }
 
-  /** How long this ticket has led, in milliseconds; 0 if it has not begun to lead. */
+  /** The milliseconds since the leadership began; 0 if it has not begun. */
   ledForMs(): number {
     return Math.max(0, this.lease.clock.nowMs() - this.#leadsSinceMs);
   }
 
   /**
-   * When a request last carried this ticket's token as the newest leadership known to its caller. That can be before
-   * the ticket leads, or after it has ended.
+   * When the last request with this leadership's fencing token arrived. That can be before the leadership begins, or
+   * after it ends.
    */
   get calledAtMs(): number {
     return this.#calledAtMs;
   }
 
-  /** @param known The newest leadership that the caller knows. */
+  /** Updates `calledAtMs` if the fencing token that a caller has sent belongs to this leadership. */
   noteCaller({ epoch, lineage }: FencingToken): void {
     if (epoch === this.epoch && lineage === this.lineage)
       this.#calledAtMs = this.lease.clock.nowMs();
   }
 
-  /** Records that this ticket's key now exists in etcd, and the lineage that it was created in. */
+  /** Records the revisions of the newly created candidate key, and moves to the `waiting` (standby) phase. */
   enter(
     lineage: number,
     {
@@ -108,8 +108,8 @@ export class Ticket {
   }
 
   /**
-   * Called when a linearizable read shows that the key is the lowest. Returns false if the lease
-   * has expired by then.
+   * Starts leading. Call this once a linearizable read shows that the key has the lowest create revision. Returns false
+   * if the lease has expired.
    */
   lead(): boolean {
     if (this.#phase !== 'waiting' || !this.lease.isHeld()) return false;
