@@ -8,7 +8,7 @@ import { isTooLarge } from '../etcd/etcd-errors.ts';
 import type { Etcd, EtcdKey, KeyHead, KeysRead } from '../etcd/etcd.ts';
 
 /** The number of concurrent calls that fetch values. */
-const callsAtOnce = 4;
+const concurrentCalls = 4;
 
 export class CandidateValues {
   readonly #etcd: Pick<Etcd, 'readValues'>;
@@ -52,7 +52,7 @@ export class CandidateValues {
     while (missing.size > 0) {
       const size = Math.min(this.#keysPerCall, missing.size);
       const next = [...missing.values()];
-      const calls = Array.from({ length: callsAtOnce }, (_, n) =>
+      const calls = Array.from({ length: concurrentCalls }, (_, n) =>
         next.slice(n * size, (n + 1) * size),
       );
       const results = await Promise.allSettled(
@@ -76,7 +76,7 @@ export class CandidateValues {
     return { ...read, keys };
   }
 
-  keepOnly(isThere: (key: string) => boolean): void {
-    for (const key of this.#fetched.keys()) if (!isThere(key)) this.#fetched.delete(key);
+  keepOnly(keyExists: (key: string) => boolean): void {
+    for (const key of this.#fetched.keys()) if (!keyExists(key)) this.#fetched.delete(key);
   }
 }

@@ -195,7 +195,7 @@ export class ControlLoop implements LoopHandle {
       try {
         await this.#pass();
         if (!this.#keeper.isStuck && this.#renewer?.isFailing !== true) this.#trouble.clear();
-        this.#timer.afterSuccess(this.#keeper.lease, this.#workAtMs());
+        this.#timer.afterSuccess(this.#keeper.lease, this.#nextKeyEditAtMs());
       } catch (error) {
         this.#recordFailure(error);
         this.#timer.afterFailure(this.#keeper.lease);
@@ -294,8 +294,10 @@ export class ControlLoop implements LoopHandle {
         hasNewSigningKey || due.has(election) || read.changed.has(election) || vouchAtMs <= nowMs;
       // Elections that are left out of the reads stay due until a read includes them again.
       for (const election of this.#reader.setAside.keys()) this.#due.add(election);
-      const shown = [...this.#reconcilers.values()].filter((each) => !this.#isSetAside(each));
-      return { read, due: shown.filter(isDue) };
+      const readableElections = [...this.#reconcilers.values()].filter(
+        (each) => !this.#isSetAside(each),
+      );
+      return { read, due: readableElections.filter(isDue) };
     } catch (error) {
       for (const election of due) this.#due.add(election);
       for (const { twins } of this.#all) twins.interrupt();
@@ -344,12 +346,12 @@ export class ControlLoop implements LoopHandle {
   }
 
   #campaignAtMs(campaign: Campaign): number {
-    const isOut = this.#isSetAside(campaign) || this.#isYielding(campaign);
-    return isOut ? Infinity : this.#keeper.campaignAtMs(campaign);
+    const isExcluded = this.#isSetAside(campaign) || this.#isYielding(campaign);
+    return isExcluded ? Infinity : this.#keeper.campaignAtMs(campaign);
   }
 
   /** When the next key has to be released or created. */
-  #workAtMs(): number {
+  #nextKeyEditAtMs(): number {
     const nowMs = this.#context.clock.nowMs();
     if (this.#all.some(({ isLeaving }) => isLeaving)) return nowMs;
     const campaignAtMs = earliest(this.#mayCampaign ? this.#all : [], (each) =>

@@ -125,7 +125,7 @@ function correctGossip(situation: Situation): Step | undefined {
   if (known !== undefined && contradiction(view, known.version) !== undefined) return undefined;
 
   const leader = view.candidates[0];
-  if (leader !== undefined && !isNamed(leader, self)) {
+  if (leader !== undefined && !canPublishAsLeader(leader, self)) {
     if (known === undefined || isOlder(known.version, leader)) {
       const version = versionOf(view, leader);
       const record = { kind: 'vacancy', election, version, issuer, unknownHolder: true } as const;
@@ -140,7 +140,7 @@ function correctGossip(situation: Situation): Step | undefined {
     const version = { ...known.version, sequence, renewal: 0 };
     return { do: 'publish', record: { kind: 'vacancy', election, version, issuer } };
   }
-  return signAgain(situation);
+  return republishVacancyWithNewKey(situation);
 }
 
 /**
@@ -148,7 +148,7 @@ function correctGossip(situation: Situation): Step | undefined {
  * is published only once and may last long. So after a key rotation the issuer publishes the
  * vacancy again, which allows the old key to be retired.
  */
-function signAgain({ self, gossip }: Situation): Step | undefined {
+function republishVacancyWithNewKey({ self, gossip }: Situation): Step | undefined {
   const record = gossip?.sealed.record;
   if (record?.kind !== 'vacancy' || record.issuer !== self.id) return undefined;
   if (gossip?.sealed.keyId === self.signingKeyId) return undefined;
@@ -165,7 +165,8 @@ function signAgain({ self, gossip }: Situation): Step | undefined {
  */
 export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): number {
   const leader = view.candidates[0];
-  if (leader === undefined || isOwn(leader, self) || !isNamed(leader, self)) return Infinity;
+  if (leader === undefined || isOwnKey(leader, self) || !canPublishAsLeader(leader, self))
+    return Infinity;
   if (gossip === undefined) return 0;
   const { record } = gossip.sealed;
   if (contradiction(view, record.version) !== undefined) return Infinity;
@@ -281,7 +282,7 @@ export function versionOf({ lineage }: Pick<ElectionView, 'lineage'>, key: EtcdK
 }
 
 /** Whether the key belongs to this elector. Comparing id and address also matches a key left over from a crash. */
-function isOwn({ proposal }: CandidateKey, { id, electorAddress }: ThisElector): boolean {
+function isOwnKey({ proposal }: CandidateKey, { id, electorAddress }: ThisElector): boolean {
   return proposal.leader.id === id && proposal.leader.electorAddress === electorAddress;
 }
 
@@ -290,7 +291,10 @@ function isOwn({ proposal }: CandidateKey, { id, electorAddress }: ThisElector):
  * `--allow-foreign`, or if there is no signature to protect. Otherwise its election is reported as
  * held by an unknown candidate.
  */
-function isNamed({ proposal }: CandidateKey, { allowForeign, signingKeyId }: ThisElector): boolean {
+function canPublishAsLeader(
+  { proposal }: CandidateKey,
+  { allowForeign, signingKeyId }: ThisElector,
+): boolean {
   return proposal.kind === 'herald' || allowForeign || signingKeyId === '';
 }
 

@@ -23,10 +23,10 @@ export class ElectorSeeds {
     own: Address | undefined,
   ): void {
     const addresses = candidates.flatMap(({ proposal }) => proposal.leader.electorAddress ?? []);
-    const now = new Set(addresses.filter((address) => address !== own));
+    const currentAddresses = new Set(addresses.filter((address) => address !== own));
     const before = this.#byElection.get(election) ?? [];
-    this.#byElection.set(election, now);
-    const added = [...now].filter((address) => this.#count(address, 1) === 1);
+    this.#byElection.set(election, currentAddresses);
+    const added = [...currentAddresses].filter((address) => this.#count(address, 1) === 1);
     const gone = [...before].filter((address) => this.#count(address, -1) === 0);
     if (added.length + gone.length > 0) this.#gossip.introduce(added, 'elector', gone);
   }

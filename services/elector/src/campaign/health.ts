@@ -162,10 +162,10 @@ async function* resultsOf(
   while (!signal.aborted) {
     const startedAtMs = clock.nowMs();
     const next = clock.sleep(checker.intervalMs, signal);
-    const found = await checker.ask(service(), signal);
+    const checkOutcome = await checker.ask(service(), signal);
     // Extra startup checks must not delay the next regular check, so stop them one check duration before it.
     const extrasUntilMs = startedAtMs + checker.intervalMs - (clock.nowMs() - startedAtMs);
-    yield found ?? { kind: 'pass' };
+    yield checkOutcome ?? { kind: 'pass' };
     if (!hasStarted() && (await passesBefore(extrasUntilMs, runExtraCheck, context, signal)))
       yield { kind: 'extra-pass' };
     await next;
@@ -196,11 +196,11 @@ export function checkerOf(
     intervalMs,
     ask: async (service, signal) => {
       const timeout = clock.timeout(timeoutMs, signal);
-      const found = await ask(check, service, timeout.signal, timeoutMs);
+      const checkOutcome = await ask(check, service, timeout.signal, timeoutMs);
       // Leave the timeout running, so that its signal also aborts whatever the user's check left open. Cancel it only
       // if it is longer than the interval, because such timers would pile up.
       if (timeoutMs > intervalMs) timeout[Symbol.dispose]();
-      return found;
+      return checkOutcome;
     },
   };
 }
@@ -233,8 +233,8 @@ export function allOf(...checkers: readonly [Checker, ...Checker[]]): Checker {
   return {
     intervalMs: checkers[0].intervalMs,
     ask: async (...args) => {
-      const found = await Promise.all(checkers.map((each) => each.ask(...args)));
-      return kinds.flatMap((kind) => found.filter((each) => each?.kind === kind))[0];
+      const checkOutcome = await Promise.all(checkers.map((each) => each.ask(...args)));
+      return kinds.flatMap((kind) => checkOutcome.filter((each) => each?.kind === kind))[0];
     },
   };
 }

@@ -9,7 +9,7 @@ import { formatLeaseId, type KeyHead, type KeysRead } from '../etcd/etcd.ts';
 import { continuesHistory, proofOf, type Proof } from './election-cache.ts';
 
 /** Up to this key count, reads list all keys, because an incremental read can need a second round trip. */
-const listedMax = 64;
+const fullReadKeysMax = 64;
 
 export interface OwnKeys extends Proof {
   /** The number of all keys that the read covers, whoever owns them. */
@@ -22,7 +22,7 @@ export interface OwnKeys extends Proof {
 
 /** Whether the next read asks only for the changes since `last`. */
 export function shouldReadIncrementally(last: OwnKeys | undefined): last is OwnKeys {
-  return last !== undefined && last.count > listedMax;
+  return last !== undefined && last.count > fullReadKeysMax;
 }
 
 /** Whether a read of the changes since `last` proves that all keys of `last` are still there. */

@@ -12,7 +12,7 @@ export class PassTimer {
   readonly #vouchAtMs: () => number;
   readonly #backoff: Backoff;
   /** The latest time at which the control loop runs again. */
-  #atMs = 0;
+  #nextPassAtMs = 0;
   readonly #changes = new Changes();
   #hasFailed = false;
 
@@ -32,7 +32,7 @@ export class PassTimer {
 
   /** Cancels the scheduled iteration, because the running iteration covers all requests so far. */
   clear(): void {
-    this.#atMs = Infinity;
+    this.#nextPassAtMs = Infinity;
   }
 
   /** @param workAtMs When the next scheduled work is due. No event will trigger a pass for that work. */
@@ -58,7 +58,7 @@ export class PassTimer {
       // After a failure, ignore overdue leader records. They stay overdue until a read succeeds, so they would wake the
       // loop continuously and defeat the back-off.
       const vouchAtMs = this.#hasFailed ? Infinity : this.#vouchAtMs();
-      const waitMs = Math.min(this.#atMs, vouchAtMs) - clock.nowMs();
+      const waitMs = Math.min(this.#nextPassAtMs, vouchAtMs) - clock.nowMs();
       if (waitMs <= 0) return;
       // A new record can make `vouchAtMs` earlier, so sleep for at most one publish interval.
       const stepMs = Math.min(waitMs, pace.publishIntervalMs(ttlSeconds * 1_000));
@@ -66,9 +66,9 @@ export class PassTimer {
     }
   }
 
-  #bringForward(atMs: number): void {
-    if (atMs >= this.#atMs) return;
-    this.#atMs = atMs;
+  #bringForward(nextPassAtMs: number): void {
+    if (nextPassAtMs >= this.#nextPassAtMs) return;
+    this.#nextPassAtMs = nextPassAtMs;
     this.#changes.notify();
   }
 }

@@ -43,13 +43,13 @@ export function prefer(
   const preferred = [...liveCandidates.values()]
     .filter(({ proposal }) => proposal.priority > priority)
     .map((each) => ({ ...each, sinceMs: before.get(each.createRevision) ?? nowMs }));
-  const [best] = preferred
+  const [topCandidate] = preferred
     .filter(({ sinceMs }) => nowMs - sinceMs >= delayMs)
     .toSorted((a, b) => b.proposal.priority - a.proposal.priority);
   const standbySince = new Map(
     preferred.map(({ createRevision, sinceMs }) => [createRevision, sinceMs]),
   );
-  return { standbySince, favourite: best?.proposal.leader.id };
+  return { standbySince, favourite: topCandidate?.proposal.leader.id };
 }
 
 interface LeadingCandidacy {

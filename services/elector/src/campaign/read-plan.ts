@@ -29,7 +29,7 @@ type Span = readonly { readonly election: ElectionName; readonly prefix: string 
  * the job and history keys, whose names begin with a dot, because etcd loads every value in a range at each renewal.
  */
 export function fullPlan(clusterPath: string, elections: readonly ElectionName[]): ReadPlan {
-  const ranges = isFew(elections)
+  const ranges = fitsOneRangeEach(elections)
     ? elections.map((each) => candidatesPrefix(clusterPath, each))
     : [rangeOf(spanOf(clusterPath, elections))];
   return { calls: [ranges], setAside: new Map() };
@@ -74,7 +74,7 @@ export async function findPlan(
   const full = fullPlan(clusterPath, elections);
   if ((await refusalOf(full.calls.flat())) === undefined) return full;
   const all = spanOf(clusterPath, elections);
-  const readable = (await bisect(isFew(all) ? all.map((each) => [each]) : [all])).flat();
+  const readable = (await bisect(fitsOneRangeEach(all) ? all.map((each) => [each]) : [all])).flat();
   // Bisection leaves many small calls. Merge them, because they usually fit into a single call.
   const calls: (readonly Span[])[] = [];
   while (readable.length > 0) {
@@ -88,7 +88,7 @@ export function halves<T>(all: readonly T[]): readonly (readonly T[])[] {
   return [all.slice(0, middle), all.slice(middle)];
 }
 
-function isFew(elections: readonly unknown[]): boolean {
+function fitsOneRangeEach(elections: readonly unknown[]): boolean {
   return elections.length <= electorLimits.rangesPerReadMax;
 }
 

@@ -34,7 +34,7 @@ export class Reconciler {
    * The time at which the leader's record becomes overdue. It is cached until the gossiped record changes, because the
    * control loop reads it often, for all elections.
    */
-  #silence: { readonly held: HeldRecord | undefined; readonly atMs: number } | undefined;
+  #overdueCache: { readonly held: HeldRecord | undefined; readonly atMs: number } | undefined;
 
   constructor(
     campaign: Campaign,
@@ -64,7 +64,7 @@ export class Reconciler {
       gossipBefore: gossipBefore.get(this.election),
     };
     this.#view = view;
-    this.#silence = undefined;
+    this.#overdueCache = undefined;
     campaign.findOwnKey(view);
     const [leader] = view.candidates;
     const read = leader && {
@@ -126,11 +126,11 @@ export class Reconciler {
   #plan(view: ElectionView, read: LeaderRead): ReturnType<typeof planVouch> {
     const { clock, gossip } = this.#context;
     const held = gossip.held(this.election);
-    if (this.#silence === undefined || this.#silence.held !== held) {
-      this.#silence = { held, atMs: silentInMs(this.#situation(view)) + clock.nowMs() };
+    if (this.#overdueCache === undefined || this.#overdueCache.held !== held) {
+      this.#overdueCache = { held, atMs: silentInMs(this.#situation(view)) + clock.nowMs() };
     }
     const expectedUntilMs = this.#vouching.expectedUntilMs(read.leader.proposal.leader.id);
-    return planVouch(read, this.#silence.atMs, expectedUntilMs);
+    return planVouch(read, this.#overdueCache.atMs, expectedUntilMs);
   }
 
   /** Ends the leadership at once if gossip reports a successor, because etcd has then elected another candidate. */

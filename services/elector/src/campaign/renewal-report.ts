@@ -54,19 +54,22 @@ export class RenewalReport {
     const { blockedMs, isBlocked, isCausedByEtcd, unansweredMs } = this.#attributeDelay();
     const stall = `for ${blockedMs} ms or more`;
     if (!isCausedByEtcd || blockedMs >= ttlFractions.blocked * this.#lease.ttlMs) {
-      const ofEtcd =
+      const etcdDetail =
         this.#error === undefined
           ? `etcd gave no answer for ${unansweredMs} ms`
           : this.#describeEtcd(unansweredMs);
-      const also = isCausedByEtcd ? `; also, ${ofEtcd}` : '';
-      return { code: 'blocked', detail: `the process stalled ${stall}${also}` };
+      const secondaryCause = isCausedByEtcd ? `; also, ${etcdDetail}` : '';
+      return { code: 'blocked', detail: `the process stalled ${stall}${secondaryCause}` };
     }
     const failure =
       this.#error === undefined
         ? `a renewal got no answer for ${unansweredMs} ms`
         : `a renewal failed (${oneLineMessage(this.#error)})`;
-    const also = isBlocked ? `; also, the process stalled ${stall}` : '';
-    return { code: this.#isRefused ? 'etcd-refused' : 'etcd-unreachable', detail: failure + also };
+    const secondaryCause = isBlocked ? `; also, the process stalled ${stall}` : '';
+    return {
+      code: this.#isRefused ? 'etcd-refused' : 'etcd-unreachable',
+      detail: failure + secondaryCause,
+    };
   }
 
   /**
@@ -122,12 +125,12 @@ export class RenewalReport {
   #attributeDelay() {
     const nowMs = this.#lease.clock.nowMs();
     const notableMs = ttlFractions.notable * this.#lease.ttlMs;
-    const [askedMs = this.#lease.renewedAtMs] = this.#sentAtMs;
+    const [firstSentAtMs = this.#lease.renewedAtMs] = this.#sentAtMs;
     let [blockedMs, waitedMs] = [0, 0];
     for (const { dueMs, fromMs, wokeMs = nowMs } of this.#sleeps) {
       const lateMs = Math.max(0, wokeMs - dueMs);
       blockedMs += lateMs;
-      const isWaiting = this.#sentAtMs.length > 0 && fromMs >= askedMs;
+      const isWaiting = this.#sentAtMs.length > 0 && fromMs >= firstSentAtMs;
       if (isWaiting && lateMs < notableMs) waitedMs += wokeMs - fromMs - lateMs;
     }
     const isBlocked = blockedMs >= notableMs;
@@ -135,7 +138,7 @@ export class RenewalReport {
       isBlocked,
       isCausedByEtcd: !isBlocked || waitedMs >= notableMs || this.#error !== undefined,
       blockedMs: Math.round(blockedMs),
-      unansweredMs: Math.round(nowMs - askedMs),
+      unansweredMs: Math.round(nowMs - firstSentAtMs),
     };
   }
 

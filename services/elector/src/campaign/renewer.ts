@@ -125,7 +125,7 @@ export class Renewer {
     const lease = this.#lease;
     const sentAtMs = clock.nowMs();
     this.#latest = { sentAtMs, state: 'open' };
-    const own = this.#latest;
+    const renewal = this.#latest;
     this.#report.sent(sentAtMs);
     this.#progress.notify();
     const limits = { timeoutMs: lease.ttlMs };
@@ -134,14 +134,14 @@ export class Renewer {
         etcd.renew(lease.id, limits, this.#raftTerm),
         this.#read(limits),
       ]);
-      own.state = 'done';
+      renewal.state = 'done';
       // P1.4: the keep-alive may have reached a deposed Raft leader, while the read reached the new leader.
       if (!isEarlierTerm(raftTerm, keys.raftTerm)) {
         this.#measure('ok', sentAtMs);
         if (this.#apply(sentAtMs, ttlMs, keys)) await this.#publishIfDue(keys);
       }
     } catch (error) {
-      own.state = 'failed';
+      renewal.state = 'failed';
       this.#measure('failed', sentAtMs);
       // Ignore the failure if a later renewal has already succeeded.
       const isRelevant = sentAtMs > lease.renewedAtMs && lease.isHeld();

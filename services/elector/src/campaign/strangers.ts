@@ -41,7 +41,7 @@ export class Strangers {
   readonly #options: StrangersOptions;
   readonly #yielding = new Map<ElectionName, Yielding>();
   /** The last warning, kept so that a candidate in a thousand elections is logged only once. */
-  #logged = '';
+  #lastWarning = '';
 
   /** @param reconsider Called when all elections need another `review`. */
   constructor(options: StrangersOptions, reconsider: () => void) {
@@ -75,7 +75,7 @@ export class Strangers {
     const others = otherElectorsIn(campaign);
     if ((isAccepted || others.length === 0) && this.#yielding.delete(election)) {
       if (this.#yielding.size === 0) logger.info('stands for election: it yields to nobody');
-      this.#logged = '';
+      this.#lastWarning = '';
     }
     if (ticket === undefined || ticket.epoch === 0n) return;
 
@@ -108,8 +108,8 @@ export class Strangers {
   }
 
   #warn(text: string, refusal: string): void {
-    if (this.#logged === text + refusal) return;
-    this.#logged = text + refusal;
+    if (this.#lastWarning === text + refusal) return;
+    this.#lastWarning = text + refusal;
     this.#options.logger.warn({ refusal }, text);
   }
 }

@@ -14,7 +14,7 @@ import type { Reconciler } from './reconciler.ts';
  * With at most this many new leaderships, each record is published before the application sees the leadership.
  * Deferring the records would save only milliseconds.
  */
-const fewElections = 100;
+const undeferredElectionsMax = 100;
 /**
  * Publishing leader records is deferred by at most `msEach` per election, plus `timesOwnWork` times the time spent in
  * `begin`. The limit exists because deferring gains little if application code is slow. The second term extends it on a
@@ -25,25 +25,25 @@ const deferralLimit = { msEach: 1, timesOwnWork: 20 } as const;
  * While publishing is deferred, one leader record still goes out at this interval. Otherwise other electors would start
  * publishing on this elector's behalf (`recordPauseMs`).
  */
-const progressMs = 150;
+const deferredPublishIntervalMs = 150;
 /**
  * P15: limits on starting leaderships in one event loop iteration. `msMax` includes the time spent in application code,
  * and `leadershipsMax` bounds the work that the application defers to the next iteration.
  */
-const turn = { msMax: 50, leadershipsMax: 16 } as const;
+const iterationLimits = { msMax: 50, leadershipsMax: 16 } as const;
 
-type Due = Pick<Reconciler, 'isAboutToLead' | 'begin' | 'announce'>;
+type TakeoverElection = Pick<Reconciler, 'isAboutToLead' | 'begin' | 'announce'>;
 
 export async function takeOver(
-  due: readonly Due[],
+  due: readonly TakeoverElection[],
   clock: Clock,
   gossip?: Pick<Gossip, 'expectRecords'>,
 ): Promise<void> {
   const won = due.filter(({ isAboutToLead }) => isAboutToLead);
-  const isHeldBack = won.length > fewElections;
-  const unpublished: Due[] = [];
+  const isHeldBack = won.length > undeferredElectionsMax;
+  const unpublished: TakeoverElection[] = [];
   let holdUntilMs = clock.nowMs() + won.length * deferralLimit.msEach;
-  const begin = (each: Due): void => {
+  const begin = (each: TakeoverElection): void => {
     const startMs = clock.nowMs();
     each.begin();
     holdUntilMs += (clock.nowMs() - startMs) * deferralLimit.timesOwnWork;
@@ -58,7 +58,7 @@ export async function takeOver(
     await beginBatch(won, begin, clock);
     const nowMs = clock.nowMs();
     if (nowMs >= publishAtMs) {
-      publishAtMs = nowMs + progressMs;
+      publishAtMs = nowMs + deferredPublishIntervalMs;
       await publish(nowMs < holdUntilMs ? 1 : Infinity);
       holdUntilMs += clock.nowMs() - nowMs;
     }
@@ -72,9 +72,13 @@ export async function takeOver(
 }
 
 /** Starts as many leaderships as fit into one event loop iteration, and removes them from `waiting`. */
-async function beginBatch(waiting: Due[], begin: (each: Due) => void, clock: Clock): Promise<void> {
-  const untilMs = clock.nowMs() + turn.msMax;
-  for (const each of waiting.slice(0, turn.leadershipsMax)) {
+async function beginBatch(
+  waiting: TakeoverElection[],
+  begin: (each: TakeoverElection) => void,
+  clock: Clock,
+): Promise<void> {
+  const untilMs = clock.nowMs() + iterationLimits.msMax;
+  for (const each of waiting.slice(0, iterationLimits.leadershipsMax)) {
     waiting.shift();
     begin(each);
     if (waiting.length > 0) await clock.afterPromises();

@@ -58,14 +58,14 @@ export class Vouching {
   vouchFor(silent: readonly SilentLeader[]): readonly Promise<void>[] {
     const byLease = new Map<bigint, SilentLeader[]>();
     for (const each of silent) {
-      const ofLease = byLease.get(each.leader.leaseId) ?? [];
-      byLease.set(each.leader.leaseId, ofLease);
-      ofLease.push(each);
+      const leadersOnLease = byLease.get(each.leader.leaseId) ?? [];
+      byLease.set(each.leader.leaseId, leadersOnLease);
+      leadersOnLease.push(each);
     }
-    return Array.from(byLease, async ([leaseId, ofLease]) => {
+    return Array.from(byLease, async ([leaseId, leadersOnLease]) => {
       const timeToLive = await this.#reader.timeToLiveOf(leaseId);
       // P15: signing a thousand records without yielding to the event loop could let a slow standby's own lease expire.
-      await this.#clock.inSlices(ofLease, ({ leader, reconciler }) => {
+      await this.#clock.inSlices(leadersOnLease, ({ leader, reconciler }) => {
         reconciler.vouch(leader, timeToLive);
       });
     });

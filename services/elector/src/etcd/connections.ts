@@ -29,7 +29,7 @@ export class Connections implements Disposable {
   readonly #open: (EtcdConnection | undefined)[] = [];
   #index: number;
   #isClosed = false;
-  #cancelTrim = (): void => undefined;
+  #cancelIdleTimer = (): void => undefined;
 
   /** @param first The index of the endpoint to begin with. */
   constructor(
@@ -48,23 +48,23 @@ export class Connections implements Disposable {
 
   /** @throws ElectorError `CLOSED` */
   current(): EtcdConnection {
-    return this.#at(this.#index);
+    return this.#connectionAt(this.#index);
   }
 
   /** Functions that return the connections for a hedged call, the current connection first. Each connects on demand. */
   inHedgeOrder(): readonly (() => EtcdConnection)[] {
-    const indexes = this.#indexes().slice(0, endpointsPerCallMax);
-    return indexes.map((index) => () => this.#at(index));
+    const orderedSlots = this.#orderedSlots().slice(0, endpointsPerCallMax);
+    return orderedSlots.map((index) => () => this.#connectionAt(index));
   }
 
   /** Returns a connection to each etcd member. All but the current connection are closed again when idle. */
   all(): readonly EtcdConnection[] {
-    return this.#indexes().map((index) => this.#at(index));
+    return this.#orderedSlots().map((index) => this.#connectionAt(index));
   }
 
   /** False if there is only one address, so that a connection cannot target a particular etcd member. */
   get hasSeveralMembers(): boolean {
-    return this.#members().length > 1;
+    return this.#memberSlots().length > 1;
   }
 
   isOpen(connection: EtcdConnection): boolean {
@@ -89,33 +89,33 @@ export class Connections implements Disposable {
     const index = this.#open.indexOf(connection);
     this.#close(index);
     if (index !== this.#index) return;
-    this.#index = this.#indexes()[1] ?? index;
+    this.#index = this.#orderedSlots()[1] ?? index;
     this.#open[this.#index]?.invalidateRaftLog();
   }
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
-    this.#cancelTrim();
+    this.#cancelIdleTimer();
     for (const index of this.#open.keys()) this.#close(index);
   }
 
   /** The slot in `#open` of each etcd member behind the endpoints. */
-  #members(): readonly number[] {
+  #memberSlots(): readonly number[] {
     const { length } = this.#endpoints;
-    const indexesOf = (endpoint: string, first: number): number[] =>
+    const slotsOf = (endpoint: string, first: number): number[] =>
       Array.from({ length: this.#addresses.countMembers(endpoint) }, (_, n) => first + n * length);
-    return this.#endpoints.flatMap(indexesOf).sort((one, other) => one - other);
+    return this.#endpoints.flatMap(slotsOf).sort((one, other) => one - other);
   }
 
   /** The slot of the current connection, followed by the other slots in round-robin order. */
-  #indexes(): readonly number[] {
-    const [members, current] = [this.#members(), this.#index];
+  #orderedSlots(): readonly number[] {
+    const [memberSlots, current] = [this.#memberSlots(), this.#index];
     // A single address may be a load balancer, where a second connection reaches another member.
-    const all = members.length > 1 ? members : [0, 1];
+    const all = memberSlots.length > 1 ? memberSlots : [0, 1];
     return [current, ...all.filter((n) => n > current), ...all.filter((n) => n < current)];
   }
 
-  #at(index: number): EtcdConnection {
+  #connectionAt(index: number): EtcdConnection {
     if (this.#isClosed) throw new ElectorError('CLOSED', 'the etcd session is closed');
     const endpoint = this.#endpoints[index % this.#endpoints.length];
     assert(endpoint !== undefined, 'the endpoint index is within the list');
@@ -124,8 +124,8 @@ export class Connections implements Disposable {
     // P2.4: discard the cached Raft index, because gRPC silently reconnects an idle connection, possibly to a restored
     // etcd.
     connection.invalidateRaftLog();
-    this.#cancelTrim();
-    this.#cancelTrim = this.#clock.after(spareIdleMs, () => {
+    this.#cancelIdleTimer();
+    this.#cancelIdleTimer = this.#clock.after(spareIdleMs, () => {
       for (const each of this.#open.keys()) if (each !== this.#index) this.#close(each);
     });
     return connection;

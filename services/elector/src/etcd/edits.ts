@@ -25,7 +25,7 @@ export type KeyEdit =
  * outer list, plus that of one inner list, and so on (`checkTxnRequest` in
  * `server/etcdserver/api/v3rpc/key.go`). So a longer list is sent as groups.
  */
-const listedMax = 100;
+const ungroupedOperationsMax = 100;
 const groupSize = 32;
 
 /** Half of the size that etcd accepts by default (`--max-request-bytes`). */
@@ -43,14 +43,14 @@ const leaseChecksMax = 10_000;
  * Splits edits into transactions, which are to be sent one after the other.
  *
  * @param keysOnLease How many keys the lease of the created keys has before the first edit.
- * @param mayBeUser Whether the client sends credentials. etcd skips the permission checks otherwise.
+ * @param hasCredentials Whether the client sends credentials. etcd skips the permission checks otherwise.
  */
 export function splitEdits(
   edits: readonly KeyEdit[],
   keysOnLease: number,
-  mayBeUser = true,
+  hasCredentials = true,
 ): readonly KeyEdit[][] {
-  const checksMax = mayBeUser ? leaseChecksMax : Infinity;
+  const checksMax = hasCredentials ? leaseChecksMax : Infinity;
   const parts: KeyEdit[][] = [];
   let [bytes, created, existing] = [0, 0, keysOnLease];
   for (const edit of edits) {
@@ -74,7 +74,7 @@ export function splitEdits(
 /** Converts one batch from `splitEdits` to the operations of its transaction. */
 export function toOperations(part: readonly KeyEdit[]): IRequestOp[] {
   const operations = part.map(toOperation);
-  if (operations.length <= listedMax) return operations;
+  if (operations.length <= ungroupedOperationsMax) return operations;
   return Array.from({ length: Math.ceil(operations.length / groupSize) }, (_, index) =>
     nestedTxn([], ...operations.slice(index * groupSize, (index + 1) * groupSize)),
   );
@@ -82,7 +82,7 @@ export function toOperations(part: readonly KeyEdit[]): IRequestOp[] {
 
 /** Whether the condition of each edit held, read from the answers to `toOperations`. */
 export function whichSucceeded(part: readonly KeyEdit[], responses: IResponseOp[]): boolean[] {
-  const isGrouped = part.length > listedMax;
+  const isGrouped = part.length > ungroupedOperationsMax;
   const each = isGrouped ? responses.flatMap((group) => group.response_txn.responses) : responses;
   return each.map((response) => response.response_txn.succeeded);
 }

@@ -59,7 +59,7 @@ export type Compare =
   Pick<EtcdKey, 'key' | 'createRevision'> | Pick<EtcdKey, 'key' | 'modRevision'>;
 
 const repeatable = { isRepeatable: true } as const;
-const ofLease = { subject: 'lease' } as const;
+const leaseCallOptions = { subject: 'lease' } as const;
 
 /** A placeholder response header. The session skips its cluster check for cluster id 0. */
 const noHeader = { cluster_id: '0', revision: '0', raft_term: '0' };
@@ -95,11 +95,11 @@ export class Etcd implements Disposable {
    */
   readonly #session: EtcdSession;
   /** Whether this client has a password or a client certificate, either of which can identify an etcd user. */
-  readonly #mayBeUser: () => boolean;
+  readonly #hasCredentials: () => boolean;
 
   constructor(options: EtcdSessionOptions) {
     const { access } = options;
-    this.#mayBeUser = () => access?.user !== undefined || access?.tls?.().cert !== undefined;
+    this.#hasCredentials = () => access?.user !== undefined || access?.tls?.().cert !== undefined;
     this.#session = new EtcdSession(options);
   }
 
@@ -171,8 +171,8 @@ export class Etcd implements Disposable {
    * raft's log if either branch writes. The branch that writes is never taken, so the revision stays as it is.
    */
   async readLineageThroughLog(markKey: string, limits?: CallLimits): Promise<LineageRead> {
-    const untaken = [{ request_delete_range: { key: toBytes(`${markKey}.none`) } }];
-    return this.#read(`reading ${markKey}`, markKey, [], toHead, limits, untaken);
+    const unreachableWrite = [{ request_delete_range: { key: toBytes(`${markKey}.none`) } }];
+    return this.#read(`reading ${markKey}`, markKey, [], toHead, limits, unreachableWrite);
   }
 
   /**
@@ -246,7 +246,7 @@ export class Etcd implements Disposable {
     keysOnLease = 0,
   ): Promise<readonly (bigint | undefined)[]> {
     const revisions: (bigint | undefined)[] = [];
-    for (const part of splitEdits(edits, keysOnLease, this.#mayBeUser())) {
+    for (const part of splitEdits(edits, keysOnLease, this.#hasCredentials())) {
       const what = part.length === 1 ? `editing ${part[0]?.key.key ?? ''}` : 'editing keys';
       const { succeeded, header, responses } = await this.#transact(
         what,
@@ -351,7 +351,7 @@ export class Etcd implements Disposable {
         await connection.detectProxy(untilMs);
         return { header: noHeader };
       },
-      { ...repeatable, ...ofLease },
+      { ...repeatable, ...leaseCallOptions },
     );
   }
 
@@ -359,7 +359,7 @@ export class Etcd implements Disposable {
     const response = await this.#session.call(
       'granting a lease',
       (connection, untilMs) => grantLease(connection, ttlSeconds, untilMs),
-      ofLease,
+      leaseCallOptions,
     );
     return { leaseId: BigInt(response.ID), ttlMs: response.TTL * 1_000 };
   }
@@ -379,7 +379,7 @@ export class Etcd implements Disposable {
     const response = await this.#session.call(
       'renewing a lease',
       (connection, untilMs) => renewLease(connection, leaseId, untilMs, knownTerm),
-      { ...limits, ...repeatable, ...ofLease },
+      { ...limits, ...repeatable, ...leaseCallOptions },
     );
     const ttlMs = response.TTL * 1_000;
     if (ttlMs > 0) return { raftTerm: response.header.raft_term, ttlMs };
@@ -409,7 +409,7 @@ export class Etcd implements Disposable {
         'revoking a lease',
         (connection, untilMs) =>
           connection.call('leaseRevoke', { ID: leaseId.toString() }, untilMs),
-        { ...repeatable, ...ofLease },
+        { ...repeatable, ...leaseCallOptions },
       );
       return BigInt(response.header.revision);
     } catch (error) {
@@ -423,7 +423,7 @@ export class Etcd implements Disposable {
       'asking what is left of a lease',
       (connection, untilMs) =>
         connection.call('leaseTimeToLive', { ID: leaseId.toString() }, untilMs),
-      { ...repeatable, ...ofLease },
+      { ...repeatable, ...leaseCallOptions },
     );
     const remainingMs = Math.max(0, Number(TTL)) * 1_000;
     return { raftTerm: header.raft_term, remainingMs, ttlMs: Number(grantedTTL) * 1_000 };

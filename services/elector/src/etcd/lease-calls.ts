@@ -13,7 +13,7 @@ import { ElectorError } from '../errors.ts';
 import type { EtcdConnection } from './connection.ts';
 import type { RawHeader } from './session.ts';
 
-const proxySeconds = 1;
+const proxyExtraTtlSeconds = 1;
 
 interface LeaseAnswer {
   readonly header: RawHeader;
@@ -27,7 +27,7 @@ export async function grantLease(
   ttlSeconds: number,
   untilMs: number,
 ): Promise<LeaseAnswer> {
-  const extraSeconds = (await connection.isProxy(untilMs)) ? proxySeconds : 0;
+  const extraSeconds = (await connection.isProxy(untilMs)) ? proxyExtraTtlSeconds : 0;
   const answer = await connection.call('leaseGrant', { TTL: ttlSeconds + extraSeconds }, untilMs);
   return { ...answer, TTL: Number(answer.TTL) - extraSeconds };
 }

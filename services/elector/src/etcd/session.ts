@@ -211,10 +211,10 @@ export class EtcdSession implements Disposable {
         response: await this.#send(connection, what, perform, limits),
       };
     });
-    const lateMs = this.#last[subject].latencyMs + pace.hedgeMs(this.#ttlMs);
+    const hedgeDelayMs = this.#last[subject].latencyMs + pace.hedgeMs(this.#ttlMs);
     const { connection, response, sentAtMs } = await hedge(attempts, {
       clock,
-      delayMs: this.#hasBroken && !wasFailing ? 0 : Math.min(lateMs, (untilMs - startMs) / 2),
+      delayMs: this.#hasBroken && !wasFailing ? 0 : Math.min(hedgeDelayMs, (untilMs - startMs) / 2),
       isFinal: (error, index) =>
         !isElectorError(error) ||
         error.code === 'LEASE_LOST' ||
@@ -241,7 +241,7 @@ export class EtcdSession implements Disposable {
   ): Promise<Response> {
     const sentAtMs = this.clock.nowMs();
     let token: Token | undefined;
-    const may = { askAgain: isRepeatable, replaceToken: true };
+    const retriesAllowed = { askAgain: isRepeatable, replaceToken: true };
     const attempt = async (leftMs: number): Promise<Response> => {
       token = undefined;
       try {
@@ -249,13 +249,13 @@ export class EtcdSession implements Disposable {
         return await perform(connection, this.clock.nowMs() + leftMs);
       } catch (error) {
         // Retry on the same connection, because this etcd member already knows the new Raft leader.
-        if (may.askAgain && isLeaderChanged(error) && this.isOpen(connection)) {
-          may.askAgain = false;
+        if (retriesAllowed.askAgain && isLeaderChanged(error) && this.isOpen(connection)) {
+          retriesAllowed.askAgain = false;
           return attempt(sentAtMs + timeoutMs - this.clock.nowMs());
         }
         // If etcd rejected the auth token, it did not execute the call, so the call is safe to repeat with a new token.
-        if (!connection.dropIfInvalid(token, error) || !may.replaceToken) throw error;
-        may.replaceToken = false;
+        if (!connection.dropIfInvalid(token, error) || !retriesAllowed.replaceToken) throw error;
+        retriesAllowed.replaceToken = false;
         return attempt(timeoutMs);
       }
     };

@@ -52,7 +52,7 @@ type Authenticate = (user: EtcdUser) => Promise<string>;
  * How long other connections wait for a pending sign-in, whose etcd member may be unresponsive. This is longer than a
  * Raft election, because etcd has to check many electors' passwords right after an election.
  */
-const lateMs = 2_000;
+const pendingSignInWaitMs = 2_000;
 /**
  * Rule P15.6: At this interval, an elector sends its token to each endpoint, so that a hedged call needs no sign-in. A
  * member forgets a token when it restarts, or has not seen it for `--auth-token-ttl` (`server/auth/simple_token.go` in
@@ -62,7 +62,7 @@ const keepAliveMs = 120_000;
 /**
  * The minimum time between sign-ins that `keepAlive` triggers, in case etcd's token TTL is shorter than `keepAliveMs`.
  */
-const repairMs = 900_000;
+const reauthIntervalMs = 900_000;
 
 /** The methods of `EtcdConnection` that `keepAlive` uses. */
 interface Member {
@@ -79,7 +79,7 @@ export class SignIn {
   #lastAttempt: { readonly user: EtcdUser; awaitedUntilMs: number } | undefined;
   #refused: { readonly error: unknown; readonly untilMs: number } | undefined;
   #keptAliveAtMs = -Infinity;
-  #repairedAtMs = -Infinity;
+  #reauthAtMs = -Infinity;
 
   constructor(options: SignInOptions) {
     this.#options = options;
@@ -100,11 +100,11 @@ export class SignIn {
   async fetch(rejected: Token | undefined, authenticate: Authenticate): Promise<Token> {
     const { clock, refresh } = this.#options;
     if (refresh && (this.#token === undefined || this.#token === rejected)) await refresh();
-    let own: Promise<void> | undefined;
+    let ownAttempt: Promise<void> | undefined;
     while (this.#token === undefined || this.#token === rejected) {
       const waitMs = (this.#lastAttempt?.awaitedUntilMs ?? -Infinity) - clock.nowMs();
-      if (own === undefined && waitMs > 0) await clock.sleep(waitMs, undefined, this.#ends);
-      else await Promise.race([(own ??= this.#attempt(authenticate)), this.#ends.next()]);
+      if (ownAttempt === undefined && waitMs > 0) await clock.sleep(waitMs, undefined, this.#ends);
+      else await Promise.race([(ownAttempt ??= this.#attempt(authenticate)), this.#ends.next()]);
     }
     return this.#token;
   }
@@ -125,8 +125,9 @@ export class SignIn {
       member
         .call('txn', {}, nowMs + timeoutMs)
         .catch(async (error: unknown) => {
-          if (nowMs - this.#repairedAtMs < repairMs || !this.isTokenRejected(token, error)) return;
-          this.#repairedAtMs = nowMs;
+          if (nowMs - this.#reauthAtMs < reauthIntervalMs || !this.isTokenRejected(token, error))
+            return;
+          this.#reauthAtMs = nowMs;
           await this.fetch(token, (user) => inUse.authenticate(user, timeoutMs));
         })
         // The keep-alive is best effort. If this etcd member is needed later, that call reports the error.
@@ -144,8 +145,8 @@ export class SignIn {
   /** Whether etcd rejected the call without executing it, for a reason that a new auth token may fix. */
   isTokenRejected({ text, user }: Token, error: unknown): boolean {
     const refusal = refusalKindOf(error);
-    const isOther = () => text === '' || !isDeepStrictEqual(this.#options.user(), user);
-    return refusal === 'token' || refusal === 'edited' || (refusal === 'user' && isOther());
+    const hasUserChanged = () => text === '' || !isDeepStrictEqual(this.#options.user(), user);
+    return refusal === 'token' || refusal === 'edited' || (refusal === 'user' && hasUserChanged());
   }
 
   /** Delays the next sign-in if `token` was refused before any call had succeeded with it. */
@@ -161,7 +162,10 @@ export class SignIn {
     const former = this.#token;
     // Other connections do not wait for the very first sign-in, because its etcd member may be unresponsive. Later
     // sign-ins follow a rejected token, which shows that the member is up.
-    const attempt = { user, awaitedUntilMs: former === undefined ? nowMs : nowMs + lateMs };
+    const attempt = {
+      user,
+      awaitedUntilMs: former === undefined ? nowMs : nowMs + pendingSignInWaitMs,
+    };
     this.#lastAttempt = attempt;
     this.#refused = undefined;
     try {

@@ -35,7 +35,7 @@ export async function waitForEtcd(
   for (const endpoint of endpoints) forgetAddresses(hostOf(endpoint));
   const backoff = new Backoff({ ...pace.retryBackoff, random });
   using timeout = clock.timeout(waitMs, signal);
-  const either = timeout.signal;
+  const stopSignal = timeout.signal;
   const where = endpoints.join(', ');
   let last: { readonly error: unknown; readonly reason: string } | undefined;
   const dnsProblem = (): string | undefined =>
@@ -47,10 +47,10 @@ export async function waitForEtcd(
     );
   });
   try {
-    while (!either.aborted) {
+    while (!stopSignal.aborted) {
       try {
         const opened = open().then(() => true);
-        if ((await untilAborted(opened, either)) === true) return;
+        if ((await untilAborted(opened, stopSignal)) === true) return;
       } catch (error) {
         // Fail at once, because a refusal or an unreadable record will not go away by waiting.
         if (isElectorError(error, 'ETCD_REFUSED', 'JOB_REFUSED')) throw error;
@@ -58,7 +58,7 @@ export async function waitForEtcd(
         const reason = reasonOf(cause, endpoints[0] ?? '');
         const isMissing = where === defaults.etcd && connectionFailureOf(error) === 'refused';
         last = { error, reason: isMissing ? `${reason}; ${trialHint}` : reason };
-        await clock.sleep(backoff.nextMs(), either);
+        await clock.sleep(backoff.nextMs(), stopSignal);
       }
     }
   } finally {

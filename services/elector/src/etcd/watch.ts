@@ -37,17 +37,19 @@ export async function* watchPrefixes(
   if (signal.aborted) return;
   const connection = session.connect();
   const sentAtMs = session.clock.nowMs();
-  const [only] = prefixes;
-  const what = `watching ${prefixes.length === 1 && typeof only === 'string' ? only : 'elections'}`;
+  const [firstPrefix] = prefixes;
+  const what = `watching ${prefixes.length === 1 && typeof firstPrefix === 'string' ? firstPrefix : 'elections'}`;
   // The stream has no deadline, because a watch may stay quiet for long. Only its creation has a
   // timeout.
-  const over = new AbortController();
+  const watchAbort = new AbortController();
   const stop = (): void => {
-    over.abort();
+    watchAbort.abort();
   };
   signal.addEventListener('abort', stop);
   const cancelTimer = session.clock.after(session.callTimeoutMs, () => {
-    over.abort(new ElectorError('ETCD_TIMEOUT', `${what}: etcd did not create a watch in time`));
+    watchAbort.abort(
+      new ElectorError('ETCD_TIMEOUT', `${what}: etcd did not create a watch in time`),
+    );
   });
   let token: Token | undefined;
   try {
@@ -57,7 +59,7 @@ export async function* watchPrefixes(
     const start = { start_revision: startRevision.toString(), fragment: true };
     const requests = prefixes.map((prefix) => ({ ...prefixRange(prefix), ...start }));
     let missing = prefixes.length;
-    for await (const answer of connection.watch(requests, over.signal)) {
+    for await (const answer of connection.watch(requests, watchAbort.signal)) {
       if (answer.created && --missing === 0) cancelTimer();
       session.checkHeader(connection, answer.header);
       if (answer.canceled) throw new ElectorError('WATCH_ENDED', `${what}: ${reasonOf(answer)}`);
@@ -69,7 +71,7 @@ export async function* watchPrefixes(
     connection.dropIfInvalid(token, thrown);
     throw session.failed(
       connection,
-      over.signal.aborted ? over.signal.reason : thrown,
+      watchAbort.signal.aborted ? watchAbort.signal.reason : thrown,
       what,
       sentAtMs,
     );

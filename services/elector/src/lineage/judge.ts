@@ -137,10 +137,10 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
     return accept(read, marked, revisionBefore);
   };
 
-  const objection = mark && whyMarkIsInvalid(mark, read);
+  const invalidReason = mark && whyMarkIsInvalid(mark, read);
   // If no etcd state was accepted yet, -1 makes any valid `.lineage` value count as newer.
   const last = accepted ?? { clusterId, lineage: -1, revision: 0n };
-  if (mark !== undefined && objection === undefined && mark.lineage > last.lineage) {
+  if (mark !== undefined && invalidReason === undefined && mark.lineage > last.lineage) {
     return acceptUnlessBehindGossip(mark.lineage, 0n);
   }
   if (clusterId !== last.clusterId) {
@@ -154,7 +154,7 @@ export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVer
     return lost(`it has no marker key, but ${known}, so it was wiped or replaced`);
   }
   if (mark === undefined) return lost(`${markKey.key} holds a value that Herald did not write`);
-  if (objection !== undefined) return lost(objection);
+  if (invalidReason !== undefined) return lost(invalidReason);
   if (mark.lineage < last.lineage) {
     return lost(`its lineage went back from ${last.lineage} to ${mark.lineage}`);
   }

@@ -91,11 +91,11 @@ export class StateFile {
   async write(known: KnownLineage): Promise<void> {
     if (!covers(this.#next, known)) this.#next = known;
     const { clock, waitMs = pace.stateWaitMs } = this.#options;
-    using late = clock.timeout(waitMs);
+    using deadline = clock.timeout(waitMs);
     while (!this.has(known.lineage, known.revision)) {
       // A write in progress may hold an older revision, so this loops.
       this.#writing ??= this.#writeNext().finally(() => (this.#writing = undefined));
-      const isWritten = await untilAborted(this.#writing, late.signal);
+      const isWritten = await untilAborted(this.#writing, deadline.signal);
       if (isWritten === undefined)
         this.#reportFailure(new SlowDisk(`no write within ${waitMs} ms`));
       if (isWritten !== true) return;
@@ -127,10 +127,10 @@ export class StateFile {
   async #withReadTimeout<T>(reading: Promise<T>): Promise<T> {
     const { clock, waitMs = pace.stateWaitMs } = this.#options;
     const limitMs = readTimeoutFactor * waitMs;
-    using late = clock.timeout(limitMs);
+    using deadline = clock.timeout(limitMs);
     const read = await untilAborted(
       reading.then((value) => ({ value })),
-      late.signal,
+      deadline.signal,
     );
     if (read === undefined) throw new SlowDisk(`no read within ${limitMs} ms`);
     return read.value;

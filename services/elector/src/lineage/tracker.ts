@@ -68,13 +68,13 @@ export class LineageTracker {
   /** The last trusted state of etcd. Kept even after a detected data loss, because later reads are compared with it. */
   #accepted: AcceptedLineage | undefined;
   /** The etcd state that was loaded from the state folder at startup. */
-  #remembered: KnownLineage | undefined;
+  #savedState: KnownLineage | undefined;
   #refusal: LineageLoss | undefined;
   /** The read that suggested an etcd wipe or restore. Set until a second read confirms or refutes that. */
-  #doubt: { readonly read: LineageRead } | undefined;
+  #suspectedLoss: { readonly read: LineageRead } | undefined;
   /** The latest write seen in etcd. Used to detect a rollback, after which etcd no longer contains this write. */
-  #witness: Pick<EtcdKey, 'key' | 'modRevision'> | undefined;
-  #marking: Promise<void> | undefined;
+  #latestWrite: Pick<EtcdKey, 'key' | 'modRevision'> | undefined;
+  #pendingLossWrite: Promise<void> | undefined;
 
   constructor(options: LineageTrackerOptions) {
     const {
@@ -176,7 +176,7 @@ export class LineageTracker {
     const before = this.#before();
     const read = await perform();
     const verdict = judgeLineage(read, before);
-    if (this.#isOvertaken(verdict, before)) return undefined;
+    if (this.#isVerdictObsolete(verdict, before)) return undefined;
     const needsConfirmation = this.#needsConfirmation(verdict);
     if (needsConfirmation) await this.#checkSuspectedLoss(read, verdict, etcd, limits);
     else this.#applyVerdict(read, verdict, before, etcd);
@@ -252,7 +252,7 @@ export class LineageTracker {
    */
   async open(foundingDelayMs = 0, signal?: AbortSignal): Promise<void> {
     const { etcd } = this.#options;
-    this.#remembered ??= await this.#stateFile?.read();
+    this.#savedState ??= await this.#stateFile?.read();
     const before = this.#before();
     const first = await etcd.readLineage(this.markKey);
     if (judgeLineage(first, before).kind === 'unmarked') {
@@ -267,7 +267,7 @@ export class LineageTracker {
     const read = await this.#judge(first, before, etcd);
     // Do not throw, because the elector must stay up to receive `herald lineage raise`. Wait until the data loss is
     // recorded in etcd for other electors, because `herald once` exits right after this.
-    if (this.#refusal !== undefined) return this.#marking;
+    if (this.#refusal !== undefined) return this.#pendingLossWrite;
     // Write once at the start, to find out early whether the folder is usable.
     await this.remember(read.revision);
     // Older Herald versions omit `surplus` (Raft index minus revision). Add it, or a restore that keeps etcd's cluster
@@ -287,13 +287,13 @@ export class LineageTracker {
       if (version.epoch > gossipRevision) gossipRevision = version.epoch;
       if (version.sequence > gossipRevision) gossipRevision = version.sequence;
     }
-    return { accepted: this.#accepted ?? this.#remembered, gossip, gossipRevision };
+    return { accepted: this.#accepted ?? this.#savedState, gossip, gossipRevision };
   }
 
   /** @returns the read to rely on: `read` itself, or a second read if `read` suggested a loss */
   async #judge(read: LineageRead, before: KnownBefore, etcd: Etcd): Promise<LineageRead> {
     const verdict = judgeLineage(read, before);
-    if (this.#isOvertaken(verdict, before)) return read;
+    if (this.#isVerdictObsolete(verdict, before)) return read;
     if (this.#needsConfirmation(verdict)) return this.#checkSuspectedLoss(read, verdict, etcd);
     this.#applyVerdict(read, verdict, before, etcd);
     return read;
@@ -302,7 +302,7 @@ export class LineageTracker {
   /**
    * Whether the verdict is obsolete, because a concurrent read has found a newer generation (lineage) of etcd's data.
    */
-  #isOvertaken(verdict: LineageVerdict, before: KnownBefore): boolean {
+  #isVerdictObsolete(verdict: LineageVerdict, before: KnownBefore): boolean {
     const lineage = verdict.kind === 'accepted' ? verdict.accepted.lineage : -1;
     const isRaised = (before.accepted?.lineage ?? -1) < (this.#accepted?.lineage ?? -1);
     return isRaised && lineage < this.lineage;
@@ -314,7 +314,7 @@ export class LineageTracker {
     if (verdict.kind === 'lost' && verdict.isElsewhere) {
       return this.#refusal === undefined && verdict.lineage > this.lineage;
     }
-    if (this.#doubt !== undefined) return true;
+    if (this.#suspectedLoss !== undefined) return true;
     if (verdict.kind === 'accepted') return false;
     const lineage = verdict.kind === 'lost' ? verdict.lineage : this.lineage;
     const isConfirmed = this.#refusal?.isElsewhere === false && lineage <= this.#refusal.lineage;
@@ -334,48 +334,48 @@ export class LineageTracker {
     limits?: CallLimits,
   ): Promise<LineageRead> {
     // Switch to another etcd member, because one that lags would give the same stale answer again.
-    if (this.#doubt === undefined) etcd.distrust();
+    if (this.#suspectedLoss === undefined) etcd.distrust();
     // A new object keeps concurrent checks from clearing the suspicion. Create one only if this read also suggests data
     // loss, or overlapping reads would keep the suspicion alive for ever.
-    const open = this.#doubt;
-    const doubt = open && kind === 'accepted' ? open : { read: open?.read ?? discarded };
-    this.#doubt = doubt;
+    const open = this.#suspectedLoss;
+    const suspectedLoss = open && kind === 'accepted' ? open : { read: open?.read ?? discarded };
+    this.#suspectedLoss = suspectedLoss;
     const before = this.#before();
     const read = await etcd.readLineageThroughLog(this.markKey, limits);
     let verdict = judgeLineage(read, before);
     // Also check the Raft index from the first read, because a restored etcd may have caught up since. This is valid
     // only if both reads reached the same cluster: a restored copy at a wrong endpoint has the same `.lineage` key.
     const isSameEtcd =
-      read.clusterId === doubt.read.clusterId &&
-      isDeepStrictEqual(read.markKey, doubt.read.markKey);
+      read.clusterId === suspectedLoss.read.clusterId &&
+      isDeepStrictEqual(read.markKey, suspectedLoss.read.markKey);
     if (verdict.kind === 'accepted' && isSameEtcd) {
-      verdict = judgeLineage({ ...read, raftLog: doubt.read.raftLog }, before);
+      verdict = judgeLineage({ ...read, raftLog: suspectedLoss.read.raftLog }, before);
     }
     if (verdict.kind === 'accepted' && verdict.accepted.lineage === this.lineage) {
       verdict = (await this.#missingWrite(etcd, limits)) ?? verdict;
     }
     const isElsewhere = verdict.kind === 'lost' && verdict.isElsewhere;
-    if (this.#doubt === doubt && !isElsewhere) this.#doubt = undefined;
-    if (!this.#isOvertaken(verdict, before)) this.#applyVerdict(read, verdict, before, etcd);
+    if (this.#suspectedLoss === suspectedLoss && !isElsewhere) this.#suspectedLoss = undefined;
+    if (!this.#isVerdictObsolete(verdict, before)) this.#applyVerdict(read, verdict, before, etcd);
     return read;
   }
 
   /**
-   * Checks that etcd still has the last write seen (`#witness`), because a restored etcd's revision can catch up
+   * Checks that etcd still has the last write seen (`#latestWrite`), because a restored etcd's revision can catch up
    * between two reads.
    */
   async #missingWrite(etcd: Etcd, limits?: CallLimits): Promise<LineageVerdict | undefined> {
     const { lineage } = this;
-    const witness = this.#witness;
-    if (witness === undefined) return undefined;
-    if ((await etcd.hasWrite(witness, limits)) !== false) return undefined;
-    const detail = `its revision went back, and the write of revision ${witness.modRevision} is missing`;
+    const latestWrite = this.#latestWrite;
+    if (latestWrite === undefined) return undefined;
+    if ((await etcd.hasWrite(latestWrite, limits)) !== false) return undefined;
+    const detail = `its revision went back, and the write of revision ${latestWrite.modRevision} is missing`;
     return { kind: 'lost', detail, isElsewhere: false, lineage };
   }
 
   #noteWrite({ key, modRevision }: KeyHead): void {
-    if (modRevision <= (this.#witness?.modRevision ?? 0n)) return;
-    this.#witness = { key, modRevision };
+    if (modRevision <= (this.#latestWrite?.modRevision ?? 0n)) return;
+    this.#latestWrite = { key, modRevision };
   }
 
   /** Acts on a verdict that needs no further confirmation. */
@@ -389,7 +389,7 @@ export class LineageTracker {
     }
     // Electors create the `.lineage` key at startup, so a missing key means that it has been removed.
     if (verdict.kind === 'unmarked') this.#refuse({ ...wiped, lineage: this.lineage });
-    if (verdict.kind === 'lost') this.#refuse(this.#withSource(verdict, read, before));
+    if (verdict.kind === 'lost') this.#refuse(this.#withStateFolderHint(verdict, read, before));
     this.#markAsLost(read, etcd);
   }
 
@@ -397,8 +397,8 @@ export class LineageTracker {
    * Mentions the state folder in the message if it is the only evidence of the loss, because the folder may have been
    * written for a different etcd. `herald status` and `herald lineage raise` look for these words.
    */
-  #withSource(loss: LineageLoss, read: LineageRead, before: KnownBefore): LineageLoss {
-    if (this.#remembered === undefined || before.accepted !== this.#remembered) return loss;
+  #withStateFolderHint(loss: LineageLoss, read: LineageRead, before: KnownBefore): LineageLoss {
+    if (this.#savedState === undefined || before.accepted !== this.#savedState) return loss;
     const isLost = (known: KnownBefore): boolean => judgeLineage(read, known).kind === 'lost';
     if (!isLost(before) || isLost({ ...before, accepted: undefined })) return loss;
     const detail = `${loss.detail}, ${stateFolderWording(this.#options.id)}`;
@@ -432,7 +432,7 @@ export class LineageTracker {
       isSame && last.revision > accepted.revision ? last.revision : accepted.revision;
     this.#accepted = { ...accepted, revision };
     this.#refusal = undefined;
-    if (!isSame) this.#witness = undefined;
+    if (!isSame) this.#latestWrite = undefined;
     if (last !== undefined && isSame && refusal === undefined) return true;
     const { lineage, clusterId } = accepted;
     this.#options.logger.info({ lineage, clusterId }, "etcd's history accepted");
@@ -459,18 +459,18 @@ export class LineageTracker {
     const mark = markKey && readMark(markKey.value);
     // Never write to another cluster, because it may belong to other users.
     const shouldRecordLoss = refusal?.isElsewhere === false && mark?.lost === undefined;
-    if (!shouldRecordLoss || this.#marking !== undefined) return;
+    if (!shouldRecordLoss || this.#pendingLossWrite !== undefined) return;
     const { logger } = this.#options;
     const lineage = Math.max(refusal.lineage, mark?.lineage ?? 0);
     const value = formatLostMark(lineage, refusal.detail);
-    this.#marking = etcd
+    this.#pendingLossWrite = etcd
       .putMark(this.markKey, markKey?.modRevision ?? 0n, value)
       .catch((error: unknown) => {
         // The write is tried again after the next read.
         logger.debug({ err: error }, 'other electors were not told that the history was lost');
       })
       .then(() => {
-        this.#marking = undefined;
+        this.#pendingLossWrite = undefined;
       });
   }
 

@@ -147,8 +147,8 @@ export const lists = [
       [
         'P12.4',
         'the wait has no limit',
-        'clock.timeout(limitMs, over)',
-        'clock.timeout(1e9, over)',
+        'clock.timeout(limitMs, cancelSignal)',
+        'clock.timeout(1e9, cancelSignal)',
       ],
       ['P1.10', 'killed work is not waited for', 'if (this.#work.has(isKillable))', 'if (false)'],
       [

@@ -14,16 +14,18 @@ import { pace } from '../config.ts';
  * @param self the answering elector, and the TTL of its leases
  */
 export function retryAfterMs(
-  best: LeaderAnswer,
+  leaderAnswer: LeaderAnswer,
   self: { readonly id: NodeId; readonly ttlMs: number },
 ): number {
-  const record = best.carried?.sealed.record;
+  const record = leaderAnswer.carried?.sealed.record;
   const publishIntervalMs = Math.ceil(pace.publishIntervalMs(self.ttlMs));
   // The caller knows a newer leadership than this member, so a redirect would not help. Gossip will catch up soon.
-  if (best.behind) return pace.retryVacantMs;
+  if (leaderAnswer.behind) return pace.retryVacantMs;
   if (record?.kind === 'vacancy' && record.unknownHolder !== true) return pace.retryVacantMs;
-  if (best.status !== 'current' || record?.kind !== 'leader') return publishIntervalMs;
+  if (leaderAnswer.status !== 'current' || record?.kind !== 'leader') return publishIntervalMs;
   if (record.leader.id !== self.id) return 0;
   // The gossiped record still names this elector although it no longer leads. The successor's record is on its way.
-  return Math.ceil(Math.min(Math.max(best.validForMs, pace.retryVacantMs), publishIntervalMs));
+  return Math.ceil(
+    Math.min(Math.max(leaderAnswer.validForMs, pace.retryVacantMs), publishIntervalMs),
+  );
 }

@@ -227,8 +227,8 @@ export class Term {
     if (request.waitsFor !== 'all' || !this.#work.has(isRun)) return clock.sleep(0);
     const limitMs = this.#work.list(isRun)[0]?.finishMs ?? stopTimeoutMs;
     const { signal = this.open.signal } = request;
-    const over = AbortSignal.any([signal, this.open.signal]);
-    if (await this.#wait(request, isRun, limitMs, over)) return;
+    const cancelSignal = AbortSignal.any([signal, this.open.signal]);
+    if (await this.#wait(request, isRun, limitMs, cancelSignal)) return;
     this.#log('warn', 'the run has not finished in time, and is told to stop', { limitMs });
   }
 
@@ -261,9 +261,9 @@ export class Term {
 
   async #letStreamsEnd({ ending, reason }: HandOverRequest, untilMs: number): Promise<void> {
     const { clock } = this.#options;
-    using late = clock.timeout(Math.max(0, untilMs - clock.nowMs()));
+    using deadline = clock.timeout(Math.max(0, untilMs - clock.nowMs()));
     const endHeld = (): void => this.#ending.abort(this.ticket.endError(ending, reason));
-    await this.streams.end(endHeld, late.signal);
+    await this.streams.end(endHeld, deadline.signal);
   }
 
   async #kill(): Promise<void> {
@@ -276,19 +276,19 @@ export class Term {
     request: HandOverRequest,
     filter: WorkFilter,
     limitMs: number,
-    over: AbortSignal,
+    cancelSignal: AbortSignal,
   ): Promise<boolean> {
     const { clock } = this.#options;
-    if (over.aborted) return true;
+    if (cancelSignal.aborted) return true;
     if (isPlanned(request) && this.progress === undefined) {
       const waitingFor = this.#work.describe(filter);
       this.#log('info', 'waiting before the hand-over', { waitingFor, limitMs });
     }
     this.#requests.set(request, clock.nowMs() + limitMs);
-    using late = clock.timeout(limitMs, over);
-    await this.#work.untilEnded(filter, late.signal);
+    using deadline = clock.timeout(limitMs, cancelSignal);
+    await this.#work.untilEnded(filter, deadline.signal);
     this.#requests.set(request, Infinity);
-    return isAborted(over) || !this.#work.has(filter);
+    return isAborted(cancelSignal) || !this.#work.has(filter);
   }
 
   get #hasOwnRequest(): boolean {
