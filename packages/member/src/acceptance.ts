@@ -7,7 +7,7 @@ import { limits, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 
 export class Acceptance {
-  readonly #strangers = new Map<Address, string>();
+  readonly #rejectionsByAddress = new Map<Address, string>();
   readonly #listeners = new Set<() => void>();
   #isAccepted = false;
 
@@ -18,7 +18,7 @@ export class Acceptance {
 
   /** For each address, why the process there cannot form a cluster with this member. */
   get strangers(): ReadonlyMap<Address, string> {
-    return this.#strangers;
+    return this.#rejectionsByAddress;
   }
 
   onChange(listener: () => void): void {
@@ -27,21 +27,21 @@ export class Acceptance {
 
   /** Records that another member of this cluster runs at this address. */
   met(address: Address): void {
-    const hasChanged = this.#strangers.delete(address) || !this.#isAccepted;
+    const hasChanged = this.#rejectionsByAddress.delete(address) || !this.#isAccepted;
     this.#isAccepted = true;
     if (hasChanged) this.#notify();
   }
 
   rejected(address: Address, cause: string): void {
-    if (this.#strangers.get(address) === cause) return;
-    this.#strangers.set(address, cause);
-    dropOldest(this.#strangers, limits.addressesMax);
+    if (this.#rejectionsByAddress.get(address) === cause) return;
+    this.#rejectionsByAddress.set(address, cause);
+    dropOldest(this.#rejectionsByAddress, limits.addressesMax);
     this.#notify();
   }
 
   /** Forgets the rejections recorded for these addresses, because new processes may reuse the addresses. */
   forget(addresses: readonly Address[]): void {
-    for (const address of addresses) this.#strangers.delete(address);
+    for (const address of addresses) this.#rejectionsByAddress.delete(address);
   }
 
   #notify(): void {

@@ -50,18 +50,18 @@ interface AddressUsage {
 }
 
 export class Admission {
-  readonly #max: Readonly<Record<'per-address' | 'in-all', number>>;
+  readonly #connectionLimits: Readonly<Record<'per-address' | 'in-all', number>>;
   readonly #logger: MemberLogger;
   readonly #nowMs: () => number;
   readonly #throttle: LogThrottle;
   readonly #usageByAddress = new Map<string, AddressUsage>();
   readonly #sockets = new Set<Socket>();
   readonly #usageByLink = new Map<LinkId, AddressUsage>();
-  #refused = 0;
+  #refusedCount = 0;
 
   constructor(bounds: ConnectionBounds, logger: MemberLogger, nowMs: () => number) {
     const { perAddressMax = limits.connectionsPerAddressMax, max = limits.connectionsMax } = bounds;
-    this.#max = { 'per-address': perAddressMax, 'in-all': max };
+    this.#connectionLimits = { 'per-address': perAddressMax, 'in-all': max };
     this.#logger = logger;
     this.#nowMs = nowMs;
     this.#throttle = new LogThrottle(nowMs);
@@ -69,7 +69,7 @@ export class Admission {
 
   /** Connections refused since the start. */
   get refused(): number {
-    return this.#refused;
+    return this.#refusedCount;
   }
 
   /** Admits the connection and tracks it until it closes. If a limit is reached, destroys it and returns false. */
@@ -77,7 +77,7 @@ export class Admission {
     // A connection without an address has been reset already.
     const address = socket.remoteAddress && plainPeer(socket.remoteAddress);
     const usage = address && this.#usageOf(address);
-    if (!usage || this.#isFull(address, usage)) {
+    if (!usage || this.#refuseIfOverLimit(address, usage)) {
       socket.destroy();
       return false;
     }
@@ -120,11 +120,11 @@ export class Admission {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #isFull(peer: string, { connections }: AddressUsage): boolean {
-    const bound = connections >= this.#max['per-address'] ? 'per-address' : 'in-all';
-    const max = this.#max[bound];
+  #refuseIfOverLimit(peer: string, { connections }: AddressUsage): boolean {
+    const bound = connections >= this.#connectionLimits['per-address'] ? 'per-address' : 'in-all';
+    const max = this.#connectionLimits[bound];
     if (bound === 'in-all' && this.#sockets.size < max) return false;
-    this.#refused++;
+    this.#refusedCount++;
     // The log is throttled for each limit, not for each address, so that a flood of connections
     // does not also flood the log.
     const suppressed = this.#throttle.admit(bound);
@@ -136,9 +136,9 @@ export class Admission {
   }
 
   #usageOf(address: string): AddressUsage {
-    const known = this.#usageByAddress.get(address);
-    if (known !== undefined) return known;
-    if (this.#usageByAddress.size >= peerLimits.addressesMax) this.#forgetOldest();
+    const existingUsage = this.#usageByAddress.get(address);
+    if (existingUsage !== undefined) return existingUsage;
+    if (this.#usageByAddress.size >= peerLimits.addressesMax) this.#evictOldestIdleAddress();
     const links = new TokenBucket(peerLimits.linksOpened, this.#nowMs());
     const usage: AddressUsage = { connections: 0, pendingHandshakes: 0, links };
     this.#usageByAddress.set(address, usage);
@@ -146,7 +146,7 @@ export class Admission {
   }
 
   /** Forgets the oldest address that has neither connections nor links. */
-  #forgetOldest(): void {
+  #evictOldestIdleAddress(): void {
     for (const [address, { connections, pendingHandshakes }] of this.#usageByAddress) {
       if (connections + pendingHandshakes > 0) continue;
       this.#usageByAddress.delete(address);

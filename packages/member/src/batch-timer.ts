@@ -19,8 +19,8 @@ export class BatchTimer {
   readonly #batches: OpenBatch;
   readonly #onClosed: () => void;
   /** How many records were issued in the current burst. An event loop iteration without a record ends the burst. */
-  #count = 0;
-  #first: { readonly sealed: SealedRecord; readonly atMs: number } | undefined;
+  #recordsInBurst = 0;
+  #firstInBatch: { readonly sealed: SealedRecord; readonly issuedAtMs: number } | undefined;
 
   constructor(batches: OpenBatch, onClosed: () => void) {
     this.#batches = batches;
@@ -28,31 +28,36 @@ export class BatchTimer {
   }
 
   issued(sealed: SealedRecord, nowMs: number): void {
-    const first = this.#first && this.#batches.isOpen(this.#first.sealed) ? this.#first : undefined;
-    const isLate = first !== undefined && nowMs - first.atMs >= openMsMax;
-    if (isLate) this.#close();
-    if (isLate || first === undefined) this.#first = { sealed, atMs: nowMs };
+    const firstInBatch =
+      this.#firstInBatch && this.#batches.isOpen(this.#firstInBatch.sealed)
+        ? this.#firstInBatch
+        : undefined;
+    const isBatchOverdue =
+      firstInBatch !== undefined && nowMs - firstInBatch.issuedAtMs >= openMsMax;
+    if (isBatchOverdue) this.#close();
+    if (isBatchOverdue || firstInBatch === undefined)
+      this.#firstInBatch = { sealed, issuedAtMs: nowMs };
     this.#batches.issued(sealed);
     this.expectMore();
   }
 
   /** Announces more records, so that the next record waits for a batch instead of being sent alone at once. */
   expectMore(): void {
-    if (this.#count++ > 0) return;
+    if (this.#recordsInBurst++ > 0) return;
     queueMicrotask(() => {
       this.#closeWhenIdle(1);
     });
   }
 
   #closeWhenIdle(countBefore: number): void {
-    const count = this.#count;
+    const count = this.#recordsInBurst;
     if (count > countBefore) {
       setImmediate(() => {
         this.#closeWhenIdle(count);
       });
       return;
     }
-    this.#count = 0;
+    this.#recordsInBurst = 0;
     this.#close();
   }
 

@@ -50,12 +50,12 @@ const wallDriftToleranceMs = 100;
  */
 const bootToleranceMs = 50;
 /** The resolution of `/proc/uptime`. */
-const fineStepMs = 10;
+const procUptimeResolutionMs = 10;
 /**
  * Without `/proc/uptime` (under systemd's `ProcSubset=pid`, or outside Linux), libuv's `uv_uptime`
  * returns whole seconds.
  */
-const coarseStepMs = 1_000;
+const fallbackUptimeResolutionMs = 1_000;
 
 /**
  * Adding this offset to `performance.now()` gives CLOCK_MONOTONIC without creating a BigInt for
@@ -66,15 +66,15 @@ const monotonicOriginMs = Math.max(
   ...Array.from({ length: 5 }, () => Number(process.hrtime.bigint()) / 1e6 - performance.now()),
 );
 
-const machine: ClockSources = {
+const systemClockSources: ClockSources = {
   monotonicMs: () => performance.now() + monotonicOriginMs,
   // eslint-disable-next-line no-restricted-properties -- a hint, never compared with another machine's
   wallMs: () => Date.now(),
   bootMs: () => uptime() * 1_000,
-  bootStepMs: hasFineUptime() ? fineStepMs : coarseStepMs,
+  bootStepMs: hasProcUptime() ? procUptimeResolutionMs : fallbackUptimeResolutionMs,
 };
 
-function hasFineUptime(): boolean {
+function hasProcUptime(): boolean {
   try {
     return existsSync('/proc/uptime');
   } catch {
@@ -96,7 +96,10 @@ export class SuspendAwareClock implements LeaseClock {
    * @param since The clock offsets at the moment from which suspended time is counted. Default: the
    *   current offsets.
    */
-  constructor(sources: ClockSources = machine, since: SuspendedTime = clockOffsetsOf(sources)) {
+  constructor(
+    sources: ClockSources = systemClockSources,
+    since: SuspendedTime = clockOffsetsOf(sources),
+  ) {
     this.#sources = sources;
     this.#bootAheadAtStartMs = since.bootMs;
     this.#wallAheadMs = since.wallMs;
@@ -106,9 +109,9 @@ export class SuspendAwareClock implements LeaseClock {
     const monotonicMs = this.#sources.monotonicMs();
     const wallAheadMs = this.#sources.wallMs() - monotonicMs;
     if (Math.abs(wallAheadMs - this.#wallAheadMs) > wallDriftToleranceMs) {
-      const movedMs = wallAheadMs - this.#wallAheadMs;
+      const wallJumpMs = wallAheadMs - this.#wallAheadMs;
       this.#wallAheadMs = wallAheadMs;
-      this.#measureSuspension(monotonicMs, movedMs);
+      this.#measureSuspension(monotonicMs, wallJumpMs);
     }
     return monotonicMs + this.#suspendedMs;
   }
@@ -128,17 +131,17 @@ export class SuspendAwareClock implements LeaseClock {
   }
 
   /**
-   * @param movedMs How far the wall clock has jumped, because of a suspension or because an
+   * @param wallJumpMs How far the wall clock has jumped, because of a suspension or because an
    * operator set it.
    */
-  #measureSuspension(monotonicMs: number, movedMs: number): void {
-    const { bootMs, bootStepMs = fineStepMs } = this.#sources;
+  #measureSuspension(monotonicMs: number, wallJumpMs: number): void {
+    const { bootMs, bootStepMs = procUptimeResolutionMs } = this.#sources;
     const bootClockGapMs = bootMs() - monotonicMs - this.#bootAheadAtStartMs - this.#suspendedMs;
     // A boot clock with whole seconds is too coarse for a lease, but it can confirm the jump of the
     // wall clock, which is more exact.
-    const isConfirmed = Math.abs(bootClockGapMs - movedMs) <= bootStepMs;
-    const suspendedMs = isConfirmed ? movedMs : bootClockGapMs;
-    const thresholdMs = isConfirmed ? bootToleranceMs : Math.max(bootToleranceMs, bootStepMs);
+    const isJumpConfirmed = Math.abs(bootClockGapMs - wallJumpMs) <= bootStepMs;
+    const suspendedMs = isJumpConfirmed ? wallJumpMs : bootClockGapMs;
+    const thresholdMs = isJumpConfirmed ? bootToleranceMs : Math.max(bootToleranceMs, bootStepMs);
     // This clock never goes back.
     if (suspendedMs > thresholdMs) this.#suspendedMs += suspendedMs;
   }

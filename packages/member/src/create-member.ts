@@ -51,14 +51,14 @@ export async function createMember(options: MemberOptions): Promise<Member> {
       admission.disconnect(peer);
     },
   );
-  const listening = listener.address() as AddressInfo;
-  const address = options.advertise ?? parseAddress(`${ownHost(listen.host)}:${listening.port}`);
+  const boundAddress = listener.address() as AddressInfo;
+  const address = options.advertise ?? parseAddress(`${ownHost(listen.host)}:${boundAddress.port}`);
   const seeds = options.seeds.filter((seed) => !hasHostName(seed));
   const parts = { server, listener, admission, gatekeeper };
   const member = new Member({ ...options, logger, seeds }, parts, address);
   warnOfSlowLookUps(logger, member.closing);
-  const names = new SeedNames(member, listening, seeds);
-  for (const seed of options.seeds) if (hasHostName(seed)) void names.keepResolving(seed);
+  const seedResolver = new SeedNames(member, boundAddress, seeds);
+  for (const seed of options.seeds) if (hasHostName(seed)) void seedResolver.keepResolving(seed);
   if (options.observer) member.observers.add(options.observer);
   options.addServices?.(server, member);
 
@@ -68,9 +68,9 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const inject = (socket: Socket): void => {
     injector.injectConnection(socket);
   };
-  const receive = gatekeeper ? createTlsAcceptor(listener, gatekeeper, inject) : inject;
+  const acceptConnection = gatekeeper ? createTlsAcceptor(listener, gatekeeper, inject) : inject;
   listener.on('connection', (socket) => {
-    if (admission.admitConnection(socket)) receive(socket);
+    if (admission.admitConnection(socket)) acceptConnection(socket);
   });
   // Accepting can fail, for example if no file descriptors are left. That is not fatal, because the
   // next connection may succeed.

@@ -20,8 +20,8 @@ export function processNodeId(ordinal = 1): NodeId {
   return idOnThisHost(`${process.pid}${thread}${ordinal > 1 ? `-${ordinal}` : ''}`);
 }
 
-function idOnThisHost(place: number | string | undefined): NodeId {
-  const suffix = place === undefined ? '' : `-${place}`;
+function idOnThisHost(portOrProcess: number | string | undefined): NodeId {
+  const suffix = portOrProcess === undefined ? '' : `-${portOrProcess}`;
   const host = hostname()
     .replace(/[^A-Za-z0-9._-]/g, '-')
     .replace(/^[^A-Za-z0-9]+/, '')

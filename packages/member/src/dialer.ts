@@ -40,21 +40,25 @@ interface DialerListener {
 }
 
 /** How long a dial waits for the first DNS lookup of a host. Must be shorter than the engine's dial timeout. */
-const firstLookUpMs = 500;
+const firstLookUpTimeoutMs = 500;
 const unresolvableHostsMax = 1_024;
 
 export class Dialer {
-  readonly #gate: Gatekeeper | undefined;
+  readonly #gatekeeper: Gatekeeper | undefined;
   readonly #listener: DialerListener;
-  readonly #frames: FrameCounter;
+  readonly #frameCounter: FrameCounter;
   /** The cancel function of each dial in progress. */
-  readonly #pending = new Map<LinkId, () => void>();
+  readonly #cancelByLink = new Map<LinkId, () => void>();
   /** Host names whose DNS lookup was slow and then failed. */
   readonly #unresolvableHosts = new Set<string>();
 
-  constructor(gate: Gatekeeper | undefined, frames: FrameCounter, listener: DialerListener) {
-    this.#frames = frames;
-    this.#gate = gate;
+  constructor(
+    gatekeeper: Gatekeeper | undefined,
+    frameCounter: FrameCounter,
+    listener: DialerListener,
+  ) {
+    this.#frameCounter = frameCounter;
+    this.#gatekeeper = gatekeeper;
     this.#listener = listener;
   }
 
@@ -69,7 +73,7 @@ export class Dialer {
     if (isIP(host) === 0) this.#endIfDnsIsSlow(link, host);
     if (how === 'link') this.#openChannel(link, address);
     else {
-      this.#connect(link, address, () => {
+      this.#checkTcpPort(link, address, () => {
         if (how === 'probe') this.#openChannel(link, address);
         else this.#fail(link, 'somebody is there', 'ended');
       });
@@ -78,17 +82,17 @@ export class Dialer {
 
   /** Does nothing if the dial has ended. */
   cancel(link: LinkId): void {
-    const end = this.#pending.get(link);
-    this.#pending.delete(link);
-    end?.();
+    const cancelDial = this.#cancelByLink.get(link);
+    this.#cancelByLink.delete(link);
+    cancelDial?.();
   }
 
   close(): void {
-    for (const link of this.#pending.keys()) this.cancel(link);
+    for (const link of this.#cancelByLink.keys()) this.cancel(link);
   }
 
   #fail(link: LinkId, reason: string, cause: CloseCause, failure?: DialFailure): void {
-    if (!this.#pending.has(link)) return; // cancelled
+    if (!this.#cancelByLink.has(link)) return; // cancelled
     this.cancel(link);
     this.#listener.failed(link, reason, cause, failure);
   }
@@ -108,15 +112,15 @@ export class Dialer {
         dropOldest(this.#unresolvableHosts, unresolvableHostsMax);
       });
       this.#fail(link, cause, 'ended', 'slow-name');
-    }, firstLookUpMs).unref();
+    }, firstLookUpTimeoutMs).unref();
   }
 
-  #connect(link: LinkId, address: Address, accepted: () => void): void {
+  #checkTcpPort(link: LinkId, address: Address, onConnected: () => void): void {
     const socket = connect({ ...splitAddress(address), lookup: socketLookup() });
-    this.#pending.set(link, () => socket.destroy());
+    this.#cancelByLink.set(link, () => socket.destroy());
     socket.once('connect', () => {
       socket.destroy();
-      if (this.#pending.has(link)) accepted();
+      if (this.#cancelByLink.has(link)) onConnected();
     });
     socket.once('error', ({ code, message }: NodeJS.ErrnoException) => {
       // If a name has several addresses, Node's error for all of them has a code and no message.
@@ -130,7 +134,7 @@ export class Dialer {
     // With TLS each channel has credentials of its own, so that the identity in `certified` is that
     // of this link's peer.
     const credentials =
-      this.#gate?.tls.memberChannel((peer) => {
+      this.#gatekeeper?.tls.memberChannel((peer) => {
         certified = memberFactsIn(peer);
       }) ?? insecureChannel();
     const client = new GossipClient(address, credentials, channelOptions.link);
@@ -139,23 +143,23 @@ export class Dialer {
       client.close();
     };
     const checkState = (): void => {
-      if (!this.#pending.has(link)) return; // cancelled
+      if (!this.#cancelByLink.has(link)) return; // cancelled
       const state = channel.getConnectivityState(true);
       if (state === connectivityState.READY) {
-        this.#pending.delete(link);
-        this.#listener.dialed(link, dialedStream(this.#open(client), close), certified);
+        this.#cancelByLink.delete(link);
+        this.#listener.dialed(link, dialedStream(this.#openStream(client), close), certified);
       } else if (state === connectivityState.TRANSIENT_FAILURE) {
-        this.#findCause(link, client);
+        this.#reportConnectError(link, client);
       } else {
         channel.watchConnectivityState(state, Infinity, checkState);
       }
     };
-    this.#pending.set(link, close);
+    this.#cancelByLink.set(link, close);
     checkState();
   }
 
-  #open(client: GossipClient): ClientDuplexStream<SentMessage, ReceivedMessage> {
-    const { encode, decode } = this.#frames;
+  #openStream(client: GossipClient): ClientDuplexStream<SentMessage, ReceivedMessage> {
+    const { encode, decode } = this.#frameCounter;
     return client.makeBidiStreamRequest(gossipService.link.path, encode, decode);
   }
 
@@ -163,10 +167,10 @@ export class Dialer {
    * Finds out why a gRPC channel cannot connect. The channel does not expose the error, but a call on it fails at once
    * with that error. Most TLS errors show that the peer is alive, so they do not count as `lost`.
    */
-  #findCause(link: LinkId, client: GossipClient): void {
-    this.#open(client).on('error', ({ message }: Error) => {
+  #reportConnectError(link: LinkId, client: GossipClient): void {
+    this.#openStream(client).on('error', ({ message }: Error) => {
       const cause = closeCauseOf(message);
-      const failure = cause === 'lost' ? this.#gate && tlsFailureOf(message) : undefined;
+      const failure = cause === 'lost' ? this.#gatekeeper && tlsFailureOf(message) : undefined;
       if (failure === undefined) this.#fail(link, message, cause);
       else
         this.#fail(link, failure.explanation, failure.isAnswered ? 'ended' : 'lost', failure.code);

@@ -31,7 +31,7 @@ import type { MemberLogger } from './options.ts';
 const joinLogDelayMs = 1000;
 
 /** Matches errors that mean that no process listens at the dialled address, or none does yet. */
-const notRunning = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
+const notListeningPattern = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
 
 const slowDnsExplanation = `the name server is slow: ${slowLookUpAdvice}`;
 
@@ -39,17 +39,18 @@ const slowDnsExplanation = `the name server is slow: ${slowLookUpAdvice}`;
  * The explanation for a connection that the peer closed immediately. The peer probably uses TLS while this member does
  * not, but it may also be shutting down.
  */
-const endedAtOnce =
+const immediateCloseExplanation =
   'it ended the connection at once, as members do that speak TLS: give this one keys (--keys, keys) instead of plain text (--insecure, insecure), or let that one use plain text too. If both are insecure, that is not its gRPC port';
 
 /** The explanation for ECONNREFUSED at a discovered address. It gives no advice, because no setting is wrong. */
-const stoppedAbruptly = 'connection refused: that member has stopped without leaving the cluster';
+const abruptStopExplanation =
+  'connection refused: that member has stopped without leaving the cluster';
 
 /**
  * How long a member's refusal is remembered after that member has stopped answering, because it may
  * only be restarting.
  */
-const refusalKeptMs = 120_000;
+const refusalRetentionMs = 120_000;
 
 /** Translates errors of grpc-js, the system and the core into explanations for an operator. */
 const explanations: readonly (readonly [RegExp, string])[] = [
@@ -68,13 +69,13 @@ const explanations: readonly (readonly [RegExp, string])[] = [
   [
     // This applies only without TLS. With TLS, the dialer reports the exact cause.
     /Last error: (?:Failed to connect|.*ECONNRESET|.*socket hang up)/,
-    endedAtOnce,
+    immediateCloseExplanation,
   ],
 ];
 
 interface JoinRefusal {
   readonly cause: string;
-  readonly atMs: number;
+  readonly refusedAtMs: number;
   /** True if the peer closed the connection without a reply, so it may not be a Herald member at all. */
   readonly mayNotBeMember: boolean;
 }
@@ -91,7 +92,7 @@ export class JoinLog {
    */
   readonly #vacatedAddresses = new Set<Address>();
   /** Dials without a result so far. */
-  readonly #dials = new Map<LinkId, Address>();
+  readonly #pendingDials = new Map<LinkId, Address>();
   readonly #loggedCauses = new Map<Address, string>();
   readonly #engine: Pick<Engine, 'links' | 'memberCounts'>;
   readonly #closing: AbortSignal;
@@ -149,9 +150,9 @@ export class JoinLog {
    */
   introduced(addresses: readonly Address[], isConfigured: boolean): void {
     const sets = [this.#joinAddresses, ...(isConfigured ? [this.#configuredAddresses] : [])];
-    for (const known of sets) {
-      for (const address of addresses) known.add(address);
-      dropOldest(known, limits.addressesMax);
+    for (const addressSet of sets) {
+      for (const address of addresses) addressSet.add(address);
+      dropOldest(addressSet, limits.addressesMax);
     }
   }
 
@@ -165,13 +166,13 @@ export class JoinLog {
   }
 
   dialled(link: LinkId, address: Address): void {
-    this.#dials.set(link, address);
+    this.#pendingDials.set(link, address);
   }
 
   /** Records a `welcome` frame. It proves that the peer is in this cluster, even if the peer then closes the link. */
   welcomed(link: LinkId): void {
-    const address = this.#dials.get(link);
-    this.#dials.delete(link);
+    const address = this.#pendingDials.get(link);
+    this.#pendingDials.delete(link);
     this.#isAccepted = true;
     if (address === undefined) return;
     const hadFailed = this.#loggedCauses.delete(address);
@@ -188,7 +189,8 @@ export class JoinLog {
    * part of normal operation.
    */
   refused({ address, reason, detail }: Extract<Effect, { kind: 'refused' }>): void {
-    for (const [link, dialled] of this.#dials) if (dialled === address) this.#dials.delete(link);
+    for (const [link, dialled] of this.#pendingDials)
+      if (dialled === address) this.#pendingDials.delete(link);
     if (['full', 'duplicate', 'self', 'superseded'].includes(reason)) {
       this.#isAccepted ||= reason !== 'self';
       this.#logger.debug({ address, reason, detail }, 'refused by a member');
@@ -210,9 +212,9 @@ export class JoinLog {
    * logged only for a join address, and only while this member has no link.
    */
   failed(link: LinkId, reason: string, cause: CloseCause, failure?: DialFailure): void {
-    const address = this.#dials.get(link);
+    const address = this.#pendingDials.get(link);
     if (address === undefined) return;
-    this.#dials.delete(link);
+    this.#pendingDials.delete(link);
     // An expired certificate is not recorded as a rejection, because its owner may belong to this cluster.
     if (failure === 'foreign-ca' || failure === 'wrong-identity')
       this.acceptance.rejected(address, reason);
@@ -220,18 +222,23 @@ export class JoinLog {
       failure === 'slow-name'
         ? slowDnsExplanation
         : explanations.find(([pattern]) => pattern.test(reason))?.[1];
-    const isAnswered = cause === 'ended' && explanation === undefined;
+    const hasPeerReplied = cause === 'ended' && explanation === undefined;
     const text = explanation ?? readableReason(reason);
-    if (isAnswered || explanation === endedAtOnce)
-      this.#addRefusal(address, text, failure === 'ended' || explanation === endedAtOnce);
+    if (hasPeerReplied || explanation === immediateCloseExplanation)
+      this.#addRefusal(
+        address,
+        text,
+        failure === 'ended' || explanation === immediateCloseExplanation,
+      );
     else this.#expireRefusal(address);
-    const isExpected = this.#joinAddresses.has(address) && !this.#vacatedAddresses.has(address);
-    if (isAnswered || (!this.#isLinked && isExpected)) {
-      const isNormal = !this.#hasJoined && notRunning.test(reason);
-      const note = isNormal ? '; normal for the first member of a cluster' : '';
+    const isMemberExpected =
+      this.#joinAddresses.has(address) && !this.#vacatedAddresses.has(address);
+    if (hasPeerReplied || (!this.#isLinked && isMemberExpected)) {
+      const mayBeFirstMember = !this.#hasJoined && notListeningPattern.test(reason);
+      const note = mayBeFirstMember ? '; normal for the first member of a cluster' : '';
       const isLostPeer = this.#hasJoined && !this.#configuredAddresses.has(address);
       const hasStopped = isLostPeer && reason.includes('ECONNREFUSED');
-      this.#logCause(address, hasStopped ? stoppedAbruptly : text + note);
+      this.#logCause(address, hasStopped ? abruptStopExplanation : text + note);
     } else {
       this.#logger.debug({ address, reason }, 'cannot join');
     }
@@ -243,13 +250,14 @@ export class JoinLog {
 
   #addRefusal(address: Address, cause: string, mayNotBeMember = false): void {
     if (!this.#configuredAddresses.has(address)) return;
-    this.#refusals.set(address, { cause, atMs: nowMs(), mayNotBeMember });
+    this.#refusals.set(address, { cause, refusedAtMs: nowMs(), mayNotBeMember });
     dropOldest(this.#refusals, limits.addressesMax);
   }
 
   #expireRefusal(address: Address): void {
-    const { atMs = 0, mayNotBeMember = false } = this.#refusals.get(address) ?? {};
-    if (mayNotBeMember || nowMs() - atMs > refusalKeptMs) this.#refusals.delete(address);
+    const { refusedAtMs = 0, mayNotBeMember = false } = this.#refusals.get(address) ?? {};
+    if (mayNotBeMember || nowMs() - refusedAtMs > refusalRetentionMs)
+      this.#refusals.delete(address);
   }
 
   #logFirstJoin(address: Address): void {

@@ -11,7 +11,7 @@ import {
 import type { Engine } from '@herald/core/engine';
 import { answerFieldsOf, type KnownElection, type LeaderAnswer } from '@herald/wire';
 
-const membersToAskMax = 5;
+const suggestedAddressesMax = 5;
 
 /** @param minVersion The newest record version that the caller has seen. */
 export function leaderAnswer(
@@ -22,7 +22,7 @@ export function leaderAnswer(
 ): LeaderAnswer {
   const held = engine.held(election);
   const behind = isBehind(held?.sealed.record.version, minVersion);
-  const ask = behind ? membersToAsk(engine.links()) : [];
+  const ask = behind ? suggestedAddresses(engine.links()) : [];
   // The fields are listed one by one, because an object spread took 3 % of the CPU of an overloaded
   // member on Node 20.
   const { carried, sentAtMs, status, validForMs } = answerFieldsOf(held, nowMs);
@@ -45,9 +45,9 @@ export function knownElections(
  * The addresses to suggest to a caller that knows a newer change than this member does. Electors
  * come first in the list, because they learn of changes first.
  */
-function membersToAsk(links: readonly LinkView[]): Address[] {
+function suggestedAddresses(links: readonly LinkView[]): Address[] {
   return [...links]
     .sort((a, b) => Number(b.peer.role === 'elector') - Number(a.peer.role === 'elector'))
-    .slice(0, membersToAskMax)
+    .slice(0, suggestedAddressesMax)
     .map((link) => link.peer.address);
 }

@@ -105,14 +105,14 @@ export class LinkStream {
    */
   async close(): Promise<void> {
     if (this.#isEnded) return;
-    this.#flush({ isLast: true });
+    this.#flush({ isFinalFlush: true });
     this.#isEnded = true;
-    const grace = setTimeout(() => this.abort(), closeGraceMs);
+    const graceTimer = setTimeout(() => this.abort(), closeGraceMs);
     await new Promise<void>((resolve) => {
       this.#finishClosing = resolve;
       this.#stream.end();
     });
-    clearTimeout(grace);
+    clearTimeout(graceTimer);
   }
 
   /** Ends the stream at once. */
@@ -123,15 +123,15 @@ export class LinkStream {
   }
 
   /**
-   * With `isLast`, writes the queued frames even if the stream is blocked. The queue is bounded, and it may contain the
+   * With `isFinalFlush`, writes the queued frames even if the stream is blocked. The queue is bounded, and it may contain the
    * announcement that this member is leaving.
    */
-  #flush({ isLast = false } = {}): void {
+  #flush({ isFinalFlush = false } = {}): void {
     this.#isFlushScheduled = false;
     // Pushes of leader records alternate with control frames, so that a leader update never waits behind a long member
     // list. A control frame goes first, because a stream must start with the handshake frame.
     for (let isPushNext = false; !this.#isEnded; isPushNext = !isPushNext) {
-      if (this.#isBlocked && !isLast) return;
+      if (this.#isBlocked && !isFinalFlush) return;
       const message = isPushNext
         ? (this.#takePushes() ?? this.#controlFrames.shift())
         : (this.#controlFrames.shift() ?? this.#takePushes());

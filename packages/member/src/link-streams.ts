@@ -138,7 +138,7 @@ export class LinkStreams {
   #add(link: LinkId, stream: FrameStream): void {
     const frames = new TokenBucket(peerLimits.framesPerLink, nowMs());
     const { batches, records } = this.#options;
-    const added = new LinkStream(stream, batches, {
+    const linkStream = new LinkStream(stream, batches, {
       pushes: (message) => {
         const verdict = records.verifyBatch(message, link);
         if (verdict.kind === 'close') this.#abort(link, verdict.reason);
@@ -155,7 +155,7 @@ export class LinkStreams {
         this.#remove(link, reason, cause);
       },
     });
-    this.#streams.set(link, added);
+    this.#streams.set(link, linkStream);
   }
 
   #receive(link: LinkId, frame: IncomingFrame): void {

@@ -9,16 +9,16 @@ import { localFailures } from '@herald/wire';
 import { MemberError } from './errors.ts';
 import type { MemberSettings } from './options.ts';
 
-const unresolved = (code: string): string =>
+const unresolvedHostMessage = (code: string): string =>
   `its name cannot be resolved (${code}); choose an address of this machine`;
 
-const listenFailures: Readonly<Record<string, string>> = {
+const messagesByErrorCode: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: 'it is not an address of this machine (EADDRNOTAVAIL); choose one that is',
   EAFNOSUPPORT:
     'this machine does not support its IP version (EAFNOSUPPORT); choose another address',
   EACCES: 'this user may not bind it (EACCES); choose a port above 1023',
-  ENOTFOUND: unresolved('ENOTFOUND'),
-  EAI_AGAIN: unresolved('EAI_AGAIN'),
+  ENOTFOUND: unresolvedHostMessage('ENOTFOUND'),
+  EAI_AGAIN: unresolvedHostMessage('EAI_AGAIN'),
   EMFILE: localFailures.EMFILE,
   ENFILE: localFailures.ENFILE,
 };
@@ -33,7 +33,7 @@ export async function listenOn({ host, port }: MemberSettings['listen']): Promis
   } catch (cause) {
     const target = joinAddress({ host, port });
     const { code, message } = cause as NodeJS.ErrnoException;
-    const reason = code === undefined ? message : (listenFailures[code] ?? code);
+    const reason = code === undefined ? message : (messagesByErrorCode[code] ?? code);
     throw code === 'EADDRINUSE'
       ? new MemberError('ADDRESS_IN_USE', `${target} is in use by another process`, { cause })
       : new MemberError('LISTEN_FAILED', `cannot listen on ${target}: ${reason}`, {

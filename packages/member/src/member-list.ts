@@ -39,7 +39,7 @@ type MemberSource = Pick<
  * An index for finding reachable members without a scan. It holds only ids, so each member's
  * details are read at the time of the request.
  */
-interface Index {
+interface MemberIndex {
   readonly revision: number;
   readonly idsByAddress: ReadonlyMap<Address, readonly NodeId[]>;
   readonly nodes: NodeId[];
@@ -53,7 +53,7 @@ export class MemberLists {
   readonly #cluster: ClusterName;
   readonly #source: MemberSource;
   readonly #random: Random;
-  #index: Index | undefined;
+  #index: MemberIndex | undefined;
 
   constructor(cluster: ClusterName, source: MemberSource, random: Random) {
     this.#cluster = cluster;
@@ -63,7 +63,7 @@ export class MemberLists {
 
   /** This member and all others that it knows. */
   all(nowMs: number): MemberList {
-    return this.#listOf(
+    return this.#toMemberList(
       this.#source.members().filter((view) => isListed(view, nowMs)),
       nowMs,
     );
@@ -71,12 +71,15 @@ export class MemberLists {
 
   /** The status, reachability and labels of one member, without building the full list. */
   standing(nodeId: NodeId, nowMs: number): MemberStanding | undefined {
-    const [view] = this.#listed([nodeId], 1, nowMs);
+    const [view] = this.#listableViews([nodeId], 1, nowMs);
     return view && standingOf(view, nowMs);
   }
 
   liveElectors(nowMs: number): MemberList {
-    return this.#listOf(this.#listed(this.#currentIndex().electors, Infinity, nowMs), nowMs);
+    return this.#toMemberList(
+      this.#listableViews(this.#currentIndex().electors, Infinity, nowMs),
+      nowMs,
+    );
   }
 
   /**
@@ -100,7 +103,7 @@ export class MemberLists {
       ...pickSomeInPlace(electors, sampleBounds.electorsMax, this.#random),
       ...addresses.flatMap((address) => this.#source.absentAt(address).map(idOf)),
     ]);
-    return this.#listOf(this.#listed(ids, membersPerPageMax, nowMs), nowMs);
+    return this.#toMemberList(this.#listableViews(ids, membersPerPageMax, nowMs), nowMs);
   }
 
   /**
@@ -110,15 +113,15 @@ export class MemberLists {
   #page(size: number, token: string, nowMs: number): MemberList {
     const index = this.#currentIndex();
     index.ids ??= this.#source.members().map(idOf).sort();
-    const rest = index.ids.filter((id) => id > token);
-    const views = this.#listed(rest, size + 1, nowMs);
-    const page = this.#listOf(views.slice(0, size), nowMs);
+    const remainingIds = index.ids.filter((id) => id > token);
+    const views = this.#listableViews(remainingIds, size + 1, nowMs);
+    const page = this.#toMemberList(views.slice(0, size), nowMs);
     const last = page.members.at(-1);
     if (last === undefined || views.length <= size) return page;
     return { ...page, nextPageToken: last.contact.nodeId };
   }
 
-  #listed(ids: Iterable<NodeId>, countMax: number, nowMs: number): MemberView[] {
+  #listableViews(ids: Iterable<NodeId>, countMax: number, nowMs: number): MemberView[] {
     const views: MemberView[] = [];
     for (const id of ids) {
       if (views.length === countMax) break;
@@ -128,7 +131,7 @@ export class MemberLists {
     return views;
   }
 
-  #listOf(views: readonly MemberView[], nowMs: number): MemberList {
+  #toMemberList(views: readonly MemberView[], nowMs: number): MemberList {
     const links = new Map(this.#source.links().map((link) => [link.peer.nodeId, link]));
     const members = views.map((view): MemberInfo => {
       const { linked, self, state } = view;
@@ -143,22 +146,22 @@ export class MemberLists {
     return { cluster: this.#cluster, members };
   }
 
-  #currentIndex(): Index {
+  #currentIndex(): MemberIndex {
     const revision = this.#source.membersRevision;
     if (this.#index?.revision !== revision)
-      this.#index = indexOf(this.#source.liveMembers(), revision);
+      this.#index = buildIndex(this.#source.liveMembers(), revision);
     return this.#index;
   }
 }
 
-function indexOf(views: readonly MemberView[], revision: number): Index {
+function buildIndex(views: readonly MemberView[], revision: number): MemberIndex {
   const idsByAddress = new Map<Address, NodeId[]>();
-  const index: Index = { revision, idsByAddress, nodes: [], electors: [] };
+  const index: MemberIndex = { revision, idsByAddress, nodes: [], electors: [] };
   for (const { state } of views) {
     const { address, nodeId, role } = state.contact;
-    const others = idsByAddress.get(address);
-    if (others === undefined) idsByAddress.set(address, [nodeId]);
-    else others.push(nodeId);
+    const idsAtAddress = idsByAddress.get(address);
+    if (idsAtAddress === undefined) idsByAddress.set(address, [nodeId]);
+    else idsAtAddress.push(nodeId);
     index[role === 'node' ? 'nodes' : 'electors'].push(nodeId);
   }
   return index;

@@ -6,21 +6,22 @@ import type { MemberObserver } from './options.ts';
 const callSafely = safeHook('observer', (call: () => unknown) => call());
 
 export class Observers implements Required<MemberObserver> {
-  readonly #all = new Set<MemberObserver>();
+  readonly #observers = new Set<MemberObserver>();
 
   add(observer: MemberObserver): void {
-    this.#all.add(observer);
+    this.#observers.add(observer);
   }
 
   applied(held: HeldRecord, isChange: boolean): void {
-    for (const observer of this.#all) callSafely(() => observer.applied?.(held, isChange));
+    for (const observer of this.#observers) callSafely(() => observer.applied?.(held, isChange));
   }
 
   memberChanged(view: MemberView | undefined, previous: MemberView | undefined): void {
-    for (const observer of this.#all) callSafely(() => observer.memberChanged?.(view, previous));
+    for (const observer of this.#observers)
+      callSafely(() => observer.memberChanged?.(view, previous));
   }
 
   asked(election: ElectionName): void {
-    for (const observer of this.#all) callSafely(() => observer.asked?.(election));
+    for (const observer of this.#observers) callSafely(() => observer.asked?.(election));
   }
 }

@@ -47,7 +47,7 @@ const pass: GateVerdict = { kind: 'pass' };
 
 export class RecordGate {
   readonly #options: RecordGateOptions;
-  readonly #refused: Record<RecordObjection, number> = {
+  readonly #refusalCounts: Record<RecordObjection, number> = {
     unsigned: 0,
     'unknown-key': 0,
     'bad-signature': 0,
@@ -61,7 +61,7 @@ export class RecordGate {
 
   /** Records refused since the start, by reason. */
   get refused(): RecordsRefused {
-    return { ...this.#refused };
+    return { ...this.#refusalCounts };
   }
 
   /** Whether this record would be refused if it arrived now. */
@@ -88,7 +88,7 @@ export class RecordGate {
   }
 
   #refuse(objection: RecordObjection, { record, keyId }: SealedRecord, link: LinkId): GateVerdict {
-    this.#refused[objection]++;
+    this.#refusalCounts[objection]++;
     const suppressed = this.#throttle.admit(objection);
     if (suppressed !== undefined) {
       const { election, issuer } = record;

@@ -18,14 +18,14 @@ type Method = MethodDefinition<unknown, unknown> & {
 };
 
 /** The only method of the reflection service, in both v1 and v1alpha. */
-const name = 'ServerReflectionInfo';
+const methodName = 'ServerReflectionInfo';
 let methods: readonly Method[] | undefined;
 
 export function addReflection(server: Server): void {
   // Load the proto definitions now, because an upgrade may replace their file before the first call.
   const protos = reflectionDefinition();
   for (const version of ['v1', 'v1alpha']) {
-    const path = `/grpc.reflection.${version}.ServerReflection/${name}`;
+    const path = `/grpc.reflection.${version}.ServerReflection/${methodName}`;
     const method = (): Method => {
       methods ??= collectMethods(new ReflectionService(protos));
       const found = methods.find((each) => each.path === path);
@@ -44,7 +44,7 @@ export function addReflection(server: Server): void {
     const handle: Method['handle'] = (call) => {
       method().handle(call);
     };
-    server.addService({ [name]: definition }, { [name]: handle });
+    server.addService({ [methodName]: definition }, { [methodName]: handle });
   }
 }
 
@@ -53,7 +53,7 @@ function collectMethods(library: ReflectionService): readonly Method[] {
   const collected: Method[] = [];
   library.addToServer({
     addService: (definition: ServiceDefinition, handlers: UntypedServiceImplementation) => {
-      collected.push({ ...definition[name], handle: handlers[name] } as Method);
+      collected.push({ ...definition[methodName], handle: handlers[methodName] } as Method);
     },
   });
   return collected;

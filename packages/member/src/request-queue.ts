@@ -52,7 +52,7 @@ const queuedPaths = new Set([nodeService.getLeader.path, nodeService.watchLeader
 
 const metadata = new Metadata();
 metadata.set('grpc-retry-pushback-ms', String(requestLimits.pushbackMs));
-const refusal = {
+const overloadedStatus = {
   code: status.RESOURCE_EXHAUSTED,
   details: 'this member is overloaded; ask another one',
   metadata,
@@ -61,8 +61,8 @@ const refusal = {
 interface QueuedRequest {
   readonly call: ServerInterceptingCallInterface;
   readonly peer: string;
-  readonly sinceMs: number;
-  readonly answer: () => void;
+  readonly queuedAtMs: number;
+  readonly serve: () => void;
 }
 
 export class RequestQueue {
@@ -73,8 +73,8 @@ export class RequestQueue {
   readonly #throttle: LogThrottle;
   readonly #waiting: QueuedRequest[] = [];
   /** How many requests were served in this event loop iteration. While it is above 0, `#nextIteration` is scheduled. */
-  #served = 0;
-  #overdue = 0;
+  #servedInIteration = 0;
+  #overdueCount = 0;
 
   /** @param isClient Returns false for authenticated operators and members, whose calls bypass the queue. */
   constructor(
@@ -96,43 +96,43 @@ export class RequestQueue {
    */
   readonly interceptor: ServerInterceptor = ({ path }, call) => {
     if (!queuedPaths.has(path)) return unchanged(call);
-    if (this.#served < requestLimits.perIteration && this.#waiting.length === 0) {
-      this.#count(1);
+    if (this.#servedInIteration < requestLimits.perIteration && this.#waiting.length === 0) {
+      this.#countServed(1);
       return unchanged(call);
     }
     if (!this.#isClient(call)) return unchanged(call);
     return new ServerInterceptingCall(call, {
-      start: (answer) => {
-        this.#waiting.push({ call, peer: call.getPeer(), sinceMs: this.#nowMs(), answer });
+      start: (serve) => {
+        this.#waiting.push({ call, peer: call.getPeer(), queuedAtMs: this.#nowMs(), serve });
       },
     });
   };
 
-  #count(requests: number): void {
-    if (this.#served === 0) {
+  #countServed(requests: number): void {
+    if (this.#servedInIteration === 0) {
       this.#afterIteration(() => {
         this.#nextIteration();
       });
     }
-    this.#served += requests;
+    this.#servedInIteration += requests;
   }
 
   #nextIteration(): void {
     const { answerEvery, perIteration, fractionPerIteration, waitMsMax } = requestLimits;
-    this.#served = 0;
+    this.#servedInIteration = 0;
     const [oldest] = this.#waiting;
     if (oldest === undefined) return;
-    const overdueMs = this.#nowMs() - waitMsMax;
-    const isOverloaded = oldest.sinceMs < overdueMs && this.#hasManyConnections();
-    const due = this.#waiting.splice(
+    const overdueCutoffMs = this.#nowMs() - waitMsMax;
+    const isOverloaded = oldest.queuedAtMs < overdueCutoffMs && this.#hasManyConnections();
+    const dequeued = this.#waiting.splice(
       0,
       Math.max(perIteration, this.#waiting.length * fractionPerIteration),
     );
-    this.#count(due.length);
-    for (const { answer, call, sinceMs } of due) {
-      const isOverdue = isOverloaded && sinceMs < overdueMs;
-      if (isOverdue && this.#overdue++ % answerEvery !== 0) this.#refuse(call);
-      else answer();
+    this.#countServed(dequeued.length);
+    for (const { serve, call, queuedAtMs } of dequeued) {
+      const isOverdue = isOverloaded && queuedAtMs < overdueCutoffMs;
+      if (isOverdue && this.#overdueCount++ % answerEvery !== 0) this.#refuse(call);
+      else serve();
     }
   }
 
@@ -144,7 +144,7 @@ export class RequestQueue {
   }
 
   #refuse(call: ServerInterceptingCallInterface): void {
-    call.sendStatus(refusal);
+    call.sendStatus(overloadedStatus);
     const suppressed = this.#throttle.admit('refused');
     if (suppressed === undefined) return;
     const fields = { waiting: this.#waiting.length, suppressed };

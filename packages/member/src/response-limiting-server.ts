@@ -43,7 +43,7 @@ const defaults: ResponseLimits = {
  * How long streams may take to end when the member stops. The wait lets each stream send a last
  * message that says why it ends.
  */
-const drainMs = 1_500;
+const drainTimeoutMs = 1_500;
 
 export class ResponseLimitingServer extends Server {
   readonly #bounds: ResponseLimits;
@@ -51,7 +51,7 @@ export class ResponseLimitingServer extends Server {
 
   readonly #unreadBytesByPeer = new Map<string, number>();
   #unreadBytes = 0;
-  #streams = 0;
+  #openStreamCount = 0;
   #onStreamsEnded: (() => void) | undefined;
 
   /** @param disconnect Closes a client's connection, given the address from `call.getPeer()`. */
@@ -80,14 +80,14 @@ export class ResponseLimitingServer extends Server {
     if (type !== 'unary') {
       return super.register(path, this.#countStreams(handler), encode, decode, type);
     }
-    const answer = handler as handleUnaryCall<unknown, Answer>;
-    const bounded: handleUnaryCall<unknown, Buffer> = (call, callback) => {
-      answer(call, (error, value, trailer) => {
+    const unaryHandler = handler as handleUnaryCall<unknown, Answer>;
+    const limitedHandler: handleUnaryCall<unknown, Buffer> = (call, callback) => {
+      unaryHandler(call, (error, value, trailer) => {
         if (error !== null) callback(error, null, trailer);
         else this.#send(call, () => encode(value as Answer), callback, trailer);
       });
     };
-    return super.register(path, bounded, (bytes) => bytes, decode, type);
+    return super.register(path, limitedHandler, (bytes) => bytes, decode, type);
   }
 
   /**
@@ -98,22 +98,22 @@ export class ResponseLimitingServer extends Server {
     this.#onStreamsEnded = () => {
       super.tryShutdown(callback);
     };
-    if (this.#streams === 0) this.#onStreamsEnded();
+    if (this.#openStreamCount === 0) this.#onStreamsEnded();
   }
 
   #countStreams(handler: UntypedHandleCall): UntypedHandleCall {
     // This assumes a handler without a callback. Among streaming methods, only client-streaming handlers take a
     // callback, and Herald has none.
     const serve = handler as (call: EventEmitter) => void;
-    const counted: typeof serve = (call) => {
-      this.#streams++;
+    const countingHandler: typeof serve = (call) => {
+      this.#openStreamCount++;
       call.once('cancelled', () => {
         // Deferred, because grpc-js sends the stream's status at the end of this event loop iteration.
-        if (--this.#streams === 0) setImmediate(() => this.#onStreamsEnded?.());
+        if (--this.#openStreamCount === 0) setImmediate(() => this.#onStreamsEnded?.());
       });
       serve(call);
     };
-    return counted;
+    return countingHandler;
   }
 
   #send(
@@ -150,25 +150,25 @@ export class ResponseLimitingServer extends Server {
 
   #hasRoomFor(bytes: number, peer: string): boolean {
     const { bytesMax, connectionBytesMax } = this.#bounds;
-    const waiting = this.#unreadBytesByPeer.get(peer) ?? 0;
-    if (waiting > 0 && waiting + bytes > connectionBytesMax) return false;
+    const peerUnreadBytes = this.#unreadBytesByPeer.get(peer) ?? 0;
+    if (peerUnreadBytes > 0 && peerUnreadBytes + bytes > connectionBytesMax) return false;
     return this.#unreadBytes + bytes <= bytesMax;
   }
 
   #addUnread(peer: string, bytes: number): void {
     this.#unreadBytes += bytes;
-    const waiting = (this.#unreadBytesByPeer.get(peer) ?? 0) + bytes;
-    if (waiting > 0) this.#unreadBytesByPeer.set(peer, waiting);
+    const peerUnreadBytes = (this.#unreadBytesByPeer.get(peer) ?? 0) + bytes;
+    if (peerUnreadBytes > 0) this.#unreadBytesByPeer.set(peer, peerUnreadBytes);
     else this.#unreadBytesByPeer.delete(peer);
   }
 }
 
-/** Stops accepting calls. Resolves when all streams have ended, or after `drainMs`. */
+/** Stops accepting calls. Resolves when all streams have ended, or after `drainTimeoutMs`. */
 export function drain(server: Server): Promise<void> {
   return new Promise((resolve) => {
-    const force = setTimeout(resolve, drainMs);
+    const timeoutTimer = setTimeout(resolve, drainTimeoutMs);
     server.tryShutdown(() => {
-      clearTimeout(force);
+      clearTimeout(timeoutTimer);
       resolve();
     });
   });

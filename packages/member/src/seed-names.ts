@@ -50,21 +50,21 @@ interface ResolvedName {
 /** Resolves seed host names and gives the addresses to the member, until the member stops. */
 export class SeedNames {
   readonly #member: Member;
-  readonly #listening: AddressInfo;
+  readonly #boundAddress: AddressInfo;
   /** Seeds that were configured as addresses. */
   readonly #fixedSeeds: readonly Address[];
   readonly #resolvedNames = new Map<Address, ResolvedName>();
 
-  constructor(member: Member, listening: AddressInfo, given: readonly Address[]) {
+  constructor(member: Member, boundAddress: AddressInfo, fixedSeeds: readonly Address[]) {
     this.#member = member;
-    this.#listening = listening;
-    this.#fixedSeeds = given;
+    this.#boundAddress = boundAddress;
+    this.#fixedSeeds = fixedSeeds;
   }
 
   async keepResolving(name: Address): Promise<void> {
     do {
-      this.#replace(name, await this.#lookUp(name));
-      await this.#waitUntilDue();
+      this.#updateSeeds(name, await this.#lookUp(name));
+      await this.#waitForNextLookUp();
     } while (!this.#member.closing.aborted);
   }
 
@@ -82,17 +82,17 @@ export class SeedNames {
       // Use only one IP family, so that dual-stack members are not listed twice. The longer list covers more members.
       const members = ipv6.length > ipv4.length ? ipv6 : ipv4;
       const hosts = members.toSorted();
-      const others = hosts.filter((ip) => !this.#isOwn(ip, port));
-      const isSinglePeer = hosts.length === 1 && others.length === 1;
-      const seeds = others.map((ip) => parseAddress(joinAddress({ host: ip, port })));
+      const peerIps = hosts.filter((ip) => !this.#isOwnAddress(ip, port));
+      const isSinglePeer = hosts.length === 1 && peerIps.length === 1;
+      const seeds = peerIps.map((ip) => parseAddress(joinAddress({ host: ip, port })));
       return { hosts: hosts.join(), seeds: isSinglePeer ? [name] : seeds };
     } catch {
       return this.#resolvedNames.get(name) ?? { hosts: '', seeds: [name] };
     }
   }
 
-  #isOwn(ip: string, port: number): boolean {
-    const { address, port: ownPort } = this.#listening;
+  #isOwnAddress(ip: string, port: number): boolean {
+    const { address, port: ownPort } = this.#boundAddress;
     if (port !== ownPort) return false;
     if (hostKind(address) !== 'wildcard') return ip === address;
     return Object.values(networkInterfaces()).some((infos) =>
@@ -100,27 +100,27 @@ export class SeedNames {
     );
   }
 
-  #replace(name: Address, found: ResolvedName): void {
-    const before = this.#resolvedNames.get(name);
-    if (before?.hosts === found.hosts) return;
-    this.#resolvedNames.set(name, found);
+  #updateSeeds(name: Address, resolved: ResolvedName): void {
+    const previous = this.#resolvedNames.get(name);
+    if (previous?.hosts === resolved.hosts) return;
+    this.#resolvedNames.set(name, resolved);
     const all = new Set(this.#fixedSeeds);
     for (const { seeds } of this.#resolvedNames.values()) for (const seed of seeds) all.add(seed);
     // A seed that is dialled by name is removed and added again, because the address behind the
     // name has changed.
-    const added = found.seeds.filter((seed) => seed === name || !before?.seeds.includes(seed));
-    const gone = before?.seeds.filter((seed) => seed === name || !all.has(seed));
+    const added = resolved.seeds.filter((seed) => seed === name || !previous?.seeds.includes(seed));
+    const gone = previous?.seeds.filter((seed) => seed === name || !all.has(seed));
     this.#member.introduce(added, undefined, gone);
   }
 
-  async #waitUntilDue(): Promise<void> {
+  async #waitForNextLookUp(): Promise<void> {
     const member = this.#member;
-    const sinceMs = member.nowMs();
-    const everyMs = () =>
+    const waitStartMs = member.nowMs();
+    const lookUpIntervalMs = () =>
       member.links().length === 0 ? 0 : clusterLookUpIntervalMs * member.memberCounts().live;
     do {
       const waitMs = jittered(unlinkedLookUpIntervalMs, 0.5, Math.random);
       await pause(waitMs, undefined, { ref: false, signal: member.closing }).catch(() => undefined);
-    } while (!member.closing.aborted && member.nowMs() - sinceMs < everyMs());
+    } while (!member.closing.aborted && member.nowMs() - waitStartMs < lookUpIntervalMs());
   }
 }

@@ -5,7 +5,7 @@
 import { isSameChange, type Census, type ElectionName, type Version } from '@herald/core';
 import { MemberError } from './errors.ts';
 
-const sharedForMs = 1000;
+const resultReuseMs = 1000;
 
 /**
  * The most convergence counts that may be running or kept for sharing. A limit is needed because
@@ -23,12 +23,12 @@ interface SharedCount {
 
 export class SharedCounts {
   readonly #counts = new Map<string, SharedCount>();
-  readonly #start: (election: ElectionName, details: boolean) => void;
+  readonly #startCount: (election: ElectionName, details: boolean) => void;
   #isClosed = false;
 
   /** @param start Starts a count. Its result has to be passed to `finish`. */
   constructor(start: (election: ElectionName, details: boolean) => void) {
-    this.#start = start;
+    this.#startCount = start;
   }
 
   /**
@@ -38,20 +38,23 @@ export class SharedCounts {
   async ask(
     election: ElectionName,
     details: boolean,
-    newest: Version | undefined,
+    storedVersion: Version | undefined,
   ): Promise<Census> {
     if (this.#isClosed) throw closedError();
     const key = keyOf(election, details);
-    const known = this.#counts.get(key);
-    if (known !== undefined && (!known.result || matchesVersion(newest, known.result)))
-      return known.census;
-    if (known === undefined && this.#counts.size >= countsMax) {
+    const existingCount = this.#counts.get(key);
+    if (
+      existingCount !== undefined &&
+      (!existingCount.result || matchesVersion(storedVersion, existingCount.result))
+    )
+      return existingCount.census;
+    if (existingCount === undefined && this.#counts.size >= countsMax) {
       const message = `${countsMax} elections are being counted already; ask again in a second`;
       throw new MemberError('TOO_MANY_COUNTS', message);
     }
     const count = newCount();
     this.#counts.set(key, count);
-    this.#start(election, details);
+    this.#startCount(election, details);
     return count.census;
   }
 
@@ -63,7 +66,7 @@ export class SharedCounts {
     count.resolve(census);
     setTimeout(() => {
       if (this.#counts.get(key) === count) this.#counts.delete(key);
-    }, sharedForMs).unref();
+    }, resultReuseMs).unref();
   }
 
   close(): void {
@@ -72,9 +75,9 @@ export class SharedCounts {
   }
 }
 
-function matchesVersion(newest: Version | undefined, { version }: Census): boolean {
-  if (newest === undefined || version === undefined) return newest === version;
-  return isSameChange(newest, version);
+function matchesVersion(storedVersion: Version | undefined, { version }: Census): boolean {
+  if (storedVersion === undefined || version === undefined) return storedVersion === version;
+  return isSameChange(storedVersion, version);
 }
 
 function closedError(): MemberError {

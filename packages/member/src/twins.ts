@@ -15,46 +15,50 @@ const generationStepMax = 32;
  * How long evidence of a duplicate id is kept. It must exceed the interval between the engine's `identity-conflict`
  * effects.
  */
-const rememberedMs = 15_000;
-const idsMax = 1_024;
+const evidenceRetentionMs = 15_000;
+const trackedIdsMax = 1_024;
 
 interface AddressChange {
   /** The address of the other process, usually the previous address in the member table. */
-  readonly other: Address;
-  readonly atMs: number;
+  readonly otherAddress: Address;
+  readonly changedAtMs: number;
   /** False after the first address change, because the member may simply have moved. */
-  readonly isTwin: boolean;
+  readonly isDuplicateId: boolean;
 }
 
 export class Twins {
-  readonly #changes = new Map<NodeId, AddressChange>();
+  readonly #addressChanges = new Map<NodeId, AddressChange>();
 
   /** Records that another member's entry in the table has changed. */
   replaced(before: Contact, { address, generation, nodeId }: Contact, nowMs: number): void {
     if (address === before.address || generation - before.generation > generationStepMax) return;
-    const isTwin = this.#recent(nodeId, nowMs) !== undefined;
-    this.#remember(nodeId, { other: before.address, atMs: nowMs, isTwin });
+    const isDuplicateId = this.#recentAddressChange(nodeId, nowMs) !== undefined;
+    this.#remember(nodeId, { otherAddress: before.address, changedAtMs: nowMs, isDuplicateId });
   }
 
   /** Records that another process uses this member's own id. */
   met({ address, nodeId }: Contact, nowMs: number): void {
-    this.#remember(nodeId, { other: address, atMs: nowMs, isTwin: true });
+    this.#remember(nodeId, { otherAddress: address, changedAtMs: nowMs, isDuplicateId: true });
   }
 
   /** The address of a second process with this contact's id, if there is one. */
   of({ address, nodeId }: Contact, nowMs: number): Address | undefined {
-    const change = this.#recent(nodeId, nowMs);
-    return change?.isTwin === true && change.other !== address ? change.other : undefined;
+    const change = this.#recentAddressChange(nodeId, nowMs);
+    return change?.isDuplicateId === true && change.otherAddress !== address
+      ? change.otherAddress
+      : undefined;
   }
 
-  #recent(id: NodeId, nowMs: number): AddressChange | undefined {
-    const change = this.#changes.get(id);
-    return change !== undefined && nowMs - change.atMs < rememberedMs ? change : undefined;
+  #recentAddressChange(id: NodeId, nowMs: number): AddressChange | undefined {
+    const change = this.#addressChanges.get(id);
+    return change !== undefined && nowMs - change.changedAtMs < evidenceRetentionMs
+      ? change
+      : undefined;
   }
 
   #remember(id: NodeId, change: AddressChange): void {
-    this.#changes.delete(id);
-    this.#changes.set(id, change);
-    dropOldest(this.#changes, idsMax);
+    this.#addressChanges.delete(id);
+    this.#addressChanges.set(id, change);
+    dropOldest(this.#addressChanges, trackedIdsMax);
   }
 }

@@ -24,16 +24,16 @@ export class WakeTimer {
 
   /** Reschedules the timer. Call this after each engine input, which may have made `nextWakeMs` earlier. */
   set(): void {
-    const dueMs = this.#engine.nextWakeMs;
-    if (this.#closing.aborted || dueMs >= this.#scheduledAtMs) return;
+    const wakeAtMs = this.#engine.nextWakeMs;
+    if (this.#closing.aborted || wakeAtMs >= this.#scheduledAtMs) return;
     clearTimeout(this.#timer);
-    this.#scheduledAtMs = dueMs;
+    this.#scheduledAtMs = wakeAtMs;
     const fire = (): void => {
       setImmediate(() => {
         this.#fire();
       });
     };
-    this.#timer = setTimeout(fire, Math.max(0, Math.ceil(dueMs - nowMs())));
+    this.#timer = setTimeout(fire, Math.max(0, Math.ceil(wakeAtMs - nowMs())));
   }
 
   #fire(): void {

@@ -32,15 +32,15 @@ interface Watcher {
 }
 
 export class Watchers {
-  readonly #read: (election: ElectionName) => LeaderAnswer;
+  readonly #readLeader: (election: ElectionName) => LeaderAnswer;
   readonly #byElection = new Map<ElectionName, Set<Watcher>>();
   /** Watchers that have a pending update and a ready reader. */
-  #due = new Set<Watcher>();
+  #watchersToServe = new Set<Watcher>();
   #isClosed = false;
 
   /** @param read Returns the current state of an election. */
   constructor(read: (election: ElectionName) => LeaderAnswer) {
-    this.#read = read;
+    this.#readLeader = read;
   }
 
   get size(): number {
@@ -135,15 +135,15 @@ export class Watchers {
    * watchers of an election share one response, which is encoded once.
    */
   #serveSoon(watcher: Watcher): void {
-    if (this.#due.size === 0) setImmediate(() => this.#serve());
-    this.#due.add(watcher);
+    if (this.#watchersToServe.size === 0) setImmediate(() => this.#serve());
+    this.#watchersToServe.add(watcher);
   }
 
   #serve(): void {
-    const due = this.#due;
-    this.#due = new Set();
+    const watchersToServe = this.#watchersToServe;
+    this.#watchersToServe = new Set();
     const answers = new Map<ElectionName, LeaderAnswer>();
-    for (const watcher of due) {
+    for (const watcher of watchersToServe) {
       if (this.#isClosed) {
         this.#remove(watcher);
         watcher.deliver(undefined);
@@ -151,7 +151,7 @@ export class Watchers {
       }
       let answer = answers.get(watcher.election);
       if (answer === undefined) {
-        answer = this.#read(watcher.election);
+        answer = this.#readLeader(watcher.election);
         answers.set(watcher.election, answer);
       }
       watcher.isReady = false;
@@ -164,7 +164,7 @@ export class Watchers {
   #remove(watcher: Watcher): void {
     clearTimeout(watcher.repeatTimer);
     watcher.hasUpdate = false;
-    this.#due.delete(watcher);
+    this.#watchersToServe.delete(watcher);
     const watchers = this.#byElection.get(watcher.election);
     watchers?.delete(watcher);
     if (watchers?.size === 0) this.#byElection.delete(watcher.election);

@@ -78,11 +78,11 @@ export async function createElector(options: ElectorOptions): Promise<Elector> {
 function warnOfMilliseconds(ttlSeconds: number, warn: Warn): void {
   const looksLikeMs = ttlSeconds >= 1_000 && ttlSeconds % 500 === 0;
   if (!looksLikeMs) return;
-  const cost = `a crash can leave the election without a leader for ${Math.round(ttlSeconds / 60)} minutes`;
+  const consequence = `a crash can leave the election without a leader for ${Math.round(ttlSeconds / 60)} minutes`;
   const intendedSeconds = Math.ceil(ttlSeconds / 1_000);
   warn(
     'ttlSeconds',
-    `${ttlSeconds} counts as seconds, so ${cost}. Did you mean ${intendedSeconds}?`,
+    `${ttlSeconds} counts as seconds, so ${consequence}. Did you mean ${intendedSeconds}?`,
   );
 }
 
@@ -112,9 +112,9 @@ export async function startElector(
   );
   let release = (): void => undefined;
   let unregister = (): void => undefined;
-  let reserved: ReservedId | undefined;
+  let reservedId: ReservedId | undefined;
   const onClosed = (): void => {
-    reserved?.release();
+    reservedId?.release();
     release();
     unregister();
     credentials[Symbol.dispose]();
@@ -126,8 +126,8 @@ export async function startElector(
     warnOfWeakEtcd(options, warn);
     const others = [...endpoints, ...join, ...(advertise ? [advertise] : [])];
     void warnOfLoopbackNames({ listen }, { insecure: credentials.tls === undefined, others }, warn);
-    const isNamed = (options.id ?? identity?.name) !== undefined;
-    if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
+    const hasExplicitId = (options.id ?? identity?.name) !== undefined;
+    if (listen.port === 0 && !hasExplicitId) reservedId = reserveIdForPortZero();
     if (!logger) warnOfStateFolder(options, conditions);
     const tls = etcdTls?.fresh ?? (() => credentials.etcd);
     let lastUser: EtcdUser | undefined;
@@ -146,7 +146,7 @@ export async function startElector(
       // first computation has already logged any warnings.
       const settings = checked(() => takeSettings(options, identity, undefined, port));
       const etcd = { ...settings.etcd, access: etcdAccess };
-      const { id } = reserved ?? settings;
+      const { id } = reservedId ?? settings;
       return joinGossip({ ...settings, etcd, id }, credentials, allExtras, onClosed);
     });
     const isNamedByCertificate = identity?.name !== undefined;
@@ -172,14 +172,14 @@ export async function startElector(
       const metrics = meter.expose(elector, keyFiles ?? credentials, etcdAccess.tls);
       unregister = register(registry, metrics, keyFiles ? {} : { elector: elector.id, warn });
     }
-    followOwnAddress(options.advertise, asMovable(elector));
+    followOwnAddress(options.advertise, asMovableMember(elector));
     if (handleSignals) {
       warnOfWorkerThread(warn);
       release = closeOnSignal({ stop: () => elector.stop(), hurry: () => elector.hurry(), warn });
     }
     return elector;
   } catch (error) {
-    reserved?.release();
+    reservedId?.release();
     conditions[Symbol.dispose]();
     credentials[Symbol.dispose]();
     throw asElectorError(options.etcd ? error : withEnvVariableHint(error));
@@ -187,7 +187,7 @@ export async function startElector(
 }
 
 /** Wraps the member so that a change of its address also updates the elector's keys in etcd. */
-function asMovable({ elections, member }: Elector): MovableMember {
+function asMovableMember({ elections, member }: Elector): MovableMember {
   return {
     closing: member.closing,
     get address() {

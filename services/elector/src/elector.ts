@@ -28,7 +28,10 @@ export interface CloseOptions extends GracefulOptions {
 export type ElectorMember = Pick<Member, 'address' | 'close' | 'nodeId'>;
 
 const checkPauseNames = optionCheck<GracefulOptions>('pause', { graceful: true });
-const checkCloseNames = optionCheck<CloseOptions>('close', { graceful: true, timeoutMs: true });
+const checkCloseOptionNames = optionCheck<CloseOptions>('close', {
+  graceful: true,
+  timeoutMs: true,
+});
 
 /** A running elector, made by `createElector`. */
 export class Elector implements AsyncDisposable {
@@ -136,12 +139,12 @@ export class Elector implements AsyncDisposable {
    * @param options A number is taken as `timeoutMs`.
    */
   close(options?: number | CloseOptions): Promise<void> {
-    checkCloseNames(options);
+    checkCloseOptionNames(options);
     const { graceful, timeoutMs }: CloseOptions =
       typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
     // `close` never rejects, so an invalid timeout is ignored.
-    const ms = tryRead(() => takeNumber(timeoutMs, 'timeoutMs', { min: -Infinity }));
-    return this.#close(ownMode(graceful === true), ms);
+    const validTimeoutMs = tryRead(() => takeNumber(timeoutMs, 'timeoutMs', { min: -Infinity }));
+    return this.#close(ownMode(graceful === true), validTimeoutMs);
   }
 
   /** @internal Leaves all elections gracefully, and keeps serving gRPC calls until `close`. */

@@ -82,8 +82,8 @@ export function checked<T>(read: () => T, field = 'options'): T {
   try {
     return read();
   } catch (error) {
-    const isRefusal = error instanceof InvalidValueError || error instanceof WireError;
-    throw isRefusal ? invalidArgument(error.field ?? field, error.rule, error) : error;
+    const isValidationError = error instanceof InvalidValueError || error instanceof WireError;
+    throw isValidationError ? invalidArgument(error.field ?? field, error.rule, error) : error;
   }
 }
 

@@ -12,7 +12,7 @@ const durationBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.
 /** Counts an elector's events, starting before the `Elector` exists. All other metrics are read at scrape time. */
 export class ElectorMeter implements Meter {
   readonly #metrics = new Metrics();
-  readonly #leaders = new LeaderMeter(this.#metrics);
+  readonly #leaderMeter = new LeaderMeter(this.#metrics);
   readonly #observeRenewal = this.#metrics.histogram(
     'herald_elector_renewal_duration_seconds',
     'Duration of lease renewals in etcd, including failed ones',
@@ -22,11 +22,11 @@ export class ElectorMeter implements Meter {
     'herald_elector_etcd_calls_total',
     'Calls to etcd, about data or about a lease',
   );
-  readonly #unplannedCounts = new Map<ElectionName, number>();
-  #lateCount = 0;
+  readonly #unplannedTakeoverCounts = new Map<ElectionName, number>();
+  #lateRenewalCount = 0;
 
   applied(held: HeldRecord, isChange: boolean): void {
-    this.#leaders.applied(held, isChange);
+    this.#leaderMeter.applied(held, isChange);
   }
 
   renewed(election: ElectionName, outcome: string, durationMs: number): void {
@@ -34,11 +34,14 @@ export class ElectorMeter implements Meter {
   }
 
   renewedLate(): void {
-    this.#lateCount++;
+    this.#lateRenewalCount++;
   }
 
   tookOverUnplanned(election: ElectionName): void {
-    this.#unplannedCounts.set(election, 1 + (this.#unplannedCounts.get(election) ?? 0));
+    this.#unplannedTakeoverCounts.set(
+      election,
+      1 + (this.#unplannedTakeoverCounts.get(election) ?? 0),
+    );
   }
 
   etcdCall(connection: string, outcome: string): void {
@@ -52,7 +55,7 @@ export class ElectorMeter implements Meter {
     etcdTls?: () => EtcdMaterial,
   ): Metrics {
     const metrics = this.#metrics;
-    this.#leaders.expose(member);
+    this.#leaderMeter.expose(member);
     exposeKeys(metrics, keys, etcdTls);
     exposeMember(metrics, member);
     exposeCandidacies(metrics, elections);
@@ -60,7 +63,7 @@ export class ElectorMeter implements Meter {
     metrics.counter(
       'herald_elector_late_renewals_total',
       'Renewals that succeeded after 60 % of the lease had passed; the log names the cause',
-      () => [{ value: this.#lateCount }],
+      () => [{ value: this.#lateRenewalCount }],
     );
     metrics.counter(
       'herald_elector_unplanned_changes_total',
@@ -68,7 +71,7 @@ export class ElectorMeter implements Meter {
       () =>
         elections.map(({ election }) => ({
           labels: { election },
-          value: this.#unplannedCounts.get(election) ?? 0,
+          value: this.#unplannedTakeoverCounts.get(election) ?? 0,
         })),
     );
     metrics.gauge(

@@ -71,8 +71,8 @@ export const lists = [
       [
         'P12.1',
         'StepDown makes an unplanned change',
-        'handOver(why, { ...planned, cause }, to)',
-        "handOver(why, { waitsFor: 'none' }, to)",
+        'handOver(reasonText, { ...planned, cause }, to)',
+        "handOver(reasonText, { waitsFor: 'none' }, to)",
       ],
       [
         'P12.1',
@@ -83,7 +83,7 @@ export const lists = [
       [
         'P1.1',
         'a standby confirms that it leads',
-        'own !== undefined && !isCallerAhead',
+        'ownVersion !== undefined && !isCallerAhead',
         '!isCallerAhead',
       ],
       [

@@ -49,7 +49,7 @@ export class ElectorRuntime implements AsyncDisposable {
   readonly lastWill: LastWill | undefined;
   readonly #parts: RuntimeParts;
   readonly #context: ElectorContext;
-  readonly #hurry = new AbortController();
+  readonly #stopWaiting = new AbortController();
 
   constructor(parts: RuntimeParts, context: ElectorContext) {
     this.candidacies = new Map(parts.candidacies.map((each) => [each.election, each]));
@@ -57,7 +57,7 @@ export class ElectorRuntime implements AsyncDisposable {
     this.#parts = parts;
     this.#context = context;
     // A shutdown adds one abort listener per election, which can exceed Node's default limit.
-    setMaxListeners(0, this.#hurry.signal);
+    setMaxListeners(0, this.#stopWaiting.signal);
   }
 
   start(): void {
@@ -134,7 +134,7 @@ export class ElectorRuntime implements AsyncDisposable {
 
   /** Makes graceful hand-overs stop waiting for work in progress. */
   hurry(): void {
-    this.#hurry.abort();
+    this.#stopWaiting.abort();
     for (const { term } of this.#campaigns) {
       if (term?.isPlanned === true) void term.handOver({ ending: 'closing', waitsFor: 'none' });
     }
@@ -150,7 +150,7 @@ export class ElectorRuntime implements AsyncDisposable {
     const parts = {
       ...this.#context,
       campaigns: this.#campaigns,
-      hurry: this.#hurry.signal,
+      hurry: this.#stopWaiting.signal,
       lastWill: this.lastWill,
       listener,
       loop: this.#parts.loop,
@@ -196,7 +196,7 @@ export async function startRuntime(
         conditions,
       })
     : undefined;
-  const session = {
+  const etcdOptions = {
     access: settings.etcd.access,
     callTimeoutMs: settings.etcd.callTimeoutMs,
     ttlMs: ttlSeconds * 1_000,
@@ -205,7 +205,7 @@ export async function startRuntime(
     openChannel: extras.openChannel,
   };
   const etcd = new Etcd({
-    ...session,
+    ...etcdOptions,
     endpoints,
     onSignIn: (isNeeded) => {
       if (isNeeded) conditions.clear('ETCD_WITHOUT_AUTH');
@@ -218,11 +218,11 @@ export async function startRuntime(
   });
   const clusterPath = formatClusterPath(prefix, cluster);
   // An empty signing key id means that the cluster runs with --insecure.
-  const ownRaiseFlags = (): string =>
+  const defaultRaiseLineageFlags = (): string =>
     `--elector ${electorAddress} ${gossip.signingKeyId === '' ? '--insecure' : '--keys keys/operator'}`;
   const lineageTracker: LineageTracker = new LineageTracker({
     clusterPath,
-    raiseFlags: extras.raiseFlags ?? ownRaiseFlags,
+    raiseFlags: extras.raiseFlags ?? defaultRaiseLineageFlags,
     elections: [...elections.keys()],
     etcd,
     id,
@@ -251,7 +251,7 @@ export async function startRuntime(
   // and could delay its exit, and for a simulated etcd, which has no addresses.
   if (isMember !== false && extras.openChannel === undefined) void etcd.lookUpSpares();
   const renewal = (): Promise<unknown> | undefined => loop.renewal;
-  const shared = {
+  const sharedContext = {
     changeLevel,
     clock,
     clusterPath,
@@ -263,9 +263,9 @@ export async function startRuntime(
     meter,
     random,
   };
-  const jobs = new ElectorJobs(shared, renewal);
+  const jobs = new ElectorJobs(sharedContext, renewal);
   const context: LoopContext = {
-    ...shared,
+    ...sharedContext,
     allowForeign: settings.allowForeign,
     health: extras.checker ?? settings.health,
     leaseObserver: extras.leaseObserver ?? lastWill,
@@ -277,7 +277,7 @@ export async function startRuntime(
       isMember === false
         ? undefined
         : new HistoryWriter([...elections.keys()], {
-            ...shared,
+            ...sharedContext,
             id,
             busy: () => loop.acting ?? loop.renewal,
           }),
@@ -302,13 +302,13 @@ export async function startRuntime(
     (each) => new Candidacy(each, loop, jobs, context),
   );
   const openEach = (): Etcd[] =>
-    endpoints.map((endpoint) => new Etcd({ ...session, endpoints: [endpoint] }));
+    endpoints.map((endpoint) => new Etcd({ ...etcdOptions, endpoints: [endpoint] }));
   const parts: RuntimeParts = {
     candidacies,
     jobs,
     lastWill,
     loop,
-    raise: (request, by) => raiseLineage({ ...shared, openEach }, request, by),
+    raise: (request, by) => raiseLineage({ ...sharedContext, openEach }, request, by),
     readers: new HistoryReaders(clock, (election) =>
       readHistory({ clusterPath, election, etcd }, clock.dayMs()),
     ),

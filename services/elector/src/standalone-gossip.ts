@@ -41,7 +41,7 @@ export class StandaloneGossip implements Gossip {
   introduced: readonly Address[] = [];
   readonly observers = new Set<MemberObserver>();
   readonly #clock: LeaseClock;
-  readonly #held = new Map<ElectionName, HeldRecord>();
+  readonly #recordsByElection = new Map<ElectionName, HeldRecord>();
 
   constructor(cluster: ClusterName, nodeId: NodeId, clock: LeaseClock) {
     this.cluster = cluster;
@@ -68,10 +68,11 @@ export class StandaloneGossip implements Gossip {
   receive(sealed: HeldRecord['sealed'], ageMs: number): boolean {
     const { record } = sealed;
     if (!this.isNews(record)) return false;
-    const before = this.#versionOf(record.election);
+    const previousVersion = this.#versionOf(record.election);
     const held = { sealed, appliedAtMs: this.nowMs(), ageAtApplyMs: ageMs, hops: 0 };
-    this.#held.set(record.election, held);
-    const isChange = before === undefined || !isSameChange(record.version, before);
+    this.#recordsByElection.set(record.election, held);
+    const isChange =
+      previousVersion === undefined || !isSameChange(record.version, previousVersion);
     for (const observer of this.observers) observer.applied?.(held, isChange);
     return true;
   }
@@ -82,11 +83,11 @@ export class StandaloneGossip implements Gossip {
   }
 
   held(election: ElectionName): HeldRecord | undefined {
-    return this.#held.get(election);
+    return this.#recordsByElection.get(election);
   }
 
   elections(): readonly ElectionName[] {
-    return [...this.#held.keys()];
+    return [...this.#recordsByElection.keys()];
   }
 
   answer(election: ElectionName, minVersion?: Version): LeaderAnswer {
@@ -100,7 +101,7 @@ export class StandaloneGossip implements Gossip {
   }
 
   members(): MemberList {
-    return { cluster: this.cluster, members: this.peers.map(asReachable) };
+    return { cluster: this.cluster, members: this.peers.map(toReachableMember) };
   }
 
   /** @internal */
@@ -113,7 +114,7 @@ export class StandaloneGossip implements Gossip {
   }
 }
 
-function asReachable(peer: Peer): MemberList['members'][number] {
+function toReachableMember(peer: Peer): MemberList['members'][number] {
   return {
     contact: { ...peer, generation: 1, role: 'elector' },
     linked: true,

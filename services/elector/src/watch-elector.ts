@@ -39,13 +39,13 @@ export function watchElector(
   const setOrClear = (
     code: ConditionCode,
     text: string | undefined,
-    more: Partial<ConditionReport>,
+    reportFields: Partial<ConditionReport>,
   ): void => {
-    if (text === undefined) conditions.clear(code, more.election);
-    else conditions.set(code, { ...more, text });
+    if (text === undefined) conditions.clear(code, reportFields.election);
+    else conditions.set(code, { ...reportFields, text });
   };
-  const owners = new Map<Candidacy, Leader>();
-  let hasWarnedOfTwin = false;
+  const serviceHostOwners = new Map<Candidacy, Leader>();
+  let hasWarnedOfDuplicate = false;
   conditions.watch(() => {
     // The condition shows only the first sentence of `history.refusal`, which states the cause, and adds this remedy.
     const remedy = conditionKinds.HISTORY_LOST.remedy.replace('ADDRESS', member.address);
@@ -63,7 +63,7 @@ export function watchElector(
       const hasSameId = double?.id === profile.id;
       setOrClear(
         'TWIN',
-        describeTwin(candidacy),
+        describeDuplicateElector(candidacy),
         hasSameId ? scope : { election, remedy: duplicateAddressRemedy },
       );
       setOrClear(
@@ -74,15 +74,15 @@ export function watchElector(
       // If no service address was configured, `address` defaults to the elector's address, and no port is checked.
       const isPortOnly = options.checksPortOnly && profile.address !== profile.electorAddress;
       setOrClear('CHECKS_PORT_ONLY', isPortOnly ? portOnlyWarning : undefined, scope);
-      const owner = ownerOfService(candidacy, owners.get(candidacy));
-      if (owner !== undefined) owners.set(candidacy, owner);
+      const owner = ownerOfService(candidacy, serviceHostOwners.get(candidacy));
+      if (owner !== undefined) serviceHostOwners.set(candidacy, owner);
       setOrClear(
         'SERVICE_OF_ANOTHER',
         owner && `it would publish ${profile.address}, which is on the host of ${owner.id}`,
         scope,
       );
     }
-    hasWarnedOfTwin ||= warnOfTwin(elector, options);
+    hasWarnedOfDuplicate ||= warnOfDuplicateElector(elector, options);
   });
 }
 
@@ -95,19 +95,21 @@ export function watchElector(
  */
 export function ownerOfService(
   candidacy: Pick<Candidacy, 'candidates' | 'epoch' | 'profile'>,
-  former: Leader | undefined,
+  previousOwner: Leader | undefined,
 ): Leader | undefined {
   const { address, electorAddress, id } = candidacy.profile;
-  const hostIn = (text = ''): string => hostOf(text).toLowerCase();
-  const host = hostIn(address);
-  if (host === '' || host === hostIn(electorAddress)) return undefined;
-  const others = candidacy.candidates.concat(candidacy.epoch === 0n ? (former ?? []) : []);
-  const owner = others.find((each) => each.id !== id && hostIn(each.electorAddress) === host);
+  const lowercaseHostOf = (text = ''): string => hostOf(text).toLowerCase();
+  const host = lowercaseHostOf(address);
+  if (host === '' || host === lowercaseHostOf(electorAddress)) return undefined;
+  const others = candidacy.candidates.concat(candidacy.epoch === 0n ? (previousOwner ?? []) : []);
+  const owner = others.find(
+    (each) => each.id !== id && lowercaseHostOf(each.electorAddress) === host,
+  );
   // Each machine has its own loopback address.
   return owner && !isLoopback(address) ? owner : undefined;
 }
 
-function describeTwin({ double: twin, profile }: Candidacy): string | undefined {
+function describeDuplicateElector({ double: twin, profile }: Candidacy): string | undefined {
   if (twin === undefined) return undefined;
   const { electorAddress = 'no address', id } = twin;
   return id === profile.id
@@ -122,18 +124,18 @@ function describeTwin({ double: twin, profile }: Candidacy): string | undefined 
  *
  * @returns whether there is a twin
  */
-function warnOfTwin(
+function warnOfDuplicateElector(
   { elections, id, member }: Elector,
   { isNamedByCertificate, warn }: WatchOptions,
 ): boolean {
-  const inEtcd = elections.find(({ double }) => double !== undefined)?.double;
-  if (member.hasTwin || inEtcd?.id === id) {
+  const duplicateInEtcd = elections.find(({ double }) => double !== undefined)?.double;
+  if (member.hasTwin || duplicateInEtcd?.id === id) {
     const problem = `another running elector has the id ${id}, so callers and operators cannot tell them apart`;
-    const shared = 'the folder that "herald certs" writes without --elector';
-    if (isNamedByCertificate) warn('keys', `${problem}; give all replicas ${shared}`);
+    const sharedKeysFolder = 'the folder that "herald certs" writes without --elector';
+    if (isNamedByCertificate) warn('keys', `${problem}; give all replicas ${sharedKeysFolder}`);
     else warn('id', `${problem}; give each replica its own id, or its own host name`);
-  } else if (inEtcd !== undefined) {
-    const problem = `elector ${inEtcd.id} also advertises ${member.address}`;
+  } else if (duplicateInEtcd !== undefined) {
+    const problem = `elector ${duplicateInEtcd.id} also advertises ${member.address}`;
     warn('advertise', `${problem}; give each replica its own address, or use own-address`);
   } else return false;
   return true;

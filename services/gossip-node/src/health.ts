@@ -10,7 +10,7 @@ import type { Server } from '@grpc/grpc-js';
 import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 
 /** How often isolation is checked. It takes seconds until a node counts as isolated. */
-const checkEveryMs = 1_000;
+const isolationCheckIntervalMs = 1_000;
 
 const nodeServiceName = 'herald.v1.Node';
 
@@ -27,7 +27,7 @@ export class NodeHealth {
   follow(isIsolated: () => boolean): void {
     this.#timer = setInterval(() => {
       this.#setNodeStatus(isIsolated() ? 'NOT_SERVING' : 'SERVING');
-    }, checkEveryMs);
+    }, isolationCheckIntervalMs);
     // The server keeps the process alive. This timer must not.
     this.#timer.unref();
   }

@@ -15,12 +15,12 @@ const hopsBuckets = [0, 1, 2, 3, 4, 5, 6, 8, 10, 12, 16];
 const ageBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 
 /** The history of an election, as this member has seen it. */
-interface ElectionHistory {
+interface ElectionStats {
   /** Identifies the last leadership, as `<lineage>.<epoch>`. */
   lastLeadership: string;
-  leaderships: number;
+  leadershipCount: number;
   /** The total time without a leader, counted up to the arrival of the last record. */
-  missingMs: number;
+  leaderlessMs: number;
   /** When the last record expires. */
   validUntilMs: number;
   readonly silence: LeaderSilence;
@@ -28,7 +28,7 @@ interface ElectionHistory {
 
 /** Counts changes of leader and short gaps without a leader, which scrapes alone would miss. */
 export class LeaderMeter {
-  readonly #histories = new Map<ElectionName, ElectionHistory>();
+  readonly #statsByElection = new Map<ElectionName, ElectionStats>();
   readonly #deferred = new DeferredWork();
   readonly #metrics: Metrics;
   readonly #observeHops: ReturnType<Metrics['histogram']>;
@@ -50,28 +50,28 @@ export class LeaderMeter {
 
   /** To be called with each record that the member applies. */
   applied(held: HeldRecord, isChange: boolean): void {
-    this.#deferred.add(() => this.#count(held, isChange));
+    this.#deferred.add(() => this.#updateStats(held, isChange));
   }
 
-  #count(held: HeldRecord, isChange: boolean): void {
+  #updateStats(held: HeldRecord, isChange: boolean): void {
     const kind = isChange ? 'change' : 'renewal';
     this.#observeHops({ kind }, held.hops);
     this.#observeAge({ kind }, held.ageAtApplyMs / 1_000);
 
     const { appliedAtMs, sealed } = held;
     const { election, kind: recordKind, version } = sealed.record;
-    const known = this.#histories.get(election);
-    const history = known ?? newHistory(appliedAtMs);
-    history.silence.applied(held);
-    history.missingMs += leaderlessForMs(history, appliedAtMs);
-    history.validUntilMs = appliedAtMs + validForMs(held, appliedAtMs);
-    if (!isChange && history === known) return;
-    this.#histories.set(election, history);
-    dropOldest(this.#histories, limits.electionsMax);
+    const existingStats = this.#statsByElection.get(election);
+    const stats = existingStats ?? newElectionStats(appliedAtMs);
+    stats.silence.applied(held);
+    stats.leaderlessMs += leaderlessForMs(stats, appliedAtMs);
+    stats.validUntilMs = appliedAtMs + validForMs(held, appliedAtMs);
+    if (!isChange && stats === existingStats) return;
+    this.#statsByElection.set(election, stats);
+    dropOldest(this.#statsByElection, limits.electionsMax);
     const leadership = `${version.lineage}.${version.epoch}`;
-    if (recordKind === 'vacancy' || leadership === history.lastLeadership) return;
-    history.lastLeadership = leadership;
-    history.leaderships++;
+    if (recordKind === 'vacancy' || leadership === stats.lastLeadership) return;
+    stats.lastLeadership = leadership;
+    stats.leadershipCount++;
   }
 
   /** Adds the metrics. Their values are read at each scrape. */
@@ -104,26 +104,22 @@ export class LeaderMeter {
     const addCounter = (
       name: string,
       help: string,
-      valueOf: (history: ElectionHistory) => number,
+      valueOf: (stats: ElectionStats) => number,
     ): void => {
       this.#metrics.counter(`herald_leader_${name}`, help, () => {
         this.#deferred.flush();
         return member.elections().map((election) => {
-          const history = this.#histories.get(election);
-          return { labels: { election }, value: history === undefined ? 0 : valueOf(history) };
+          const stats = this.#statsByElection.get(election);
+          return { labels: { election }, value: stats === undefined ? 0 : valueOf(stats) };
         });
       });
     };
-    addCounter('changes_total', 'Leaderships that this member has learnt of', (history) => {
-      return history.leaderships;
+    addCounter('changes_total', 'Leaderships that this member has learnt of', (stats) => {
+      return stats.leadershipCount;
     });
-    addCounter(
-      'missing_seconds_total',
-      'Time during which this member knew no leader',
-      (history) => {
-        return (history.missingMs + leaderlessForMs(history, member.nowMs())) / 1_000;
-      },
-    );
+    addCounter('missing_seconds_total', 'Time during which this member knew no leader', (stats) => {
+      return (stats.leaderlessMs + leaderlessForMs(stats, member.nowMs())) / 1_000;
+    });
     addCounter(
       'unheard_seconds_total',
       "Time between a former leader's last own record and its successor's first, including an ongoing gap",
@@ -132,17 +128,17 @@ export class LeaderMeter {
   }
 }
 
-function newHistory(nowMs: number): ElectionHistory {
+function newElectionStats(nowMs: number): ElectionStats {
   return {
     lastLeadership: '',
-    leaderships: 0,
-    missingMs: 0,
+    leadershipCount: 0,
+    leaderlessMs: 0,
     validUntilMs: nowMs,
     silence: new LeaderSilence(),
   };
 }
 
 /** For how long no leader has been known. */
-function leaderlessForMs({ validUntilMs }: ElectionHistory, nowMs: number): number {
+function leaderlessForMs({ validUntilMs }: ElectionStats, nowMs: number): number {
   return Math.max(0, nowMs - validUntilMs);
 }

@@ -9,10 +9,10 @@ import type { HeldRecord, NodeId, Version } from '@herald/core';
 export class LeaderSilence {
   #leader: { readonly id: NodeId; readonly version: Version } | undefined;
   /** When the most recent leader last published a record itself. Undefined if this member has seen no such record. */
-  #lastOwnRecordAtMs: number | undefined;
+  #leaderPublishedAtMs: number | undefined;
   /** When `isSilent` becomes true. Infinity if the leader retracted its record before it expired. */
   #silentFromMs = -Infinity;
-  #isVouchedFor = false;
+  #isLastRecordFromOtherElector = false;
   /** When the latest record expires. Undefined until a record arrives. */
   #validUntilMs: number | undefined;
   #totalMs = 0;
@@ -21,9 +21,9 @@ export class LeaderSilence {
 
   /** The time since the most recent leader last published a record itself. Undefined if no such record was seen. */
   unheardMs(nowMs: number): number | undefined {
-    return this.#lastOwnRecordAtMs === undefined
+    return this.#leaderPublishedAtMs === undefined
       ? undefined
-      : Math.round(nowMs - this.#lastOwnRecordAtMs);
+      : Math.round(nowMs - this.#leaderPublishedAtMs);
   }
 
   /** Whether the leader's own record has expired, or another elector had to publish a record on its behalf. */
@@ -36,7 +36,7 @@ export class LeaderSilence {
    * successor has appeared, and it is kept even if the same leader returns.
    */
   totalMs(nowMs: number): number {
-    return this.#totalMs + (this.#hasExpired(nowMs) ? this.#uncountedMs(nowMs) : 0);
+    return this.#totalMs + (this.#hasExpired(nowMs) ? this.#uncountedOutageMs(nowMs) : 0);
   }
 
   /** To be called with each record that the member applies. */
@@ -46,29 +46,29 @@ export class LeaderSilence {
       this.#leader?.version.epoch === epoch && this.#leader.version.lineage === lineage;
     const hasExpired = this.#hasExpired(appliedAtMs);
     if (hasExpired || !isSameLeadership) {
-      this.#totalMs += this.#uncountedMs(appliedAtMs);
+      this.#totalMs += this.#uncountedOutageMs(appliedAtMs);
       this.#countedUntilMs = appliedAtMs;
     }
     if (!isSameLeadership && record.kind === 'leader') {
       this.#leader = { id: record.leader.id, version: record.version };
-      this.#lastOwnRecordAtMs = undefined;
+      this.#leaderPublishedAtMs = undefined;
       this.#silentFromMs = -Infinity;
     }
-    const issuedMs = appliedAtMs - ageAtApplyMs;
+    const issuedAtMs = appliedAtMs - ageAtApplyMs;
     const validityMs = record.kind === 'leader' ? record.validityMs : 0;
     // A record that another elector has issued only shows that the lease has not run out.
-    const isOwn = record.issuer === this.#leader?.id;
+    const isFromLeader = record.issuer === this.#leader?.id;
     // A retraction before the record's expiry shows that the leader worked until then. A later retraction comes from a
     // leader that was blocked or has restarted.
-    const isTimely = isSameLeadership && !hasExpired && !this.#isVouchedFor;
-    if (isOwn && (validityMs > 0 || isTimely)) {
-      this.#lastOwnRecordAtMs = issuedMs;
-      this.#silentFromMs = validityMs > 0 ? issuedMs + validityMs : Infinity;
+    const isTimely = isSameLeadership && !hasExpired && !this.#isLastRecordFromOtherElector;
+    if (isFromLeader && (validityMs > 0 || isTimely)) {
+      this.#leaderPublishedAtMs = issuedAtMs;
+      this.#silentFromMs = validityMs > 0 ? issuedAtMs + validityMs : Infinity;
     } else if (validityMs > 0) {
-      this.#silentFromMs = Math.min(this.#silentFromMs, issuedMs);
+      this.#silentFromMs = Math.min(this.#silentFromMs, issuedAtMs);
     }
-    this.#isVouchedFor = !isOwn;
-    this.#validUntilMs = Math.max(appliedAtMs, issuedMs + validityMs);
+    this.#isLastRecordFromOtherElector = !isFromLeader;
+    this.#validUntilMs = Math.max(appliedAtMs, issuedAtMs + validityMs);
   }
 
   #hasExpired(nowMs: number): boolean {
@@ -79,8 +79,8 @@ export class LeaderSilence {
    * The outage time that is not yet in `#totalMs`. A leader that is not a Herald elector publishes no records itself,
    * so its outage begins when the last record expires.
    */
-  #uncountedMs(nowMs: number): number {
-    const fromMs = this.#lastOwnRecordAtMs ?? this.#validUntilMs ?? nowMs;
-    return Math.max(0, nowMs - Math.max(fromMs, this.#countedUntilMs));
+  #uncountedOutageMs(nowMs: number): number {
+    const outageStartMs = this.#leaderPublishedAtMs ?? this.#validUntilMs ?? nowMs;
+    return Math.max(0, nowMs - Math.max(outageStartMs, this.#countedUntilMs));
   }
 }

@@ -25,13 +25,13 @@ interface RegisterOptions {
   readonly warn?: Warn;
 }
 
-interface Source {
+interface SampleSource {
   readonly labels: Labels;
   readonly read: Metric['read'];
 }
 
 /** `Symbol.for` gives all copies of Herald in one process the same symbol. */
-const sources = Symbol.for('herald.metric.sources');
+const sourcesKey = Symbol.for('herald.metric.sources');
 
 class Collector {
   /** Not readonly, because a registry for OpenMetrics removes `_total` from the name. */
@@ -39,7 +39,7 @@ class Collector {
   readonly help: string;
   readonly type: Metric['type'];
   readonly aggregator = 'sum';
-  readonly [sources] = new Set<Source>();
+  readonly [sourcesKey] = new Set<SampleSource>();
 
   constructor({ help, name, type }: Metric) {
     this.name = name;
@@ -49,7 +49,7 @@ class Collector {
 
   get(): Promise<object> {
     const { aggregator, help, name, type } = this;
-    const values = [...this[sources]].flatMap((source) =>
+    const values = [...this[sourcesKey]].flatMap((source) =>
       source.read().map(({ labels, suffix, value }) => ({
         value,
         labels: { ...labels, ...source.labels },
@@ -76,15 +76,16 @@ export function register(
     warn?.('metrics', `the registry has another ${metric.name}, so Herald's is left out`);
     return [];
   });
-  const others = collectors.flatMap(({ collector }) => [...collector[sources]]);
-  const labels = elector === undefined ? {} : { elector: uniqueAmong(others, elector) };
+  const existingSources = collectors.flatMap(({ collector }) => [...collector[sourcesKey]]);
+  const labels =
+    elector === undefined ? {} : { elector: uniqueElectorLabel(existingSources, elector) };
   const removals = collectors.map(({ collector, metric: { name, read } }) => {
     const source = { labels, read };
-    collector[sources].add(source);
+    collector[sourcesKey].add(source);
     registry.registerMetric(collector as never);
     return () => {
-      collector[sources].delete(source);
-      const isUnused = collector[sources].size === 0;
+      collector[sourcesKey].delete(source);
+      const isUnused = collector[sourcesKey].size === 0;
       if (isUnused && registry.getSingleMetric(name) === collector)
         registry.removeSingleMetric(name);
     };
@@ -95,15 +96,15 @@ export function register(
 }
 
 function isCollector(metric: object): metric is Collector {
-  return sources in metric;
+  return sourcesKey in metric;
 }
 
 /**
  * Adds a suffix if `id` is taken. Electors of different clusters can share an id, and Prometheus drops duplicate
  * series.
  */
-function uniqueAmong(others: readonly Source[], id: string): string {
-  const taken = new Set(others.map(({ labels }) => labels['elector']));
+function uniqueElectorLabel(existingSources: readonly SampleSource[], id: string): string {
+  const taken = new Set(existingSources.map(({ labels }) => labels['elector']));
   let unique = id;
   for (let count = 2; taken.has(unique); count++) unique = `${id}#${count}`;
   return unique;

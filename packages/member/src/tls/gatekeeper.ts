@@ -59,7 +59,7 @@ export const noGateRefusals: GateRefusals = {
 };
 
 /** The part of a grpc-js call that gives access to the peer's certificate. */
-interface Authenticated {
+interface AuthenticatedCall {
   getAuthContext(): { readonly sslPeerCertificate?: object } | null;
 }
 
@@ -126,12 +126,12 @@ export class Gatekeeper {
   }
 
   /** The identity of the member that opened the stream, as its certificate proves it. */
-  certifiedIdentityOf(call: Authenticated): CertifiedIdentity | undefined {
+  certifiedIdentityOf(call: AuthenticatedCall): CertifiedIdentity | undefined {
     const result = this.#identityOf(call);
     return result.kind === 'identity' ? memberFactsIn(result.identity) : undefined;
   }
 
-  isClient(call: Authenticated): boolean {
+  isClient(call: AuthenticatedCall): boolean {
     const result = this.#identityOf(call);
     return result.kind === 'identity' && result.identity.role === 'client';
   }
@@ -160,7 +160,7 @@ export class Gatekeeper {
     });
   };
 
-  #identityOf(call: Authenticated): IdentityReading {
+  #identityOf(call: AuthenticatedCall): IdentityReading {
     const certificate = call.getAuthContext()?.sslPeerCertificate;
     if (certificate === undefined) return noCertificate;
     return this.#identities.get(certificate) ?? noCertificate;
@@ -176,8 +176,8 @@ export function checkOwnIdentity(
   { identity }: TlsKeeper,
   { cluster, nodeId, role }: Pick<MemberSettings, 'cluster' | 'nodeId' | 'role'>,
 ): void {
-  const isOurs = identity.name === undefined || identity.name === nodeId;
-  if (isOurs && identity.cluster === cluster && identity.role === role) return;
+  const matchesNodeId = identity.name === undefined || identity.name === nodeId;
+  if (matchesNodeId && identity.cluster === cluster && identity.role === role) return;
   const [actual, expected] = [identity, { cluster, role, name: nodeId }].map(formatPeerIdentity);
   throw new MemberError(
     'WRONG_CERTIFICATE',

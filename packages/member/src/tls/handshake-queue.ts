@@ -41,7 +41,7 @@ const defaults: HandshakeQueueOptions = {
  * The most bytes that a connection may send before its handshake begins. A TLS client sends a ClientHello of a few
  * hundred bytes and then waits, so a peer that exceeds this limit is not following TLS.
  */
-const helloBytesMax = 16_384;
+const clientHelloBytesMax = 16_384;
 
 interface WaitingConnection {
   begin(): void;
@@ -75,30 +75,30 @@ export class HandshakeQueue {
    *
    * @param begin Starts the handshake on the socket, which still has the bytes that were received.
    *   Calls `done` when the handshake has ended or failed.
-   * @param givenUp Called instead if the handshake never begins. The socket is then destroyed.
+   * @param onDropped Called instead if the handshake never begins. The socket is then destroyed.
    */
   enter(
     socket: Socket,
     begin: (done: () => void) => void,
-    givenUp: (why: GiveUpReason) => void,
+    onDropped: (why: GiveUpReason) => void,
   ): void {
     const received: Buffer[] = [];
     let receivedBytes = 0;
-    const leave = (): void => {
+    const stopWaiting = (): void => {
       clearTimeout(timer);
       this.#waiting.delete(waiting);
       socket.off('data', onData).off('end', onEnd).off('close', onEnd).pause();
     };
     const waiting: WaitingConnection = {
       begin: () => {
-        leave();
+        stopWaiting();
         socket.unshift(Buffer.concat(received));
         begin(this.#takeSlot());
       },
       giveUp: (why) => {
-        leave();
+        stopWaiting();
         socket.destroy();
-        givenUp(why);
+        onDropped(why);
       },
     };
     const onEnd = (): void => {
@@ -107,8 +107,8 @@ export class HandshakeQueue {
     const onData = (data: Buffer): void => {
       received.push(data);
       receivedBytes += data.length;
-      if (receivedBytes > helloBytesMax) waiting.giveUp('crowded out');
-      else if (received.length === 1) this.#queue(waiting);
+      if (receivedBytes > clientHelloBytesMax) waiting.giveUp('crowded out');
+      else if (received.length === 1) this.#enqueue(waiting);
     };
     const timer = setTimeout(() => {
       waiting.giveUp('was silent, or waited, too long');
@@ -119,7 +119,7 @@ export class HandshakeQueue {
     socket.on('data', onData).on('end', onEnd).on('close', onEnd);
   }
 
-  #queue(waiting: WaitingConnection): void {
+  #enqueue(waiting: WaitingConnection): void {
     this.#waiting.add(waiting);
     this.#beginNext();
     if (this.#waiting.size <= this.#options.waitingMax) return;

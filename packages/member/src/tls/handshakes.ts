@@ -22,7 +22,8 @@ const queue = new HandshakeQueue();
  */
 const backlogWarningThreshold = 256;
 
-const plainText = /WRONG_VERSION|HTTP_REQUEST|UNSUPPORTED_PROTOCOL|PACKET_LENGTH|NO_SHARED|ALPN/i;
+const notTlsPattern =
+  /WRONG_VERSION|HTTP_REQUEST|UNSUPPORTED_PROTOCOL|PACKET_LENGTH|NO_SHARED|ALPN/i;
 
 /**
  * @param listener The TCP server. Rotated certificates are picked up until it closes.
@@ -31,7 +32,7 @@ const plainText = /WRONG_VERSION|HTTP_REQUEST|UNSUPPORTED_PROTOCOL|PACKET_LENGTH
 export function createTlsAcceptor(
   listener: Server,
   gate: Gatekeeper,
-  admitted: (socket: Socket) => void,
+  onAdmitted: (socket: Socket) => void,
 ): (socket: Socket) => void {
   // This TLS server does not listen on a port. The handshake queue passes connections to it.
   const handshakes = createServer({
@@ -47,17 +48,17 @@ export function createTlsAcceptor(
    * For each handshake in progress, the function that frees its slot in the queue. The key is the
    * address and port of the peer.
    */
-  const inProgress = new Map<string, () => void>();
+  const releaseSlotByPeer = new Map<string, () => void>();
   handshakes.on('secureConnection', (socket) => {
-    inProgress.get(peerOf(socket))?.();
+    releaseSlotByPeer.get(peerOf(socket))?.();
     // An unhandled 'error' event would crash the process. It can be ignored here, because the gRPC streams fail too.
     socket.on('error', () => undefined);
-    if (gate.admits(socket)) admitted(socket);
+    if (gate.admits(socket)) onAdmitted(socket);
     else socket.destroy();
   });
   handshakes.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
     const code = error.code ?? error.message;
-    gate.refuse(plainText.test(code) ? 'not-tls' : 'handshake', code, socket.remoteAddress);
+    gate.refuse(notTlsPattern.test(code) ? 'not-tls' : 'handshake', code, socket.remoteAddress);
     socket.destroy();
   });
   const unsubscribe = gate.tls.onReplace(() => {
@@ -68,9 +69,9 @@ export function createTlsAcceptor(
     const peer = peerOf(socket);
     const begin = (done: () => void): void => {
       if (queue.waiting >= backlogWarningThreshold) gate.reportBacklog(queue.waiting);
-      inProgress.set(peer, done);
+      releaseSlotByPeer.set(peer, done);
       socket.once('close', () => {
-        inProgress.delete(peer);
+        releaseSlotByPeer.delete(peer);
         done();
       });
       handshakes.emit('connection', socket);
