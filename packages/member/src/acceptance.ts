@@ -1,7 +1,7 @@
 /**
- * Tracks which processes this member can form a cluster with. A process is called a stranger if its
- * certificate or cluster name was rejected. A connection that merely ended does not make its peer a
- * stranger, because a busy member ends connections too.
+ * Tracks which processes this member can form a cluster with. `strangers` lists the processes whose certificate or
+ * cluster name was rejected. A closed connection alone is not a rejection, because a busy member closes connections
+ * too.
  */
 import { limits, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';

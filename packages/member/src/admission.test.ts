@@ -79,7 +79,7 @@ test('P6: a connection is refused only when the per-address limit or the total l
   );
 });
 
-test('a connection that was reset before it could be checked is not counted', () => {
+test('a connection that is already reset on arrival is not counted', () => {
   const admission = new Admission({ perAddressMax: 1 }, silentLogger, () => 0);
   assert.equal(admission.admitConnection(new FakeSocket(undefined).asSocket()), false);
   assert.equal(admission.refused, 0);
@@ -156,7 +156,7 @@ test('new links are rate-limited separately for each address', () => {
   assert.equal(tryLink('a'), 'welcome');
 });
 
-test('links that have not sent a hello count towards the per-address limit until they are released', () => {
+test('each address may have only a limited number of unfinished link handshakes', () => {
   const { admission, tryLink } = setUpAdmission();
   for (let id = 0; id < peerLimits.pendingHandshakesMax; id++)
     admission.admitLink(id as LinkId, 'a');
@@ -179,7 +179,7 @@ test('the number of remembered addresses is bounded', () => {
   assert.equal(tryLink('a'), 'welcome', 'it was forgotten for those that came since');
 });
 
-test('an address with an open connection is not forgotten', () => {
+test('a full address table never evicts an address with an open connection', () => {
   const admission = new Admission({ perAddressMax: 1 }, silentLogger, () => 0);
   tryConnect(admission, 'a');
   for (let index = 0; index <= peerLimits.addressesMax; index++) {

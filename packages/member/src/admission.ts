@@ -1,7 +1,7 @@
 /**
  * Limits connections and links per IP address, so that one host cannot use up all file descriptors or all links.
- * Members behind one NAT router share an address, so the limits are far above what they need when they all start at
- * once.
+ * Members behind one NAT router share an address, so the limits are far above the needs of such a group, even if all
+ * its members start at once.
  *
  * Rule P6.3: New links are rate-limited per address, and frames are rate-limited per link. If a peer spreads a false
  * state for a member, that member can always override it by publishing a higher version.
@@ -15,8 +15,9 @@ import type { MemberLogger } from './options.ts';
 
 export const peerLimits = {
   /**
-   * The rate at which one address may open links. If 500 members on one machine start at once and all know this member,
-   * they dial it some thousand times within seconds. At the allowed rate, the link handshakes use 10 % of a CPU core.
+   * The rate at which one address may open gossip links. The burst allows for 500 members that start at once on one
+   * machine, and dial this member some thousand times within seconds. At the allowed rate, the handshakes use 10 % of a
+   * CPU core.
    */
   linksOpened: { perSecond: 200, burst: 2_000 },
   /**
@@ -145,7 +146,7 @@ export class Admission {
     return usage;
   }
 
-  /** Forgets the oldest address that has neither connections nor links. */
+  /** Forgets the oldest address that has no open connections and no pending handshakes. */
   #evictOldestIdleAddress(): void {
     for (const [address, { connections, pendingHandshakes }] of this.#usageByAddress) {
       if (connections + pendingHandshakes > 0) continue;

@@ -23,7 +23,7 @@ async function batchesAt(stepMs: number): Promise<number[]> {
   return sizes;
 }
 
-it('consecutive records share a batch until it has been open for 400 ms', async () => {
+it('a batch of consecutive records is closed after 400 ms', async () => {
   assert.deepEqual(await batchesAt(1), [10]);
   assert.deepEqual(await batchesAt(100), [4, 4, 2]);
 });

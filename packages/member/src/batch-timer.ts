@@ -41,7 +41,7 @@ export class BatchTimer {
     this.expectMore();
   }
 
-  /** Announces more records, so that the next record waits for a batch instead of being sent alone at once. */
+  /** Signals that more records will follow, so that the next record is batched instead of being sent at once. */
   expectMore(): void {
     if (this.#recordsInBurst++ > 0) return;
     queueMicrotask(() => {

@@ -56,7 +56,7 @@ test('the clock stays accurate when the boot clock has a resolution of one secon
   }
 });
 
-test("a clock created from another clock's offsets counts all suspensions since they were taken", () => {
+test('a clock created from a snapshot of clock offsets counts all suspended time since the snapshot', () => {
   const { clock, run, sources, suspend } = newMachine();
   suspend(30_000);
   const { leads } = clock;

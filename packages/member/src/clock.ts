@@ -45,9 +45,7 @@ export interface SuspendedTime {
  * seconds is longer than 100 ms.
  */
 const wallDriftToleranceMs = 100;
-/**
- * A gap that is shorter than this comes from the rounding of the boot clock, not from a suspension.
- */
+/** If the boot clock gains less than this on the monotonic clock, the cause is rounding, not a suspension. */
 const bootToleranceMs = 50;
 /** The resolution of `/proc/uptime`. */
 const procUptimeResolutionMs = 10;
@@ -116,7 +114,7 @@ export class SuspendAwareClock implements LeaseClock {
     return monotonicMs + this.#suspendedMs;
   }
 
-  /** How long the machine has been suspended since this clock was created, as far as it has noticed. */
+  /** How long the machine has been suspended since this clock was created, as of the last `nowMs()` call. */
   get suspendedMs(): number {
     return this.#suspendedMs;
   }
@@ -137,8 +135,8 @@ export class SuspendAwareClock implements LeaseClock {
   #measureSuspension(monotonicMs: number, wallJumpMs: number): void {
     const { bootMs, bootStepMs = procUptimeResolutionMs } = this.#sources;
     const bootClockGapMs = bootMs() - monotonicMs - this.#bootAheadAtStartMs - this.#suspendedMs;
-    // A boot clock with whole seconds is too coarse for a lease, but it can confirm the jump of the
-    // wall clock, which is more exact.
+    // Prefer the size of the wall clock's jump if the boot clock confirms it. The boot clock may count only whole
+    // seconds, which is too coarse for a lease.
     const isJumpConfirmed = Math.abs(bootClockGapMs - wallJumpMs) <= bootStepMs;
     const suspendedMs = isJumpConfirmed ? wallJumpMs : bootClockGapMs;
     const thresholdMs = isJumpConfirmed ? bootToleranceMs : Math.max(bootToleranceMs, bootStepMs);
@@ -164,9 +162,8 @@ export function nowMs(): number {
 }
 
 /**
- * A number that grows with each restart of a member, also on a machine that keeps no state. The
- * number is the time of day, which here only distinguishes the restarts of one member. It is never
- * compared with the time of another machine.
+ * Returns a generation number, which increases with each restart of a member. It is the wall-clock time, so it needs no
+ * stored state. It only orders the restarts of one member, and is never compared with another machine's time.
  */
 export function generationNow(): number {
   // eslint-disable-next-line no-restricted-properties

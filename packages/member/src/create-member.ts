@@ -23,7 +23,7 @@ export interface MemberOptions extends MemberSettings {
 }
 
 /**
- * Starts a member. It listens when the promise resolves, and joins the cluster afterwards.
+ * Starts a member. Resolves once its port is open. The member then joins the cluster in the background.
  * @throws MemberError `ADDRESS_IN_USE`, `LISTEN_FAILED`, or `WRONG_CERTIFICATE` if the certificate is for another
  *   cluster, role or node id.
  */

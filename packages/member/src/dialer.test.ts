@@ -33,7 +33,7 @@ describe('Dialer', () => {
     assert.equal(await look(), 'refused');
   });
 
-  it('does not count a slow DNS lookup as a peer failure until a lookup of that host has failed', async (t) => {
+  it('counts a slow DNS lookup as a peer failure only if an earlier lookup of that host failed', async (t) => {
     let fail = (): void => undefined;
     const unanswered = () =>
       new Promise((_, reject) => {

@@ -98,10 +98,9 @@ export class Dialer {
   }
 
   /**
-   * Ends a dial early if its DNS lookup is still pending. Otherwise the dial would time out, and the engine would close
-   * links and suspect a peer that may be healthy. The lookup continues, so that the next dial can use its result. If
-   * the lookup fails, later dials to this host are allowed to time out, because the lookup of a stopped container's
-   * name can also be slow.
+   * Ends a dial early if its DNS lookup is still pending, because a dial timeout would make the engine close links and
+   * suspect a peer that may be healthy. The lookup continues, for use by the next dial. If the lookup then fails, the
+   * host may really be gone (a stopped container's name can be slow to look up), so later dials may time out.
    */
   #endIfDnsIsSlow(link: LinkId, host: string): void {
     setTimeout(() => {

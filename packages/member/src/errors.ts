@@ -7,7 +7,7 @@ type MemberErrorCode =
   | 'LISTEN_FAILED'
   /** The member's certificate is for another cluster, role or node id. */
   | 'WRONG_CERTIFICATE'
-  /** Too many convergence counts, for different elections, are running or have just ended. */
+  /** Too many `convergence()` queries, for different elections, are running or have just ended. */
   | 'TOO_MANY_COUNTS'
   /** The member is stopping or has stopped. */
   | 'CLOSED';

@@ -8,7 +8,7 @@ import { acceptedStream } from './grpc-streams.ts';
 import { LinkStream } from './link-stream.ts';
 import { leaderRecord } from './test-support/members.ts';
 
-it('P3.4: pushes queued during a write are sent together in the next message', async () => {
+it('P3.4: leader records queued during a write are sent together in the next message', async () => {
   const written: SentMessage[] = [];
   const pending: (() => void)[] = [];
   // Imitates a grpc-js call: an object-mode stream that buffers 16 messages before it signals backpressure.

@@ -1,4 +1,4 @@
-/** A running gossip member: the core, a monotonic clock, gRPC links. */
+/** The exports of @herald/member, which runs the gossip engine of @herald/core with a real clock and gRPC streams. */
 export { Acceptance } from './acceptance.ts';
 export { systemClock } from './clock.ts';
 export type { LeaseClock } from './clock.ts';

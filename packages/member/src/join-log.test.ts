@@ -77,7 +77,7 @@ it('a member logs each new cause of a failed join once, and then logs the succes
   assert.ok(causes.every((cause, index) => cause !== causes[index + 1]));
 });
 
-it('P1.13: a TLS error marks the peer as outside the cluster only if its CA or identity is wrong', () => {
+it('P1.13: a TLS error marks the peer as outside the cluster only for a wrong CA or identity', () => {
   const engine = { links: () => [], memberCounts: { live: 1, unreachable: 0, left: 0 } };
   const link = 1 as LinkId;
   for (const [error, count] of [
@@ -131,7 +131,7 @@ it('the log gives different causes for an unknown host, an HTTP server and an un
   for (const socket of sockets) socket.destroy();
 });
 
-it('a member warns about the graceful exit of its only peer only if that peer is a configured seed', async () => {
+it('when the last peer leaves gracefully, a warning is logged only if that peer is a configured seed', async () => {
   for (const isConfigured of [false, true]) {
     const levels = new Map<string, string>();
     const keep = (level: string) => (_fields: object, message: string) => {

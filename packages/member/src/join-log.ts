@@ -1,7 +1,6 @@
 /**
- * Logs why a member could not join another one: address, cause and remedy. Each cause is logged
- * once for an address. It is logged again only if a different cause occurred there in between, or a
- * link to that address came up.
+ * Logs failed attempts to join a peer, with the address, cause and remedy. Repeated failures at one address are logged
+ * again only if the cause has changed, or a connection has succeeded in between.
  */
 import {
   idTakenWording,
@@ -47,8 +46,7 @@ const abruptStopExplanation =
   'connection refused: that member has stopped without leaving the cluster';
 
 /**
- * How long a member's refusal is remembered after that member has stopped answering, because it may
- * only be restarting.
+ * How long to remember that a peer refused this member, even if the peer stops answering. It may only be restarting.
  */
 const refusalRetentionMs = 120_000;
 
@@ -67,7 +65,7 @@ const explanations: readonly (readonly [RegExp, string])[] = [
     'this machine cannot open a connection: it lacks descriptors (ulimit -n), ports, memory or the permission',
   ],
   [
-    // This applies only without TLS. With TLS, the dialer reports the exact cause.
+    // This pattern is needed only without TLS. With TLS, the dialer reports the exact cause.
     /Last error: (?:Failed to connect|.*ECONNRESET|.*socket hang up)/,
     immediateCloseExplanation,
   ],
@@ -91,7 +89,7 @@ export class JoinLog {
    * that dials to them fail.
    */
   readonly #vacatedAddresses = new Set<Address>();
-  /** Dials without a result so far. */
+  /** The target address of each connection attempt in progress. */
   readonly #pendingDials = new Map<LinkId, Address>();
   readonly #loggedCauses = new Map<Address, string>();
   readonly #engine: Pick<Engine, 'links' | 'memberCounts'>;
@@ -135,8 +133,8 @@ export class JoinLog {
   }
 
   /**
-   * Logs that isolation began or ended. The first message repeats the last failure of each address,
-   * because the original lines may be far back in the log.
+   * Logs that this member has lost all its links, or has regained one. The "isolated" message repeats the last failure
+   * of each address, because the original lines may be far back in the log.
    */
   isolated(isIsolated: boolean): void {
     const tried = Object.fromEntries(this.#loggedCauses);
@@ -184,10 +182,7 @@ export class JoinLog {
     if (this.#joinAddresses.size > 0) this.#logFirstJoin(address);
   }
 
-  /**
-   * The member at the dialled address refused a link with this member. Some reasons for that are
-   * part of normal operation.
-   */
+  /** Records that a dialled peer refused the link. Routine reasons, such as `full`, are logged only at debug level. */
   refused({ address, reason, detail }: Extract<Effect, { kind: 'refused' }>): void {
     for (const [link, dialled] of this.#pendingDials)
       if (dialled === address) this.#pendingDials.delete(link);
@@ -201,7 +196,7 @@ export class JoinLog {
         ? `wrong cluster: ${detail}; correct its name (--cluster, cluster), or the address`
         : `refused (${reason}): ${detail}`;
     if (reason === 'cluster-mismatch') this.acceptance.rejected(address, cause);
-    // If only our node id is taken, the other member would accept us under a different one.
+    // A node id conflict still counts as accepted, because the peer would admit this member under another id.
     if (detail.includes(idTakenWording)) this.#isAccepted = true;
     else this.#addRefusal(address, cause);
     this.#logCause(address, cause);

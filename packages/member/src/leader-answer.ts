@@ -42,8 +42,8 @@ export function knownElections(
 }
 
 /**
- * The addresses to suggest to a caller that knows a newer change than this member does. Electors
- * come first in the list, because they learn of changes first.
+ * The peers to suggest to a caller that has seen a newer leader record than this member. Electors come first, because
+ * they are the first to learn of leader changes.
  */
 function suggestedAddresses(links: readonly LinkView[]): Address[] {
   return [...links]

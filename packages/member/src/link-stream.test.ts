@@ -85,7 +85,7 @@ async function blockedLink(): Promise<{ stream: BlockableStream; link: LinkStrea
 }
 
 describe('LinkStream', () => {
-  it('keeps only the newest push of each election for a blocked stream', async () => {
+  it('queues only the newest leader record of each election while the stream is blocked', async () => {
     const { stream, link } = await blockedLink();
     for (let epoch = 1; epoch <= 1000; epoch++) assert.ok(link.send(push(epoch)));
     assert.equal(stream.written.length, 1);
@@ -108,7 +108,7 @@ describe('LinkStream', () => {
     assert.equal(accepted, controlQueueMax);
   });
 
-  it('alternates between queued pushes and control frames when the stream drains', async () => {
+  it('alternates between queued leader records and control frames when the stream drains', async () => {
     const { stream, link } = await blockedLink();
     link.send(push(7));
     link.send({ kind: 'round-reply', nonce: 1, sentAtMs: 6 });
@@ -123,7 +123,7 @@ describe('LinkStream', () => {
     assert.equal(stream.written.at(-1)?.kind, 'prune');
   });
 
-  it("combines consecutive pushes into one message if the peer's protocol version supports it", async () => {
+  it("combines leader records into one message if the peer's protocol version supports it", async () => {
     const member = { nodeId: parseNodeId('b'), generation: 1, address: parseAddress('b:1') };
     for (const protocol of [pushesProtocol - 1, pushesProtocol]) {
       const stream = new BlockableStream();
@@ -146,7 +146,7 @@ describe('LinkStream', () => {
     }
   });
 
-  it('splits many pushes into messages that stay within the size limit', async () => {
+  it('splits many leader records into messages that stay within the size limit', async () => {
     const stream = new BlockableStream();
     const delivered: IncomingFrame[] = [];
     const link = new LinkStream(stream, new Batches({}), {

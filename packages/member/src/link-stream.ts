@@ -15,9 +15,9 @@ import {
 } from '@herald/wire';
 
 /**
- * How many frames, other than pushes of leader records, may wait for a blocked stream. A healthy
- * link has one or two in transit. But a new member learns of up to 512 members at once, and each of
- * those needs its own frame if it has much metadata.
+ * How many frames, other than pushes of leader records, may wait for a blocked stream. A healthy link has one or two in
+ * transit. But a new member learns of up to 512 members at once, and each member with large metadata needs a separate
+ * frame.
  */
 export const controlQueueMax = 1024;
 
@@ -37,7 +37,7 @@ export interface FrameStream {
 }
 
 interface LinkStreamListener {
-  /** Called for a message with several pushes, before `frame` is called for each of them. */
+  /** Called for a message with several leader records (pushes), before `frame` is called for each of them. */
   pushes?(message: PushesFrame): void;
   frame(frame: IncomingFrame): void;
   ended(reason: string, cause: CloseCause): void;
@@ -123,8 +123,8 @@ export class LinkStream {
   }
 
   /**
-   * With `isFinalFlush`, writes the queued frames even if the stream is blocked. The queue is bounded, and it may contain the
-   * announcement that this member is leaving.
+   * With `isFinalFlush`, writes the queued frames even if the stream is blocked. The queue is bounded, and it may
+   * contain the announcement that this member is leaving.
    */
   #flush({ isFinalFlush = false } = {}): void {
     this.#isFlushScheduled = false;

@@ -1,7 +1,6 @@
 /**
- * The streams that carry a member's links. A stream is ended here, before the engine sees its
- * frames, if the remote host opens too many links, floods the stream with frames, or sends a record
- * without a trusted signature.
+ * The gRPC streams of a member's gossip links. If a peer opens too many links, sends too many frames, or sends an
+ * unsigned or badly signed record, its stream is ended before the offending frames reach the engine.
  */
 import type { Server } from '@grpc/grpc-js';
 import {
@@ -75,7 +74,7 @@ export class LinkStreams {
     );
   }
 
-  /** Links refused because their host opens too many, and links closed for a flood of frames. */
+  /** How many links were refused or closed because a peer opened too many links or sent too many frames. */
   get peersLimited(): number {
     return this.#peersLimited;
   }
@@ -178,7 +177,7 @@ export class LinkStreams {
     }
   }
 
-  /** Ends a link at once, because its peer breaks a rule or does not read. */
+  /** Ends a link at once, because its peer violates the protocol or has stopped reading. */
   #abort(link: LinkId, reason: string): void {
     this.#options.logger.warn({ link, reason }, 'link closed');
     this.#streams.get(link)?.abort(reason);

@@ -130,7 +130,7 @@ test('P13.7: a sample from 5,000 members takes no more bytes than a full list of
   );
 });
 
-test('repeated samples cover all reachable members and no unreachable member', () => {
+test('repeated random samples of the member list cover exactly the reachable members', () => {
   const fleet = new KnownMembers(100, 2);
   fleet.lists.answer({ sampleSize: 8 }, 0);
   fleet.set(contactOf(1), 'unreachable');
@@ -157,7 +157,7 @@ test('a sample includes the members at the requested addresses, even if they are
   assert.deepEqual(found(2 * 3_600_000), ['m-0001', 'm-0003', 'm-0004']);
 });
 
-test('P13: building a sample does not scan unreachable members', () => {
+test('P13: sampling the member list does not scan unreachable members', () => {
   const fleet = new KnownMembers(10);
   for (let index = 10; index < 2000; index++) fleet.set(contactOf(index), 'unreachable');
   fleet.lists.answer({ sampleSize: 8 }, 0);

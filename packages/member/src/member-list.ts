@@ -61,7 +61,7 @@ export class MemberLists {
     this.#random = random;
   }
 
-  /** This member and all others that it knows. */
+  /** Lists all known members, including this member. */
   all(nowMs: number): MemberList {
     return this.#toMemberList(
       this.#source.members().filter((view) => isListed(view, nowMs)),

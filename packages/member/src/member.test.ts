@@ -87,7 +87,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('P4: counts the time of signing towards the age of a record', async (t) => {
+  it('P4: adds the time spent signing to the age of a published record', async (t) => {
     await using a = await startMember('a');
     const record = leaderRecord(5);
     const realNowMs = a.nowMs.bind(a);
@@ -222,7 +222,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('suggests other members to a caller that knows a newer version, until it has caught up', async () => {
+  it('suggests other members to query while its record is older than the requested version', async () => {
     const slow = { roundMs: 3_600_000, lazyDelayMs: 3_600_000 };
     const a = await startMember('a', { tuning: slow });
     const b = await startMember('b', { seeds: [a.address], tuning: slow });
@@ -349,7 +349,7 @@ describe('a member over gRPC', () => {
     client.close();
   });
 
-  it('is marked by its peers as left, not as failed, when it closes', async () => {
+  it('is listed by its peers as "left" after close()', async () => {
     const changes: string[] = [];
     const a = await startMember('a', {
       observer: {

@@ -45,7 +45,7 @@ export interface MemberObserver {
 }
 
 export interface MemberSettings {
-  /** Members of other clusters are refused. */
+  /** The cluster's name. Members of other clusters are refused. */
   readonly cluster: ClusterName;
   /** Stable name of this member, unique in the cluster. */
   readonly nodeId: NodeId;
@@ -59,7 +59,7 @@ export interface MemberSettings {
    * may include this member's own address.
    */
   readonly seeds: readonly Address[];
-  /** Zone, build and metadata. All other members receive them. */
+  /** This member's zone, build and metadata, which are gossiped to all other members. */
   readonly facts?: Partial<MemberLabels>;
   /** Options of the gRPC server that differ from `channelOptions.server`. */
   readonly server?: ServerOptions;

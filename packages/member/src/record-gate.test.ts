@@ -252,7 +252,7 @@ describe('P7.8: signed batches of records', () => {
     assert.deepEqual(messagesAt(peer), ['30 signed', '1']);
   });
 
-  it('closing a member sends its open batch', async () => {
+  it('closing a member sends the records that are still being batched', async () => {
     await using a = await startMember('a', { trust: trusting(oldKey), signer: signerOf(oldKey) });
     using peer = new Liar(a.address);
     await peer.welcomed();

@@ -37,7 +37,7 @@ export interface RecordGateOptions {
   /** Checks signatures. If it is undefined, all records are accepted. */
   readonly trust: RecordCheck | undefined;
   readonly batches: Batches;
-  /** The record that this member holds. */
+  /** Returns the leader record that this member has stored for an election. */
   readonly held: (election: ElectionName) => HeldRecord | undefined;
   readonly logger: MemberLogger;
   readonly nowMs: () => number;

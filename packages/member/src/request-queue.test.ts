@@ -152,7 +152,7 @@ test('P13.5: each event loop iteration serves a quarter of the queued requests, 
   assert.deepEqual(await fixture.outcomes(128), { answered: 128, refused: 0 });
 });
 
-test('P13.5: requests from many clients are not refused if they are served within the maximum wait', async () => {
+test('P13.5: even with many clients, no request is refused before it has waited for waitMsMax', async () => {
   using fixture = await Fixture.open();
   await fixture.useUpQuota();
   await fixture.ask(32);

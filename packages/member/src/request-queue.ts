@@ -1,7 +1,7 @@
 /**
  * Spreads client requests over several event loop iterations, because Node would serve all ready sockets in one
- * iteration, however long that takes. Refusing requests would not be enough, because a refusal costs almost as much CPU
- * as a response. Requests that have waited too long are still refused, to make their clients back off.
+ * iteration, however long that takes. Load shedding alone would not help, because a refusal costs almost as much CPU as
+ * a response. Requests that have waited too long are still refused, to make their clients back off.
  *
  * Rule P13.5: Client load cannot block the event loop enough to harm lease renewals or the user's service. Only new
  * `GetLeader` and `WatchLeader` calls from clients are queued. Without TLS, operators count as clients.
@@ -38,15 +38,15 @@ export const requestLimits = {
   /** Every n-th overdue request is served instead of refused, so that clients make progress even under overload. */
   answerEvery: 8,
   /**
-   * How long a refused client is asked to wait before it retries. A client's calls time out after
-   * 5 s by default, so it can still ask again in time.
+   * How long a refused client is asked to wait before it retries. A client's calls time out after 5 s by default, which
+   * leaves time for the retry.
    */
   pushbackMs: 2_000,
 } as const;
 
 /**
  * The methods whose calls are queued. `ListMembers` is exempt: a client calls it only after it has been served, and
- * needs the list to switch to a gossip node.
+ * needs the member list to switch to a gossip node.
  */
 const queuedPaths = new Set([nodeService.getLeader.path, nodeService.watchLeader.path]);
 

@@ -22,11 +22,11 @@ import { toServiceError } from '@herald/wire';
 import { serverError } from './refusals.ts';
 
 export interface ResponseLimits {
-  /** Unread bytes on one connection. A single answer may be larger. */
+  /** The limit on unread response bytes per connection. A single response may exceed it. */
   readonly connectionBytesMax: number;
-  /** Unread bytes on all connections together. */
+  /** The limit on unread response bytes across all connections. */
   readonly bytesMax: number;
-  /** A caller that does not read an answer within this time is disconnected, which frees its memory. */
+  /** A client that has not read a response within this time is disconnected, to free the buffered data. */
   readonly readTimeoutMs: number;
 }
 

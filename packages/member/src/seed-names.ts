@@ -36,13 +36,13 @@ export function hasHostName(address: Address): boolean {
   return hostKind(host) === 'other' && isIP(bareHost(host)) === 0;
 }
 
-/** The result of the last look-up. */
+/** The result of the last DNS lookup of a seed's host name. */
 interface ResolvedName {
-  /** All addresses of the name, including the member's own. */
+  /** All resolved IP addresses, including this member's, sorted and comma-separated. Used to detect changes. */
   readonly hosts: string;
   /**
-   * The addresses to dial. If the name stands for just one other member, the list holds the name
-   * itself, so that gRPC tries each address of that member.
+   * The addresses to dial. If the host name resolves to a single peer, the list holds the unresolved name, so that gRPC
+   * tries each of that peer's IP addresses.
    */
   readonly seeds: readonly Address[];
 }

@@ -17,7 +17,7 @@ const isRefusal =
     error instanceof MemberError && error.code === code;
 
 describe('SharedCounts', () => {
-  it('shares one convergence count between identical requests until a second after it ends', async (t) => {
+  it('reuses a convergence query that is running or ended less than a second ago', async (t) => {
     t.mock.timers.enable({ apis: ['setTimeout'] });
     const started: boolean[] = [];
     const counts = new SharedCounts((_election, details) => started.push(details));
@@ -36,7 +36,7 @@ describe('SharedCounts', () => {
     assert.deepEqual(started, [false, true, false]);
   });
 
-  it('starts a new count after a leader change, but not after a renewal', async () => {
+  it('starts a new convergence query after a leader change, but not after a renewal', async () => {
     let started = 0;
     const counts = new SharedCounts(() => started++);
     const first = counts.ask(testElection, false, version);
@@ -48,7 +48,7 @@ describe('SharedCounts', () => {
     assert.equal(started, 2);
   });
 
-  it('rejects requests when too many counts are running, and after close()', async () => {
+  it('rejects requests when too many convergence queries are running, and after close()', async () => {
     let started = 0;
     const counts = new SharedCounts(() => started++);
     const running = Array.from({ length: 100 }, (_, index) =>

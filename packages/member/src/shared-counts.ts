@@ -8,8 +8,8 @@ import { MemberError } from './errors.ts';
 const resultReuseMs = 1000;
 
 /**
- * The most convergence counts that may be running or kept for sharing. A limit is needed because
- * callers can invent election names, while members forward only ten count requests a second.
+ * The limit on cluster-wide convergence queries that are running or cached. Callers can query any election name, but
+ * members forward only ten such queries a second.
  */
 const countsMax = 8;
 
@@ -32,7 +32,7 @@ export class SharedCounts {
   }
 
   /**
-   * @param newest The version that this member holds now. A count of an older change is not reused.
+   * @param newest The version of this member's leader record. A cached result must match it, renewals aside.
    * @throws MemberError `TOO_MANY_COUNTS`, or `CLOSED` if the member stops meanwhile.
    */
   async ask(

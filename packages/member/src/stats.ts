@@ -17,11 +17,11 @@ export interface MemberStats extends FrameCounts {
   readonly certificateRefusals: GateRefusals;
   /** Connections refused because of the per-address limit or the total limit. */
   readonly connectionsRefused: number;
-  /** Links refused because their host opens too many, and links closed for a flood of frames. */
+  /** How many links were refused or closed because a peer opened too many links or sent too many frames. */
   readonly peersLimited: number;
-  /** Pushes of leader records, sent and received. */
+  /** How many frames with leader records were sent and received. */
   readonly pushes: Readonly<LeaderCounters>;
-  /** States of members, received and applied. */
+  /** How many membership updates were received and applied. */
   readonly membership: Readonly<MembershipCounters>;
 }
 

@@ -6,9 +6,9 @@ import type { Address, Contact, NodeId } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 
 /**
- * The largest rise of a generation that suggests two processes competing for one id. It allows for
- * a few missed updates. A restart causes a far larger rise, because a new process takes its
- * generation from the clock.
+ * Two processes that compete for one node id raise its generation number in small steps. This is the largest such step,
+ * allowing for a few missed updates. A restart causes a far larger step, because the generation is then taken from the
+ * clock.
  */
 const generationStepMax = 32;
 /**

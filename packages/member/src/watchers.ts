@@ -63,8 +63,8 @@ export class Watchers {
   }
 
   /**
-   * @param take Called with one answer after each `ready()`. It receives undefined when the member
-   *   stops, and is not called again after that.
+   * @param deliver Called with one answer after each `ready()`. It receives undefined when the member stops, and is not
+   *   called again after that.
    */
   open(
     election: ElectionName,

@@ -13,7 +13,7 @@ export const electorLimits = {
    * which gives 2 s by default.
    */
   ttlSecondsMin: 1,
-  /** A record must not claim to be valid for longer than the protocol allows. */
+  /** A leader record's validity is based on the TTL, so the protocol's limit on validity also limits the TTL. */
   ttlSecondsMax: limits.validityMsMax / 1_000,
   /**
    * The most elections that are read as separate ranges of one etcd transaction (etcd allows 128 operations). An
@@ -32,17 +32,19 @@ export const electorLimits = {
    */
   candidateValueBytesMax: limits.recordBytesMax - 512,
   priorityMax: 100,
-  /** With a shorter delay, the leadership would move each time that an elector is restarted. */
+  /**
+   * The shortest wait before yielding to a higher priority. With less, every elector restart would move the leadership.
+   */
   preemptDelayMsMin: 1_000,
   preemptDelayMsMax: 86_400_000,
   stopTimeoutMsMax: 600_000,
-  /** The stop delay is limited because no elector accepts new work while it lasts. */
+  /** The limit on the stop delay of a hand-over. During that delay, no elector accepts new work. */
   stopDelayMsMax: 300_000,
   /** The longest wait for a job run to finish. More than a day would hold up a deployment for too long. */
   finishTimeoutMsMax: 86_400_000,
   /** The longest delay that the platform's timers accept. */
   etcdWaitMsMax: 2 ** 32 - 1,
-  /** The same as the number of elections whose records a gossip member can store. */
+  /** An elector may campaign in as many elections as a gossip member can store records for. */
   electionsPerElectorMax: limits.electionsMax,
 } as const;
 
@@ -62,21 +64,21 @@ export const pace = {
    */
   renewIntervalMs: (ttlMs: number): number => ttlMs / 6,
   /**
-   * A call is also sent to the next etcd endpoint once it has taken this much longer than the previous call. The delay
-   * is short enough to try three endpoints between two renewals, and within the 2 s timeout of `close()`.
+   * The hedging delay: once a call has taken this much longer than the previous call, it is also sent to the next etcd
+   * endpoint. Three endpoints can be tried between two renewals, or within the 2 s timeout of `close()`.
    */
   hedgeMs: (ttlMs: number): number => clamp(ttlMs / 18, 150, 500),
   /**
-   * The default timeout of all etcd calls except lease renewals. It is 2 s while etcd is fast. Up to half the TTL, it
-   * grows to three times the last latency. It also doubles after a timeout, so that the latency of a slow etcd can be
-   * measured.
+   * The default timeout of all etcd calls except lease renewals. It is three times the last latency, capped at half the
+   * TTL, but never below 2 s. After a timeout it rises to 4 s or more, under the same cap, so that the latency of a
+   * slow etcd can be measured.
    */
   callTimeoutMs: (ttlMs: number, latencyMs: number, hasTimedOut: boolean): number => {
     const usualMs = defaults.etcdCallTimeoutMs;
     const neededMs = Math.max(3 * latencyMs, hasTimedOut ? 2 * usualMs : 0);
     return Math.max(usualMs, Math.min(neededMs, ttlMs / 2));
   },
-  /** How long a standby's reads from etcd may keep failing before it withdraws. It cannot take over without a read. */
+  /** A standby leaves the election after its etcd reads have failed for this long, because a takeover needs a read. */
   unreadMsMax: (ttlMs: number): number => 2 * ttlMs,
   /** How long a former leader waits for its etcd key to be deleted before it retracts its leader record. */
   retractAfterMs: 600,
@@ -120,11 +122,11 @@ export const pace = {
    * takes longer by this delay.
    */
   bystanderDelayMs: 150,
-  /** The extra time allowed for a successor's first record when this many elections have changed at once. */
+  /** The extra time allowed for a successor's first record when `electionCount` elections change leader at once. */
   takeoverReadMs: (electionCount: number): number => electionCount / 2,
   /**
-   * The longest expected gap between two records while a leader is publishing for many elections. It grows with their
-   * number, because records are sent in batches and queue up at both sender and receiver.
+   * The longest expected gap between two records while a leader is publishing for many elections. The gap grows with
+   * `electionCount`, because records are sent in batches and queue up at both sender and receiver.
    */
   recordPauseMs: (electionCount: number): number => 500 + electionCount,
   /** An elector without a lease reads its elections this often, even if the watch reports nothing. */
@@ -149,10 +151,10 @@ export const pace = {
     answersToReturn: 3,
   },
   /**
-   * If a leader has not renewed its record after this fraction of the record's validity, other electors vouch for it
-   * (publish a record on its behalf). Each elector adds random jitter of up to `vouchSpreadShare`, so that usually only
-   * one vouches. A fraction of 0.5 would also trigger for healthy leaders, because a leader publishes every third of
-   * its TTL, and etcd rounds the remaining TTL down to whole seconds.
+   * If a leader has not renewed its record after this fraction of the record's validity, another elector publishes a
+   * record on the leader's behalf ("vouches"). Random jitter of up to `vouchSpreadShare` usually keeps several electors
+   * from doing so. A fraction of 0.5 would also trigger for healthy leaders, which publish every third of the TTL,
+   * because etcd rounds the remaining TTL down to whole seconds.
    */
   vouchAfterShare: 0.65,
   vouchSpreadShare: 0.2,
@@ -165,12 +167,13 @@ export const pace = {
   guardianBackoff: { baseMs: 50, capMs: 60_000 },
   guardianProvenMs: 5_000,
   /**
-   * If failed restarts leave the elector without a guardian process for longer than this, it is reported as missing.
+   * How long the guardian (the helper process that revokes leases after a crash) may fail to restart before it is
+   * reported as missing.
    */
   guardianGapMsMax: 5_000,
   /**
-   * How often a leader checks for a candidate with a higher priority. This needs no call, because
-   * the candidates are cached.
+   * How often a leader checks for a candidate with a higher priority. The check needs no etcd call, because the
+   * candidates are cached.
    */
   preferIntervalMs: (delayMs: number): number => clamp(delayMs / 10, 10, 30_000),
   /**
@@ -190,8 +193,7 @@ export const pace = {
    */
   dayClockStepMs: 10_000,
   /**
-   * How long after a run is due the other electors check whether the leader has begun the run. The
-   * check costs each of them one read.
+   * Standbys check that the leader has started a job run this long after its due time. Each check costs one etcd read.
    */
   jobGraceMs: 30_000,
   /**
@@ -209,10 +211,7 @@ export const pace = {
    * disk hangs.
    */
   stateWaitMs: 1_000,
-  /**
-   * How soon a caller of `Confirm` may retry while a successor is taking over, which takes
-   * milliseconds.
-   */
+  /** The retry delay that `Confirm` suggests while a successor is taking over. A takeover takes only milliseconds. */
   retryVacantMs: 100,
 } as const;
 
@@ -243,14 +242,15 @@ export const defaults = {
   linkWaitMs: 1_000,
   linkSyncMs: 100,
   /**
-   * If etcd has no `.lineage` key, a joining elector waits this long for gossip records before it creates the key. Only
-   * those records distinguish a wiped etcd from a new one. This delays only the first start of a cluster.
+   * How long a joining elector waits for leader records from peers before it initializes etcd by creating the
+   * `.lineage` key. Such records would show that etcd was wiped rather than new. Only a cluster's first start is
+   * delayed.
    */
   foundingDelayMs: 500,
   closeTimeoutMs: 2_000,
   /**
-   * Chosen so that a hand-over fits into the 10 s that `docker stop` allows, as long as etcd
-   * answers.
+   * How long a hand-over waits for the leader's work to stop. If etcd responds, the whole hand-over then fits into the
+   * 10 s that `docker stop` allows.
    */
   stopTimeoutMs: 8_000,
 } as const;

@@ -1,6 +1,6 @@
 /**
- * `createElector`, the entry point of the library. Starts the parts of an elector in order: first
- * the gossip member, then the runtime that campaigns through it.
+ * `createElector`, the entry point of the library. Starts the parts of an elector in order: first the gossip member,
+ * then the runtime that campaigns in etcd.
  */
 import { takeObject, tryRead, type Warn } from '@herald/core';
 import { register } from '@herald/member/metrics';
@@ -138,7 +138,7 @@ export async function startElector(
       refresh: extras.refreshUser,
     };
     const meter = registry && new ElectorMeter();
-    // The CLI, which sets `keyFiles`, needs no cached copy: its TLS callback only returns the contents of those files.
+    // Expiry checks use cached etcd certificates, except in the CLI (`keyFiles`), whose TLS callback is already cheap.
     const watchedEtcdTls = extras.keyFiles ? undefined : etcdTls?.known;
     const allExtras = { ...extras, conditions, warn, watchedEtcdTls, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {
@@ -154,8 +154,8 @@ export async function startElector(
     const { keyFiles } = extras;
     watchKeyFiles(conditions, keyFiles ?? credentials);
     if (usesTls || user !== undefined) {
-      // Key files give their current contents. For an application's callbacks, reuse the last result to avoid extra
-      // calls.
+      // If credentials come from files, use the current contents. If they come from the application's callbacks, reuse
+      // the last result to avoid extra calls.
       const latest = (): EtcdCredentials => ({
         tls: usesTls ? (keyFiles || !etcdTls ? tls : etcdTls.last)() : undefined,
         user: lastUser && { ...lastUser, password: keyFiles?.etcd.password ?? lastUser.password },
@@ -197,7 +197,7 @@ function asMovableMember({ elections, member }: Elector): MovableMember {
       const before = member.address;
       member.move(address);
       for (const candidacy of elections) {
-        // If this write fails, the next renewal repeats it.
+        // If this write fails, the next lease renewal retries it.
         candidacy.move(before, address).catch(() => undefined);
       }
     },
@@ -273,8 +273,8 @@ async function joinGossip(
 const linkPollMs = 10;
 
 /**
- * An elector that joins others waits for their records, because these can reveal that etcd was
- * wiped. The wait is short, since the elector must be able to lead even if the others are down.
+ * Waits for the peers' leader records, which can reveal that etcd was wiped. The wait is short, because this elector
+ * must be able to lead even if all peers are down.
  */
 async function waitForRecords(member: Member, { join, signal }: ElectorSettings): Promise<void> {
   if (join.length === 0) return;

@@ -70,8 +70,8 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * `lineage` increases when etcd's data was restored or wiped. `refusal` is the reason why this elector rejects etcd's
-   * current data, if it does.
+   * Whether etcd has lost data. `lineage` is a counter that increases after etcd was restored or wiped. `refusal` is
+   * set while this elector rejects etcd's current data, and gives the reason.
    */
   get history(): Pick<EtcdHistory, 'lineage' | 'refusal'> {
     return this.#runtime.lineageTracker;
@@ -132,9 +132,9 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * Steps down in all elections, so that successors lead at once, and leaves the cluster. The call
-   * waits for the leader's work if `graceful` is set, or if a planned change is under way, as after
-   * SIGTERM. It is safe to call again, and never rejects.
+   * Steps down in all elections, so that successors lead at once, and leaves the cluster. The call waits for the
+   * leader's work if `graceful` is set, or if a graceful hand-over is under way, as after SIGTERM. It is safe to call
+   * again, and never rejects.
    *
    * @param options A number is taken as `timeoutMs`.
    */
@@ -167,8 +167,8 @@ export class Elector implements AsyncDisposable {
   }
 
   #close(mode: HandOverMode, timeoutMs?: number): Promise<void> {
-    // A second call must still apply its `mode`. It may come from the job run that the first `close` is waiting for,
-    // which would otherwise deadlock.
+    // Apply `mode` even if the elector is already closing. Otherwise a job run that calls `close()` would deadlock with
+    // an earlier `close()` that is waiting for that run.
     if (this.#closing !== undefined) void this.#runtime.leave(mode);
     return (this.#closing ??= this.#runtime.close(timeoutMs, mode, this.#listener));
   }

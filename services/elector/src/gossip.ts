@@ -5,15 +5,13 @@ export interface Gossip extends Pick<
   Member,
   'nowMs' | 'publish' | 'leader' | 'answer' | 'introduce' | 'members' | 'signingKeyId'
 > {
-  /**
-   * @internal See `Member.held`. The elector uses this internally, because `leader` can trigger publishing a record.
-   */
+  /** @internal Returns the stored leader record. Unlike `leader()`, it never causes a record to be published. */
   held: Member['held'];
-  /** @internal See `Member.standing`. */
+  /** @internal Returns the status and reachability of one member. */
   standing: Member['standing'];
-  /** @internal See `Member.expectRecords`. */
+  /** @internal Batches the records that are published in this event loop iteration. */
   expectRecords?(): void;
-  /** See `Member.refusal`. */
+  /** Why the cluster refuses to let this member join. See `Member.refusal`. */
   readonly refusal?: string | undefined;
   readonly acceptance?: Pick<Acceptance, 'isAccepted' | 'onChange' | 'strangers'>;
   readonly observers: { add(observer: MemberObserver): void };

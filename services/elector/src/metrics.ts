@@ -118,10 +118,7 @@ function exposeCandidacies(metrics: Metrics, candidacies: readonly Candidacy[]):
   );
 }
 
-/**
- * Shows when jobs are due and how their runs ended. Every elector that has the schedule knows the
- * due times.
- */
+/** Adds metrics for jobs' due times and run results. Every elector with the schedule reports the due times. */
 function exposeJobs(metrics: Metrics, candidacies: readonly Candidacy[]): void {
   metrics.gauge(
     'herald_job_next_due_timestamp_seconds',

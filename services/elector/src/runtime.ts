@@ -93,8 +93,8 @@ export class ElectorRuntime implements AsyncDisposable {
   }
 
   /**
-   * Reports whether etcd has lost data, as after a restore or a wipe. If needed and requested, raises the lineage
-   * number so that elections can continue.
+   * Reports whether etcd has lost data, as after a restore or a wipe. If needed and requested, raises the lineage (the
+   * counter of such losses), so that elections can continue.
    *
    * @throws ElectorError when etcd does not answer
    */
@@ -107,7 +107,7 @@ export class ElectorRuntime implements AsyncDisposable {
     return this.#parts.readers.read(election);
   }
 
-  /** This method and the next three work on any job of the cluster. See `ElectorJobs`. */
+  /** Returns a job's status. Like the other job methods, it works for any job in the cluster. See `ElectorJobs`. */
   job(election: ElectionName): Promise<JobInfo> {
     return this.#parts.jobs.info(election);
   }
@@ -125,8 +125,8 @@ export class ElectorRuntime implements AsyncDisposable {
   }
 
   /**
-   * Leaves all elections permanently, each as soon as its own work has ended. If a graceful hand-over is in progress,
-   * the call waits for it, regardless of `mode`.
+   * Leaves all elections permanently. Each election is left as soon as the leader's work for it has ended. A graceful
+   * hand-over in progress is awaited regardless of `mode`.
    */
   async leave(mode: HandOverMode): Promise<void> {
     await Promise.all(this.#campaigns.map((each) => leave(each, mode)));
@@ -170,8 +170,8 @@ export class ElectorRuntime implements AsyncDisposable {
 /**
  * Waits for etcd, and starts to campaign.
  *
- * @param gossip Receives the cluster's records, which may show that etcd was wiped. So if there are members to join, an
- *   etcd without the `.lineage` key counts as new only after a delay.
+ * @param gossip Supplies the peers' leader records, which may show that etcd was wiped. If `settings.join` is not
+ *   empty, the elector waits briefly for those records before it treats an etcd without the `.lineage` key as new.
  */
 export async function startRuntime(
   settings: RuntimeSettings,

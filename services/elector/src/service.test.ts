@@ -191,7 +191,7 @@ for (const [name, change] of Object.entries(unplannedChanges)) {
   });
 }
 
-test('Status reports a duplicate elector id only once its key cannot be a leftover from a restart', async () => {
+test('Status reports a duplicate elector id only after a key left by a restart would have expired', async () => {
   const prefix = newPrefix();
   // The TTL is short because the test waits for it to pass, but still five times the timeout of an etcd call.
   const short = { ttlSeconds: 10 };
@@ -227,7 +227,7 @@ test('Status reports a duplicate elector id only once its key cannot be a leftov
   });
 });
 
-test('StepDown hands over, and Status reports it', async () => {
+test('Status reflects a hand-over made by StepDown', async () => {
   const prefix = newPrefix();
   await using a = await start('a', prefix);
   await eventually('a leads', () => a.election(election).isLeader());

@@ -26,7 +26,7 @@ for (const [what, hosts, address, owner] of [
   });
 }
 
-test("a service address on another elector's host stays reported while neither elector is a candidate", () => {
+test("the warning about using another elector's service persists after both electors leave the election", () => {
   const former = candidate('first', '10.0.0.1', '10.0.0.1:8080');
   const profile = candidate('second', '10.0.0.2', '10.0.0.1:8080');
   assert.equal(ownerOfService({ candidates: [], epoch: 0n, profile }, former), former);

@@ -16,7 +16,7 @@ import { remedyOfRefusal } from './etcd/etcd-errors.ts';
 import { notStarted } from './term/term.ts';
 
 interface WatchOptions {
-  /** See `ElectorExtras`. */
+  /** Whether the health check only tests that the service's port is open. See `ElectorExtras`. */
   readonly checksPortOnly: boolean;
   /** Whether the id comes from the certificate, so that the option `id` cannot change it. */
   readonly isNamedByCertificate: boolean;
@@ -105,7 +105,7 @@ export function ownerOfService(
   const owner = others.find(
     (each) => each.id !== id && lowercaseHostOf(each.electorAddress) === host,
   );
-  // Each machine has its own loopback address.
+  // Equal loopback addresses do not imply the same host, so they are not reported.
   return owner && !isLoopback(address) ? owner : undefined;
 }
 

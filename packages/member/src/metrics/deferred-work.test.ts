@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { DeferredWork } from './deferred-work.ts';
 
-test('P3.1: deferred tasks run once and in order, and only a few of them wait', async () => {
+test('P3.1: a bounded queue runs each deferred task once, in order', async () => {
   const work = new DeferredWork();
   const done: number[] = [];
   const all = Array.from({ length: 100 }, (_, index) => index);

@@ -1,11 +1,11 @@
 /**
- * Postpones the bookkeeping for a record until the record has been forwarded, so that no other member waits for it
- * (P3.1). The owner must call `flush` before it reads or otherwise changes its state. A reader could otherwise see a
- * gap without a leader that a pending record has already closed.
+ * Postpones the bookkeeping for a leader record, so that forwarding the record is not delayed (P3.1). Call `flush`
+ * before reading or changing the state that the tasks update. Otherwise that state could show no leader although a
+ * leader record has already arrived.
  */
 import { safeHook } from '@herald/wire';
 
-/** Bounds the queue, also if a program's fake timers have swallowed the immediate. */
+/** The queue is flushed at this length, so it stays bounded even if fake timers keep `setImmediate` from firing. */
 const pendingMax = 64;
 
 const runSafely = safeHook('observer', (task: () => void) => task());
@@ -15,7 +15,7 @@ export class DeferredWork {
 
   add(task: () => void): void {
     const count = this.#pending.push(task);
-    // A microtask is too early, because node:http2 writes in a native immediate, which runs just before this one.
+    // `setImmediate` fires just after node:http2 has written its pending data. A microtask would run before the write.
     if (count === 1) setImmediate(() => this.flush());
     else if (count === pendingMax) this.flush();
   }

@@ -6,15 +6,12 @@ import { DeferredWork } from './deferred-work.ts';
 import { LeaderSilence } from './leader-silence.ts';
 import type { Metrics } from './metrics.ts';
 
-/** Spanning trees are shallow, so the buckets are narrow. */
+/** Records need few hops through the gossip spanning tree, so the buckets cover small values. */
 const hopsBuckets = [0, 1, 2, 3, 4, 5, 6, 8, 10, 12, 16];
-/**
- * The buckets range from the time of one hop on loopback to the time of a repair by anti-entropy,
- * the periodic comparison of records.
- */
+/** The buckets range from one loopback hop to the delay of a missed record that the periodic sync recovers. */
 const ageBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 
-/** The history of an election, as this member has seen it. */
+/** The leadership statistics of one election, as seen by this member. */
 interface ElectionStats {
   /** Identifies the last leadership, as `<lineage>.<epoch>`. */
   lastLeadership: string;

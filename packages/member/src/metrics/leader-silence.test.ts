@@ -16,7 +16,7 @@ test("an outage is measured from the leader's last record, ignoring records publ
   assert.equal(silence.totalMs(9_000), 7_000);
 });
 
-test("a leader's retraction marks the start of the outage only if its record was still valid", () => {
+test('an outage starts when the leader withdraws its record, unless the record had already expired', () => {
   const silence = new LeaderSilence();
   silence.applied(claim(1_000, 'a', 1n));
   silence.applied(claim(1_900, 'a', 1n, { validityMs: 0 }));
@@ -27,7 +27,7 @@ test("a leader's retraction marks the start of the outage only if its record was
   assert.equal(silence.totalMs(11_920), 10_020);
 });
 
-test('the total outage time neither drops nor counts time twice when an expired record is renewed', () => {
+test('an outage is counted exactly once if the expired leader record is later renewed', () => {
   const silence = new LeaderSilence();
   silence.applied(claim(1_000, 'a', 1n));
   assert.equal(silence.totalMs(5_000), 4_000);
@@ -37,7 +37,7 @@ test('the total outage time neither drops nor counts time twice when an expired 
   assert.equal(silence.totalMs(6_000), 5_000);
 });
 
-test('a leader that never publishes records itself has no outage while another elector publishes them', () => {
+test('no outage is counted for a leader whose records all come from another elector', () => {
   const silence = new LeaderSilence();
   for (const atMs of [1_000, 3_000, 5_000]) silence.applied(claim(atMs, 'x', 1n, { issuer: 'b' }));
   assert.equal(silence.unheardMs(8_500), undefined);

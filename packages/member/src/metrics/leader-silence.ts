@@ -5,7 +5,7 @@
  */
 import type { HeldRecord, NodeId, Version } from '@herald/core';
 
-/** Times are on the member's clock. */
+/** Tracks how long an election's leader has published no records. All times are from `Member.nowMs()`. */
 export class LeaderSilence {
   #leader: { readonly id: NodeId; readonly version: Version } | undefined;
   /** When the most recent leader last published a record itself. Undefined if this member has seen no such record. */
@@ -56,10 +56,10 @@ export class LeaderSilence {
     }
     const issuedAtMs = appliedAtMs - ageAtApplyMs;
     const validityMs = record.kind === 'leader' ? record.validityMs : 0;
-    // A record that another elector has issued only shows that the lease has not run out.
+    // Only the leader's own records prove that it is alive. Other electors only know that its lease has not expired.
     const isFromLeader = record.issuer === this.#leader?.id;
-    // A retraction before the record's expiry shows that the leader worked until then. A later retraction comes from a
-    // leader that was blocked or has restarted.
+    // If the leader withdraws its record before the record expires, the leader was working until then. A later
+    // withdrawal means that the leader was blocked or has restarted.
     const isTimely = isSameLeadership && !hasExpired && !this.#isLastRecordFromOtherElector;
     if (isFromLeader && (validityMs > 0 || isTimely)) {
       this.#leaderPublishedAtMs = issuedAtMs;

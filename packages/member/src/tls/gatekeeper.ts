@@ -74,7 +74,7 @@ export class Gatekeeper {
   readonly #logger: MemberLogger;
   readonly #throttle: LogThrottle;
   readonly #refusals = { ...noGateRefusals };
-  /** Identities by certificate. Each connection has one certificate object for as long as it lives. */
+  /** Identities by certificate. All calls on one connection share the same certificate object. */
   readonly #identities = new WeakMap<object, IdentityReading>();
 
   constructor(tls: TlsKeeper, logger: MemberLogger, nowMs: () => number) {
@@ -125,7 +125,7 @@ export class Gatekeeper {
     this.#logger.warn({ reason, detail, peer, suppressed }, 'refused a connection or a call');
   }
 
-  /** The identity of the member that opened the stream, as its certificate proves it. */
+  /** The identity in the TLS certificate of the member that opened the stream. */
   certifiedIdentityOf(call: AuthenticatedCall): CertifiedIdentity | undefined {
     const result = this.#identityOf(call);
     return result.kind === 'identity' ? memberFactsIn(result.identity) : undefined;

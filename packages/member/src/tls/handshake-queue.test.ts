@@ -91,7 +91,7 @@ describe('HandshakeQueue', () => {
     assert.equal(testServer.queue.inProgress, 2);
   });
 
-  it('gives a freed slot to the newest waiting connection', async () => {
+  it('serves the newest waiting connection first when a handshake ends', async () => {
     testServer = await TestServer.open({ inProgressMax: 1 });
     for (const [index, who] of ['a', 'b', 'c', 'd'].entries()) {
       await testServer.connectAndSend(who);
@@ -137,7 +137,7 @@ describe('HandshakeQueue', () => {
     await until(() => testServer.order === 'a c');
   });
 
-  it('frees the slot of a slow handshake after slotMs', async () => {
+  it('stops counting a slow handshake towards the concurrency limit after slotMs', async () => {
     testServer = await TestServer.open({ inProgressMax: 1, slotMs: 20 });
     await testServer.connectAndSend('a');
     await testServer.connectAndSend('b');

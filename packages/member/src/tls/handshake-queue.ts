@@ -17,8 +17,8 @@ export interface HandshakeQueueOptions {
   /** The maximum number of waiting connections. Beyond it, the oldest is closed. */
   readonly waitingMax: number;
   /**
-   * How long a handshake may keep its slot, in milliseconds. A shorter time reduces the delay that slow peers cause for
-   * other connections. A longer time protects slow machines from overload.
+   * How long a handshake may count towards `inProgressMax`, in milliseconds. A shorter time reduces the delay that slow
+   * peers cause for other connections. A longer time protects slow machines from overload.
    */
   readonly slotMs: number;
   /** How long a connection may wait for its handshake to begin, in milliseconds. */
@@ -50,7 +50,7 @@ interface WaitingConnection {
 
 export class HandshakeQueue {
   readonly #options: HandshakeQueueOptions;
-  /** The newest is last, because a set keeps the order of insertion. */
+  /** The waiting connections, oldest first (a `Set` keeps insertion order). */
   readonly #waiting = new Set<WaitingConnection>();
   readonly #inProgress = new Set<object>();
   #startedInIteration = 0;
@@ -59,12 +59,12 @@ export class HandshakeQueue {
     this.#options = { ...defaults, ...options };
   }
 
-  /** Connections that have sent a hello and wait for a slot. */
+  /** The number of connections that have sent their first bytes and wait for their handshake to start. */
   get waiting(): number {
     return this.#waiting.size;
   }
 
-  /** Handshakes that have a slot. */
+  /** The number of handshakes that count towards `inProgressMax`. */
   get inProgress(): number {
     return this.#inProgress.size;
   }
@@ -127,7 +127,7 @@ export class HandshakeQueue {
     oldest?.giveUp('crowded out');
   }
 
-  /** Returns the function that frees the slot. */
+  /** Counts a handshake as in progress until the returned function is called or `slotMs` has passed. */
   #takeSlot(): () => void {
     const slot = {};
     this.#inProgress.add(slot);

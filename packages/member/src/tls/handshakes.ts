@@ -17,8 +17,8 @@ const handshakeTimeoutMs = 10_000;
 const queue = new HandshakeQueue();
 
 /**
- * A backlog of this many handshakes is logged. It takes over a second of CPU, which is longer than
- * a client waits by default.
+ * A warning is logged once this many handshakes are queued. Together they need over a second of CPU, which exceeds a
+ * client's default timeout.
  */
 const backlogWarningThreshold = 256;
 
