@@ -68,7 +68,7 @@ export const lists = [
       [
         'P13.7',
         'one member is looked up in the list of all',
-        'this.#lists.standing(nodeId, this.nowMs())',
+        'this.#memberLists.standing(nodeId, this.nowMs())',
         'this.members().members.find(({ contact }) => contact.nodeId === nodeId)?.facts',
       ],
     ],

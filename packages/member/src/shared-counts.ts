@@ -32,7 +32,7 @@ export class SharedCounts {
   }
 
   /**
-   * @param newest The version of this member's leader record. A cached result must match it, renewals aside.
+   * @param storedVersion The stored leader record's version. A cached result must match it, renewals aside.
    * @throws MemberError `TOO_MANY_COUNTS`, or `CLOSED` if the member stops meanwhile.
    */
   async ask(

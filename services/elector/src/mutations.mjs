@@ -71,8 +71,8 @@ export const lists = [
       [
         'P12.1',
         'StepDown makes an unplanned change',
-        'handOver(reasonText, { ...planned, cause }, to)',
-        "handOver(reasonText, { waitsFor: 'none' }, to)",
+        'handOver(why, { ...planned, cause }, to)',
+        "handOver(why, { waitsFor: 'none' }, to)",
       ],
       [
         'P12.1',

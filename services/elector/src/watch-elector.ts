@@ -90,7 +90,7 @@ export function watchElector(
  * Returns the other elector whose host appears in this candidate's service address, which suggests a copied
  * configuration. A virtual IP address that all replicas share matches no elector.
  *
- * @param former The previous result. It is kept while this elector is not a candidate: both electors check the same
+ * @param previousOwner The last result, kept while this elector is not a candidate: both electors check the same
  *   service, so both leave the candidate list when that service fails.
  */
 export function ownerOfService(
