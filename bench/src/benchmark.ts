@@ -37,7 +37,7 @@ export interface BenchReport {
 }
 
 /** @throws ProcessError `FAILED` if the report has a broken promise. */
-export function requirePromisesKept({ broken = [] }: BenchReport): void {
+export function requirePromisesKept({ broken = [] }: Pick<BenchReport, 'broken'>): void {
   if (broken.length > 0) throw new ProcessError('FAILED', `BROKEN PROMISE: ${broken.join('; ')}`);
 }
 

@@ -1,6 +1,6 @@
 /**
- * Compares how fast a change of leader spreads through Herald and through direct watches of etcd,
- * with the same number of processes.
+ * Compares how fast a change of leader spreads through Herald, through bare relays in Herald's tree,
+ * and through direct watches of etcd, with the same number of processes.
  */
 import { realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -21,6 +21,7 @@ import {
 import { countOption, defineBenchmark, type BenchContext } from './benchmark.ts';
 import { leaderWriter } from './etcd-ways.ts';
 import { grouped, median, tableOf, withRange } from './figures.ts';
+import { Floor, treeOf, type Tree } from './floor.ts';
 import { Followers } from './followers.ts';
 import { makeEtcdKeys } from './keys.ts';
 
@@ -34,12 +35,20 @@ const warmUps = 20;
 const warmUpPaceMs = 750;
 /** No process is asked about a change while it may still be spreading. */
 const quietMs = 300;
+/** Further messages for the bare relays, because heartbeats and renewals warm up Herald's gRPC. */
+const floorWarmUp = { messages: 100, paceMs: 15 };
 
 interface Measured {
   readonly changes: readonly Spread[];
   readonly connections: number | undefined;
   /** For each run, this side's p99 as a multiple of the direct watch's, with the same TLS setting. */
   readonly timesDirect?: readonly number[];
+  /** The same, as a multiple of the bare relays' p99. */
+  readonly timesFloor?: readonly number[];
+}
+
+interface MeasuredFleet extends Measured {
+  readonly tree: Tree;
 }
 
 type Plan = BenchContext<Readonly<Record<'changes' | 'nodes' | 'runs', number>>>;
@@ -48,7 +57,7 @@ type StartLab = BenchContext['startLab'];
 export const changes = defineBenchmark({
   name: 'changes',
   description:
-    'how fast a change of leader reaches N machines, through Herald and by direct watches',
+    'how fast a change of leader reaches N machines, through Herald, bare relays and direct watches',
   options: {
     nodes: countOption('nodes', 500, 'Gossip nodes, and direct watchers', { min: 2, max: 2_000 }),
     changes: countOption('changes', 7, `Changes that count, after ${warmUps} to warm up`),
@@ -68,10 +77,12 @@ export const changes = defineBenchmark({
     const builds = await buildsOf(bench, bench.options.beside);
     const secure = await measureInTurns(bench, 'TLS', builds, {
       herald: (startLab) => measureHerald(bench, startLab, etcd, false),
+      floor: (tree) => measureFloor(bench, tree, folder.path),
       direct: () => measureWatchers(bench, secureEtcd, tls.client),
     });
     const plain = await measureInTurns(bench, 'plain text', builds, {
       herald: (startLab) => measureHerald(bench, startLab, etcd, true),
+      floor: (tree) => measureFloor(bench, tree),
       direct: () => measureWatchers(bench, etcd),
     });
     const at = (share: keyof Spread) => (side: Measured) => formatMs(medianMs(side, share));
@@ -80,6 +91,7 @@ export const changes = defineBenchmark({
       {
         'half of them know': at('p50Ms'),
         '99 % know (p99)': at('p99Ms'),
+        'p99, times the bare relays': ({ timesFloor }) => withRange(timesFloor),
         'p99, times the direct watch': ({ timesDirect }) => withRange(timesDirect),
         'the last one knows': at('maxMs'),
         'connections to etcd': ({ connections }) => grouped(connections),
@@ -100,12 +112,19 @@ async function buildsOf(
   return builds;
 }
 
-/** Direct watchers are measured before and after each run, in case the machine's speed changes. */
+/**
+ * Direct watchers are measured before and after each run, in case the machine's speed changes. The bare relays follow
+ * this checkout's fleet, in its tree, and all builds of that run are compared with them.
+ */
 async function measureInTurns(
   { log, options }: Plan,
   form: string,
   builds: ReadonlyMap<string, StartLab>,
-  measure: { herald(startLab: StartLab): Promise<Measured>; direct(): Promise<Measured> },
+  measure: {
+    herald(startLab: StartLab): Promise<MeasuredFleet>;
+    floor(tree: Tree): Promise<Measured>;
+    direct(): Promise<Measured>;
+  },
 ): Promise<Readonly<Record<string, Measured>>> {
   const logged = (name: string, measured: Measured): Measured => {
     log(`${name}, ${form}: p99 ${formatMs(medianMs(measured, 'p99Ms'))}`);
@@ -113,18 +132,30 @@ async function measureInTurns(
   };
   const sides = [...builds].map(([name, startLab]) => ({ name, startLab, runs: [] as Measured[] }));
   const direct = [logged('direct watch', await measure.direct())];
+  const floors: Measured[] = [];
   for (let run = 0; run < options.runs; run++) {
-    for (const { name, runs, startLab } of run % 2 === 0 ? sides : sides.toReversed())
-      runs.push(logged(name, await measure.herald(startLab)));
+    for (const side of run % 2 === 0 ? sides : sides.toReversed()) {
+      const fleet = await measure.herald(side.startLab);
+      side.runs.push(logged(side.name, fleet));
+      if (side === sides[0]) floors.push(logged('bare relays', await measure.floor(fleet.tree)));
+    }
     direct.push(logged('direct watch', await measure.direct()));
   }
-  const ratioOf = (measured: Measured, run: number): number =>
-    medianMs(measured, 'p99Ms') / medianMs(pooled(direct.slice(run, run + 2)), 'p99Ms');
+  const ratioOf = (measured: Measured, others: readonly Measured[]): number =>
+    medianMs(measured, 'p99Ms') / medianMs(pooled(others), 'p99Ms');
   const columns = sides.map(({ name, runs }): [string, Measured] => [
     `${name}, ${form}`,
-    { ...pooled(runs), timesDirect: runs.map(ratioOf) },
+    {
+      ...pooled(runs),
+      timesDirect: runs.map((each, run) => ratioOf(each, direct.slice(run, run + 2))),
+      timesFloor: runs.map((each, run) => ratioOf(each, floors.slice(run, run + 1))),
+    },
   ]);
-  return { ...Object.fromEntries(columns), [`direct watch, ${form}`]: pooled(direct) };
+  return {
+    ...Object.fromEntries(columns),
+    [`bare relays, ${form}`]: pooled(floors),
+    [`direct watch, ${form}`]: pooled(direct),
+  };
 }
 
 function pooled(runs: readonly Measured[]): Measured {
@@ -140,7 +171,7 @@ async function measureHerald(
   startLab: StartLab,
   etcd: EtcdCluster,
   insecure: boolean,
-): Promise<Measured> {
+): Promise<MeasuredFleet> {
   const { limits, options, signal } = bench;
   const { nodes } = options;
   await using lab = await startLab({ etcd, nodes, insecure, signal });
@@ -152,7 +183,18 @@ async function measureHerald(
     if (reached === nodes) return spread;
     throw new TestbedError('timeout', `${reached} of ${nodes} nodes heard of a change`);
   });
-  return { changes: measured, connections: await etcd.countConnections() };
+  const connections = await etcd.countConnections();
+  return { changes: measured, connections, tree: await treeOf(lab, limits) };
+}
+
+async function measureFloor(bench: Plan, tree: Tree, keys?: string): Promise<Measured> {
+  const { limits, signal } = bench;
+  await using floor = new Floor(tree);
+  await floor.link(keys, signal);
+  for (let sent = 0; sent < floorWarmUp.messages; sent++)
+    await floor.spread(floorWarmUp.paceMs, limits);
+  const measured = await atPace(bench, () => floor.spread(quietMs, limits));
+  return { changes: measured, connections: undefined };
 }
 
 /** Times run from the sending of a put. */

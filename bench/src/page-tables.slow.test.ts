@@ -19,6 +19,9 @@ Between.
 
 <!-- table storm: storm --clients 10 -->
 <!-- end of what was measured -->
+
+<!-- table later: crashes --nodes 5 -->
+<!-- end of what was measured -->
 `;
 
 const reports: Readonly<Record<string, BenchReport>> = {
@@ -67,11 +70,11 @@ test('figures are written in their place, side by side, and nothing else changes
   assert.equal(written, page.replace('old', `${table}\n\nOn 2 cores.`));
 });
 
-test('kept figures with a broken promise end with 1, and are not written', async () => {
-  const { exit, stderr, written } = await writePage('storm');
+test('a table with a broken promise is written, as are later ones, and the exit code is 1', async () => {
+  const { exit, stderr, written } = await writePage();
   assert.equal(exit, 1);
   assert.match(stderr, /BROKEN PROMISE: two led/);
-  assert.equal(written, page);
+  assert.match(written, /\| ten \|[^]*\*\*Missed:\*\* two led\.[^]*table later[^]*1\.49 s/);
 });
 
 test('a table that the page does not have is refused, and the page stays as it was', async () => {

@@ -50,7 +50,8 @@ test('in the simulated fleets, a change takes at least half a round trip to anot
 
 test('the hop benchmark compares a node with a bare relay', async () => {
   const written = await measured('hop --messages 4');
-  assert.match(written, /a change, times the bare relay +\| – +\| \d+\.\d\d/);
+  assert.match(written, /a change, times the bare relay +\| – +(\| \d+\.\d\d +){2}/);
+  assert.match(written, /from read to write +(\| [\d,]+ µs +){4}/);
 });
 
 test('the client benchmark compares a caller and a guard with their baselines', async () => {

@@ -6,7 +6,7 @@
  *   <!-- table storm: storm --clients 500; storm --clients 2000 -->
  *   <!-- end of what was measured -->
  *
- * A benchmark that finds a broken promise prints its table and ends with 1, and that table is not written. A process
+ * A broken promise or a missed goal is named below its table, and `page` ends with 1 after the last table. A process
  * that holds hundreds of nodes, clients or watchers has twice Node's usual young heap, so it collects garbage less
  * often. The cost of a TLS handshake depends on the key exchange that OpenSSL's configuration prefers: on Node 20,
  * P-384 takes about twice the CPU of X25519.
@@ -57,13 +57,17 @@ const command = defineCommand({
     await using scratch = await temporaryFolder('herald-figures');
     const folder = resolve(figures ?? scratch.path);
     await mkdir(folder, { recursive: true });
+    const broken: string[] = [];
     for (const [, begin = '', table = '', commands = ''] of places) {
       if (names.length > 0 && !names.includes(table)) continue;
       const reports: BenchReport[] = [];
       for (const each of commands.split('; ')) reports.push(await measure(each, folder, signal));
       const captions = new Set(reports.map(({ caption }) => caption));
       const tables = markdownTable(joined(reports.map((report) => report.table)));
-      const measured = [tables, ...captions].join('\n\n');
+      const missed = reports.flatMap((report) => report.broken ?? []);
+      broken.push(...missed);
+      const notes = missed.map((sentence) => `**Missed:** ${sentence}.`);
+      const measured = [tables, ...captions, ...notes].join('\n\n');
       // The page is read again, because it may have been edited during the hours of measuring.
       const next = (await readFile(file, 'utf8')).replaceAll(
         marked,
@@ -73,6 +77,7 @@ const command = defineCommand({
       await writeFile(file, next);
       print(`written: ${table}, ${file}\n`);
     }
+    requirePromisesKept({ broken });
   },
 });
 
@@ -95,11 +100,14 @@ async function measure(words: string, folder: string, signal: AbortSignal): Prom
     if (node !== undefined) args.unshift('--yes', node);
     const child = spawn(node ? 'npx' : process.execPath, args, { stdio: 'inherit', signal });
     const [code] = (await once(child, 'close')) as [number | null];
-    if (code !== 0)
+    const foundBrokenPromise =
+      existsSync(file) && ((await readReport(file)).broken ?? []).length > 0;
+    if (code !== 0 && !foundBrokenPromise)
       throw new ProcessError('FAILED', `${words} ended with exit code ${code ?? '-'}`);
   }
-  const report = JSON.parse(await readFile(file, 'utf8')) as BenchReport;
-  // The figures may have been kept from a run that failed.
-  requirePromisesKept(report);
-  return report;
+  return await readReport(file);
+}
+
+async function readReport(file: string): Promise<BenchReport> {
+  return JSON.parse(await readFile(file, 'utf8')) as BenchReport;
 }

@@ -14,18 +14,19 @@ import {
 import { createGossipNode, type GossipNode, type GossipNodeOptions } from '@herald/gossip-node';
 import { labNames } from '@herald/lab';
 import { timeLimit } from '@herald/program/clock';
-import { eventually, startHerald, TestbedError, Worker } from '@herald/testbed';
+import { eventually, startHerald, TestbedError, Worker, type Program } from '@herald/testbed';
 import { openCredentials } from '@herald/wire';
+import { BareRelay } from '../bare-relay.ts';
 import type { BenchContext } from '../benchmark.ts';
 import { keyVariables } from '../keys.ts';
-import { BareRelay } from './bare-relay.ts';
 import type { BareWorker } from './bare-worker.ts';
+import { signedPayload } from './signed-payload.ts';
+import type { StreamTimes } from './stream-probe.ts';
 
 export type News = 'renewal' | 'change';
 
 export interface Chain {
-  /** The process of the relay. */
-  readonly pid: number;
+  readonly relay: Program;
   /** Resolves when all receivers have the message. */
   pass(news: News): Promise<void>;
 }
@@ -38,22 +39,26 @@ export interface Workbench {
   readonly own: <Resource extends AsyncDisposable | Disposable>(resource: Resource) => Resource;
 }
 
-/** About the size of a signed record in its frame. */
-const barePayload = Buffer.alloc(200);
+const probeFlag = `--import=${new URL('./stream-probe.js', import.meta.url).href}`;
 const arrivalTimeoutMs = 10_000;
 
-export async function startBareChain({ keys, own, signal }: Workbench): Promise<Chain> {
+export async function startBareChain(
+  { keys, own, signal }: Workbench,
+  { checksSignature = false } = {},
+): Promise<Chain> {
+  const { payload, publicKey } = signedPayload();
   const source = own(new BareRelay(keys));
   const script = new URL('./bare-worker.js', import.meta.url);
   // Without the testbed's flags, as `herald node` runs.
-  const relay = own(new Worker<BareWorker>('bare relay', script, { nodeFlags: [] }));
-  const address = await relay.call('start', keys, await source.listen());
+  const relay = own(new Worker<BareWorker>('bare relay', script, { nodeFlags: [probeFlag] }));
+  const trusted = checksSignature ? publicKey : undefined;
+  const address = await relay.call('start', keys, await source.listen(), trusted);
   const receiver = new EventEmitter();
-  await own(new BareRelay(keys)).follow(address, () => receiver.emit('arrived'));
+  await own(new BareRelay(keys, () => receiver.emit('arrived'))).dial(address);
   return {
-    pid: relay.pid,
+    relay,
     pass: () => {
-      source.send(barePayload);
+      source.send(payload);
       return untilArrived([receiver], signal);
     },
   };
@@ -69,7 +74,7 @@ export async function startHeraldChain(
   const { signer } = own(openCredentials({ keys: `${keys}/elector` }, { keys: ['signingKey'] }));
   const source = await startEnd(bench, 'source', { seeds: [], ...(signer && { signer }) });
   const words = ['node', '--id', 'relay', '--listen', `${labNames.host}:0`];
-  const variables = keyVariables(keys, 'node');
+  const variables = { ...keyVariables(keys, 'node'), NODE_OPTIONS: probeFlag };
   const relay = own(startHerald([...words, '--join', source.address], variables, { program }));
   const seeds = [parseAddress(String((await relay.logged('node ready'))['address']))];
   const receivers = Array.from({ length: copies }, () => new EventEmitter());
@@ -89,7 +94,7 @@ export async function startHeraldChain(
   await eventually('the chain to be linked', isChain, { signal });
   let version: Version = { lineage: 0, epoch: 1n, sequence: 1n, renewal: 0 };
   return {
-    pid: relay.pid,
+    relay,
     pass: (news) => {
       if (!isChain()) throw new TestbedError('failed', 'the links of the chain have changed');
       version = versionAfter(version, news);
@@ -97,6 +102,21 @@ export async function startHeraldChain(
       return untilArrived(receivers, signal);
     },
   };
+}
+
+/** For the messages that were sent at these times, how long the relay took from its read to its first write. */
+export async function readToWriteUs(
+  { relay }: Chain,
+  sendsMs: readonly number[],
+): Promise<number[]> {
+  process.kill(relay.pid, 'SIGUSR2');
+  const { readsMs, writesMs } = (await relay.logged('stream times'))['times'] as StreamTimes;
+  return sendsMs.map((sentMs) => {
+    const readMs = readsMs.find((atMs) => atMs > sentMs) ?? Infinity;
+    const writeMs = writesMs.find((atMs) => atMs > readMs);
+    if (writeMs === undefined) throw new TestbedError('failed', 'the probe missed a message');
+    return (writeMs - readMs) * 1_000;
+  });
 }
 
 /** Starts a member that dials only its seeds, so that no record can bypass the relay. */

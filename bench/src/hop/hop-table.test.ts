@@ -6,9 +6,9 @@ import { hopCostsIn, hopTable } from './hop-table.ts';
 
 function pageWith(oneCopy: string, manyCopies: string): string {
   const table = markdownTable([
-    ['', 'bare relay', hopTable.oneCopy, hopTable.manyCopies],
-    ['a renewal', '1 µs', '2 µs', '3 µs'],
-    [hopTable.change, '400 µs', oneCopy, manyCopies],
+    ['', 'bare relay', 'with a signature check', hopTable.oneCopy, hopTable.manyCopies],
+    ['a change, from read to write', '1 µs', '2 µs', '3 µs', '4 µs'],
+    [hopTable.change, '400 µs', '800 µs', oneCopy, manyCopies],
   ]);
   return `<!-- table hop: hop -->\n\n${table}\n\n<!-- end of what was measured -->\n`;
 }

@@ -12,11 +12,13 @@ import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parsedBy } from '@herald/program';
+import { monotonicNowMs } from '@herald/program/clock';
 import { temporaryFolder } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import { grouped, median, tableOf, unknown } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
 import {
+  readToWriteUs,
   startBareChain,
   startHeraldChain,
   type Chain,
@@ -40,6 +42,9 @@ interface Side {
   readonly hopsUs: Record<News, number[]>;
   /** The CPU of all threads over the whole measurement. */
   totalUs: number;
+  readonly changesSentMs: number[];
+  /** For each change. This is elapsed time, not CPU. */
+  readToWriteUs: readonly number[];
 }
 
 export const hop = defineBenchmark({
@@ -67,6 +72,7 @@ export const hop = defineBenchmark({
     const bare = sideOf(await startBareChain(bench));
     const sides: Record<string, Side> = {
       'bare relay': bare,
+      'with a signature check': sideOf(await startBareChain(bench, { checksSignature: true })),
       [hopTable.oneCopy]: sideOf(await startHeraldChain(bench, 1)),
       [hopTable.manyCopies]: sideOf(await startHeraldChain(bench, hopTable.copies)),
       ...(beside !== undefined && { beside: sideOf(await startHeraldChain(bench, 1, beside)) }),
@@ -88,12 +94,19 @@ export const hop = defineBenchmark({
       'a change, times the bare relay': timesBare(costOf('change')),
       'all CPU of the process, for each message': inUs(meanOf),
       'all CPU, times the bare relay': timesBare(meanOf),
+      'a change, from read to write': inUs((side) => median(side.readToWriteUs)),
     });
   },
 });
 
 function sideOf(chain: Chain): Side {
-  return { chain, hopsUs: { renewal: [], change: [] }, totalUs: 0 };
+  return {
+    chain,
+    hopsUs: { renewal: [], change: [] },
+    totalUs: 0,
+    changesSentMs: [],
+    readToWriteUs: [],
+  };
 }
 
 /** The sides take turns, so that changes in the machine's speed affect all alike. */
@@ -106,7 +119,8 @@ async function measure(
     const news = index % changeEvery === 0 ? 'change' : 'renewal';
     for (const side of sides) {
       const { chain, hopsUs } = side;
-      if (index === 0) side.totalUs = -allThreadsUs(chain.pid);
+      if (index === 0) side.totalUs = -allThreadsUs(chain.relay.pid);
+      if (index >= 0 && news === 'change') side.changesSentMs.push(monotonicNowMs());
       const [hopUs] = await Promise.all([
         measureHop(chain, news),
         delay(paceMs / sides.length, undefined, { signal }),
@@ -114,14 +128,16 @@ async function measure(
       if (index >= 0) hopsUs[news].push(hopUs);
     }
   }
-  for (const side of sides) side.totalUs += allThreadsUs(side.chain.pid);
+  for (const side of sides) side.totalUs += allThreadsUs(side.chain.relay.pid);
+  for (const side of sides)
+    side.readToWriteUs = await readToWriteUs(side.chain, side.changesSentMs);
 }
 
 async function measureHop(chain: Chain, news: News): Promise<number> {
-  const beforeUs = mainThreadUs(chain.pid);
+  const beforeUs = mainThreadUs(chain.relay.pid);
   await chain.pass(news);
   await delay(aftermathMs);
-  return mainThreadUs(chain.pid) - beforeUs;
+  return mainThreadUs(chain.relay.pid) - beforeUs;
 }
 
 /** Ends the newest resource first. Node 20 has no `AsyncDisposableStack`. */

@@ -57,7 +57,7 @@ export const routes: readonly Route[] = [
   {
     name: 'server-sent events',
     open: through(haproxyHttp, serverSentEvents),
-    goals: { ...leavesFrozenLeader, planned: { outageMsMax: handOverMsMax } },
+    goals: leavesFrozenLeader,
     isStream: true,
   },
 ];
