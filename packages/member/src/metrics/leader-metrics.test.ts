@@ -33,6 +33,7 @@ test('the metrics count leader changes and even brief leaderless periods, but no
   };
 
   lead(7n, 0);
+  assert.match(await registry.getSingleMetricAsString('herald_news_hops'), /_count\S* 1$/);
   nowMs += 1_000;
   lead(7n, 1);
   nowMs += 3_000;

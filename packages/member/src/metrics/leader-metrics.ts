@@ -37,11 +37,13 @@ export class LeaderMeter {
       'herald_news_hops',
       'Hops that leader records took to reach this member',
       hopsBuckets,
+      () => this.#deferred.flush(),
     );
     this.#observeAge = metrics.histogram(
       'herald_news_age_seconds',
       'Age of leader records on arrival at this member',
       ageBucketsSeconds,
+      () => this.#deferred.flush(),
     );
   }
 

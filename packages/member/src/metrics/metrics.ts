@@ -51,6 +51,7 @@ export class Metrics {
     name: string,
     help: string,
     bounds: readonly number[],
+    beforeRead?: () => void,
   ): (labels: Labels, value: number) => void {
     const series = new Series(() => ({
       buckets: bounds.map((bound) => ({ bound, count: 0 })),
@@ -67,7 +68,15 @@ export class Metrics {
         { suffix: '_sum', labels, value: sum },
         { suffix: '_count', labels, value: count },
       ]);
-    this.#all.push({ name, help, type: 'histogram', read });
+    this.#all.push({
+      name,
+      help,
+      type: 'histogram',
+      read: () => {
+        beforeRead?.();
+        return read();
+      },
+    });
     return (labels, value) => {
       const state = series.of(labels);
       for (const bucket of state.buckets) if (value <= bucket.bound) bucket.count++;
