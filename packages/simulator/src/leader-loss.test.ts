@@ -55,7 +55,7 @@ describe("P3.9: a successor's record reaches all members before a lazy push is d
 describe('P3.9: beside a healthy leader', () => {
   it('a link that breaks each second adds at most 60 % to the pushes, and none afterwards', () => {
     const stage = formed({ nodes: 10 });
-    stage.wait(500); // so that no count begins while a renewal travels
+    stage.wait(800); // each link breaks just before a renewal, which then crosses the spare links
     const atRest = pushesDuring(stage, () => stage.wait(5000));
     const flapping = pushesDuring(stage, () => {
       for (let second = 0; second < 5; second++) {
@@ -65,7 +65,7 @@ describe('P3.9: beside a healthy leader', () => {
       }
     });
     assert.ok(flapping <= 1.6 * atRest, `${flapping} pushes, and ${atRest} at rest`);
-    stage.wait(4000);
+    stage.wait(8000); // rounds reconnect the members whose grafts were taken back
     assert.equal(
       pushesDuring(stage, () => stage.wait(5000)),
       atRest,

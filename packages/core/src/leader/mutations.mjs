@@ -5,6 +5,7 @@ export const lists = [
     tests: ['./tree', 'packages/simulator/src/leader-loss'],
     edits: [
       ['P3.9', "a leader's death leaves the tree in pieces", 'ledByPeer.length === 0', 'true'],
+      ['P3.9', 'spare links stay for a whole lease', 'this.#pruneProvisional(nowMs);', ''],
       ['P3.9', 'the loss of any parent causes grafts', ' && held.hops === 1', ''],
       [
         'P3.9',
