@@ -6,7 +6,7 @@ import { createGrpcTransport } from '@herald/client';
 import { createTestTier } from '@herald/client/testing';
 import { runCommandLine } from '@herald/program';
 import { showCluster } from '../dist/test-support/shown-cluster.js';
-import { overGrpc } from '../../packages/cli/dist/ask/asking.js';
+import { overGrpc } from '../../packages/cli/dist/ask/command-io.js';
 import { createProgram } from '../../packages/cli/dist/program.js';
 import { describeLibraries } from '../../scripts/reference-of-libraries.mjs';
 import { generate, parseMetrics } from '../../scripts/reference.mjs';
