@@ -1,7 +1,9 @@
 /**
  * Notes when the HTTP/2 streams of a process read and write records, and logs the times on SIGUSR2. It is loaded with
- * `--import`, so it measures a bare relay and any version of Herald alike. A write counts when it has completed,
- * because Node hands it to the socket only after the code that is running has returned.
+ * `--import`, so it measures a bare relay and any version of Herald alike.
+ *
+ * Node hands a write to the socket just before the turn's first `setImmediate`, so the read reserves that place. The
+ * write's own callback is too late, because with TLS it comes after the work that the node has deferred.
  */
 import { Duplex, Readable, Writable } from 'node:stream';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -11,6 +13,12 @@ export type StreamTimes = Readonly<Record<'readsMs' | 'writesMs', number[]>>;
 /** A signed record is longer than this, and a heartbeat is shorter. */
 const recordBytesMin = 100;
 const times: StreamTimes = { readsMs: [], writesMs: [] };
+let isWriting = false;
+
+function noteWrite(): void {
+  if (isWriting) times.writesMs.push(monotonicNowMs());
+  isWriting = false;
+}
 
 function isRecord(stream: Duplex, chunk: unknown): boolean {
   const isLong = chunk instanceof Uint8Array && chunk.length >= recordBytesMin;
@@ -20,17 +28,17 @@ function isRecord(stream: Duplex, chunk: unknown): boolean {
 
 Object.assign(Duplex.prototype, {
   push(this: Duplex, chunk: unknown, encoding?: BufferEncoding): boolean {
-    if (isRecord(this, chunk)) times.readsMs.push(monotonicNowMs());
+    if (isRecord(this, chunk)) {
+      setImmediate(noteWrite);
+      times.readsMs.push(monotonicNowMs());
+    }
     return Readable.prototype.push.call(this, chunk, encoding);
   },
   write(this: Duplex, ...args: unknown[]): boolean {
-    if (isRecord(this, args[0])) {
-      // grpc-js always passes a callback.
-      const done = args.pop() as (error: unknown) => void;
-      args.push((error: unknown) => {
-        times.writesMs.push(monotonicNowMs());
-        done(error);
-      });
+    if (!isWriting && isRecord(this, args[0])) {
+      isWriting = true;
+      // For a write in a later turn than its read.
+      setImmediate(noteWrite);
     }
     return Writable.prototype.write.apply(this, args as Parameters<Writable['write']>);
   },
