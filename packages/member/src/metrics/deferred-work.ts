@@ -3,12 +3,10 @@
  * before reading or changing the state that the tasks update. Otherwise that state could show no leader although a
  * leader record has already arrived.
  */
-import { safeHook } from '@herald/wire';
+import { callSafely } from '../observers.ts';
 
 /** The queue is flushed at this length, so it stays bounded even if fake timers keep `setImmediate` from firing. */
 const pendingMax = 64;
-
-const runSafely = safeHook('observer', (task: () => void) => task());
 
 export class DeferredWork {
   readonly #pending: (() => void)[] = [];
@@ -21,6 +19,6 @@ export class DeferredWork {
   }
 
   flush(): void {
-    for (const task of this.#pending.splice(0)) runSafely(task);
+    for (const task of this.#pending.splice(0)) callSafely(task);
   }
 }
