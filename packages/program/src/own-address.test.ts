@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { NetworkInterfaceInfo } from 'node:os';
 import { test } from 'node:test';
-import type { InvalidValueError } from '@herald/core';
-import { takeOwnAddress, type Interfaces } from './own-address.ts';
+import { parseAddress, type InvalidValueError } from '@herald/core';
+import { followOwnAddress, takeOwnAddress, type Interfaces } from './own-address.ts';
 
 function ofVersion4(address: string, internal = false): NetworkInterfaceInfo {
   const netmask = '255.255.0.0';
@@ -60,4 +60,29 @@ test('several addresses are an error that lists them', () => {
 test('no address but loopback is an error', () => {
   const eth0 = [ofVersion4('169.254.7.7')];
   assert.match(read('own-address:7410', { lo: loopback, eth0 }), /no address but loopback/);
+});
+
+test('a member follows its only address, but not onto a bridge of Docker, Podman or libvirt', (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const local = [
+    'docker0',
+    'br-0123456789ab',
+    'docker_gwbridge',
+    'podman1',
+    'cni-podman0',
+    'virbr0',
+  ];
+  const others = ['eth1', 'br0', 'br-lan', 'vmbr0'];
+  const moved: string[] = [];
+  for (const name of [...local, ...others]) {
+    const member = {
+      address: parseAddress('10.0.0.7:7400'),
+      closing: t.signal,
+      move: () => moved.push(name),
+    };
+    followOwnAddress('own-address', member, () => ({ [name]: [ofVersion4('172.17.0.1')] }));
+  }
+  t.mock.timers.tick(2_000);
+  assert.deepEqual(moved.sort(), others.sort());
+  assert.equal(read('own-address:1', { virbr0: [ofVersion4('172.17.0.1')] }), '172.17.0.1:1');
 });

@@ -25,6 +25,12 @@ const listedAddressesMax = 5;
 /** How often the address behind `own-address` is checked, which takes microseconds. */
 const checkEveryMs = 2_000;
 
+/**
+ * The bridges of Docker, Podman and libvirt. They stay up while the machine's link is down, but no other machine reaches
+ * them. A member that moved there would never return, because the machine then has two addresses.
+ */
+const localBridge = /^(?:(?:docker|(?:cni-)?podman|virbr)\d+|docker_gwbridge|br-[\da-f]{12})$/;
+
 /** A member whose address can change. */
 export interface MovableMember {
   readonly address: Address;
@@ -35,15 +41,21 @@ export interface MovableMember {
 
 /**
  * Moves the member when the address behind `own-address` changes, because the machine has another DHCP lease or the
- * container another network. Does nothing while there is not exactly one address.
+ * container another network. Does nothing while there is not exactly one address, or if that one is on a local bridge.
  */
-export function followOwnAddress(advertised: unknown, member: MovableMember): void {
+export function followOwnAddress(
+  advertised: unknown,
+  member: MovableMember,
+  interfacesNow: () => Interfaces = networkInterfaces,
+): void {
   if (String(advertised).trim().split(':')[0] !== ownHost) return;
   const port = member.address.slice(member.address.lastIndexOf(':') + 1);
   const check = (): void => {
     let address: Address;
     try {
-      address = takeOwnAddress(`${ownHost}:${port}`, 'address');
+      const { host, name } = ownAddress(interfacesNow(), 'address');
+      if (localBridge.test(name)) return;
+      address = parseAddress(`${host}:${port}`);
     } catch {
       return;
     }
@@ -67,7 +79,7 @@ export function takeOwnAddress(
 ): Address {
   const address = takeAddress(value, field);
   if (!isOwnAddress(address)) return address;
-  return parseAddress(address.replace(ownHost, ownAddress(interfacesNow(), field)));
+  return parseAddress(address.replace(ownHost, ownAddress(interfacesNow(), field).host));
 }
 
 function isOwnAddress(address: string): boolean {
@@ -75,12 +87,12 @@ function isOwnAddress(address: string): boolean {
 }
 
 /**
- * The only address by which others can reach this machine, with brackets for IPv6. IPv6 addresses count only if there
- * is no IPv4 address, because nearly every machine has both.
+ * The only address by which others can reach this machine, with brackets for IPv6, and the name of its interface. IPv6
+ * addresses count only if there is no IPv4 address, because nearly every machine has both.
  *
  * @throws InvalidValueError that lists the addresses, and says what to do.
  */
-function ownAddress(interfaces: Interfaces, field: string): string {
+function ownAddress(interfaces: Interfaces, field: string): { host: string; name: string } {
   const all = Object.entries(interfaces).flatMap(([name, infos = []]) =>
     infos.filter(isReachable).map(({ address, family }) => ({ name, address, family })),
   );
@@ -91,7 +103,7 @@ function ownAddress(interfaces: Interfaces, field: string): string {
     const rule = `${ownHost}: this machine has no address but loopback; give host:port`;
     throw new InvalidValueError(field, rule);
   }
-  if (others.length === 0) return dialableHost(only.address);
+  if (others.length === 0) return { host: dialableHost(only.address), name: only.name };
   const listed = candidates
     .slice(0, listedAddressesMax)
     .map(({ name, address }) => `${address} (${name})`);
