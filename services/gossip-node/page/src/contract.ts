@@ -38,6 +38,8 @@ export interface ElectionFacts {
    * leader for this state every 10 s.
    */
   readonly handOver?: { readonly step: 'finishing' | 'stopping'; readonly waitingFor: string };
+  /** Present while the leader's program under `herald run` has not passed its health check. */
+  readonly awaitsCheck?: true;
 }
 
 /** The last answer of an elector. The node asks the leaders and up to 8 other electors. */

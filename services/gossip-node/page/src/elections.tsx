@@ -53,7 +53,7 @@ export function Elections(props: ElectionsProps): VNode {
             )}
             <strong role="status">{headline}</strong>
             <span class="detail">{keepUnits(detail)}</span>
-            <span class="address">{tone === 'good' ? leader?.address : ''}</span>
+            <span class="address">{leaseLeft > 0 ? leader?.address : ''}</span>
             <span class="epoch">epoch {version.epoch}</span>
             <span class="lease">
               <span class="bar">

@@ -63,6 +63,12 @@ describe('P9: the state of an election', () => {
     assert.deepEqual([tone, detail], ['good', 'is handing over, and waits for a run of the job']);
   });
 
+  it('a leader that has not passed its check is not shown as healthy', () => {
+    const { tone, detail } = leaderSummary({ ...facts, awaitsCheck: true }, 0, false);
+    assert.equal(tone, 'warn');
+    assert.match(detail, /but has not passed its check$/);
+  });
+
   it('gives no duration if the node has missed the start', () => {
     const late = { ...facts, isSinceKnown: false };
     assert.equal(leaderSummary(late, 0, false).detail, 'leads');

@@ -8,7 +8,7 @@ import { formatSpan } from '@herald/core/wording';
 import type { ElectionFacts } from './contract.ts';
 
 interface LeaderSummary {
-  readonly tone: 'good' | 'bad' | 'unknown';
+  readonly tone: 'good' | 'warn' | 'bad' | 'unknown';
   /** Names the leader, or states that nobody leads. */
   readonly headline: string;
   readonly detail: string;
@@ -54,11 +54,12 @@ export function leaderSummary(
     return { tone: 'bad', headline: 'No valid leader', detail, ...nobody };
   }
   const leads = lasted === undefined ? 'leads' : `has led for ${lasted}`;
+  const state = facts.awaitsCheck ? `${leads}, but has not passed its check` : leads;
   return {
-    tone: 'good',
+    tone: facts.awaitsCheck ? 'warn' : 'good',
     headline: leader.id,
     detail:
-      handOver === undefined ? leads : `is handing over, and waits for ${handOver.waitingFor}`,
+      handOver === undefined ? state : `is handing over, and waits for ${handOver.waitingFor}`,
     leaseLeft: validForMs / (ageMs + validForMs),
     leaseText: `lease: ${formatSpan(validForMs, 'down')} left`,
   };

@@ -24,7 +24,12 @@ export interface JobFacts {
   readonly last?: Pick<JobRun, 'dueMs' | 'electorId' | 'result'> | undefined;
 }
 
-type HandOverFacts = Pick<HandOver, 'step' | 'waitingFor'>;
+interface LeadershipFacts extends Pick<ElectionStatus, 'awaitsCheck' | 'epoch'> {
+  /** By `monotonicNowMs`. An elector of an earlier version does not report it. */
+  readonly startedAtMs: number | undefined;
+  /** The work that the leader is waiting for before it hands over. */
+  readonly handOver: Pick<HandOver, 'step' | 'waitingFor'> | undefined;
+}
 
 /** The last answer of one elector. */
 export interface ElectorFacts {
@@ -33,10 +38,10 @@ export interface ElectorFacts {
 }
 
 /**
- * How often the node asks an elector. It asks more often while an election has no leader, so that
- * the page shows the cause sooner.
+ * How often the node asks an elector. It asks more often while an election has no leader, or its
+ * leader is starting, because readers are then waiting for a change.
  */
-const askEveryMs = { usual: 10_000, leaderless: 3_000 } as const;
+const askEveryMs = { usual: 10_000, leaderless: 3_000, starting: 1_000 } as const;
 /**
  * The most electors that the node asks besides the leaders. A fleet can have hundreds, but they
  * mostly have the same trouble.
@@ -53,11 +58,11 @@ export class ElectorReports {
     { readonly facts: ElectorFacts; readonly conditions: readonly MemberCondition[] }
   >();
   readonly #jobs = new Map<string, JobFacts>();
-  readonly #handOvers = new Map<
-    string,
-    { readonly epoch: bigint; readonly facts: HandOverFacts }
-  >();
-  readonly #starts = new Map<string, { readonly epoch: bigint; readonly atMs: number }>();
+  readonly #leaderships = new Map<string, LeadershipFacts>();
+  /** The epoch of each election at the last `refresh`. */
+  readonly #epochs = new Map<string, bigint>();
+  /** Electors whose last answer is from before their leadership, or from before its first passed check. */
+  readonly #starting = new Set<Address>();
 
   constructor(member: LeaderSource, ask: AskElector) {
     this.#member = member;
@@ -79,19 +84,10 @@ export class ElectorReports {
     return this.#answers().flatMap(({ conditions }) => conditions);
   }
 
-  /**
-   * The work that the leader of this epoch is waiting for before it hands over, according to its
-   * last answer.
-   */
-  handOverOf(election: string, epoch: bigint): HandOverFacts | undefined {
-    const known = this.#handOvers.get(election);
-    return known?.epoch === epoch ? known.facts : undefined;
-  }
-
-  /** How long the leader of this epoch has led. Undefined if it has not reported that. */
-  ledForMs(election: string, epoch: bigint): number | undefined {
-    const known = this.#starts.get(election);
-    return known?.epoch === epoch ? monotonicNowMs() - known.atMs : undefined;
+  /** The last answer of the leader of this epoch. */
+  leadershipOf(election: string, epoch: bigint): LeadershipFacts | undefined {
+    const known = this.#leaderships.get(election);
+    return known?.epoch === epoch ? known : undefined;
   }
 
   /**
@@ -101,24 +97,25 @@ export class ElectorReports {
    */
   refresh(nowMs: number, reachable: readonly Address[], isLeaderless: boolean): void {
     this.#forgetRetired();
-    const leaders = this.#member.elections().flatMap((election) => {
-      const record = this.#member.answer(election).carried?.sealed.record;
-      return record?.kind === 'leader' ? (record.leader.electorAddress ?? []) : [];
-    });
-    const wanted = new Set([...leaders, ...reachable.toSorted().slice(0, othersMax)]);
+    const wanted = new Set([...this.#trackLeaders(), ...reachable.toSorted().slice(0, othersMax)]);
     for (const address of this.#lastAskedMs.keys()) {
       if (wanted.has(address)) continue;
       this.#lastAskedMs.delete(address);
       this.#electors.delete(address);
+      this.#starting.delete(address);
     }
     const everyMs = isLeaderless ? askEveryMs.leaderless : askEveryMs.usual;
     const agoOf = (address: Address): number =>
       nowMs - (this.#lastAskedMs.get(address) ?? -everyMs);
     const due = [...wanted]
-      .filter((address) => agoOf(address) >= everyMs)
+      .filter(
+        (address) =>
+          agoOf(address) >= (this.#starting.has(address) ? askEveryMs.starting : everyMs),
+      )
       .sort((a, b) => agoOf(b) - agoOf(a));
     for (const address of due.slice(0, electorsPerRoundMax)) {
       this.#lastAskedMs.set(address, nowMs);
+      this.#starting.delete(address);
       void this.#ask.status(address).then(
         (status) => {
           if (this.#lastAskedMs.has(address)) this.#update(address, status);
@@ -130,13 +127,25 @@ export class ElectorReports {
     }
   }
 
+  /** Returns the leaders' addresses, and notes those that are new. */
+  #trackLeaders(): readonly Address[] {
+    return this.#member.elections().flatMap((election) => {
+      const record = this.#member.answer(election).carried?.sealed.record;
+      if (record?.kind !== 'leader' || record.leader.electorAddress === undefined) return [];
+      const [address, { epoch }] = [record.leader.electorAddress, record.version];
+      if (this.#epochs.get(election) !== epoch) this.#starting.add(address);
+      this.#epochs.set(election, epoch);
+      return address;
+    });
+  }
+
   #answers() {
     return [...this.#electors.values()].sort((a, b) => (a.facts.id < b.facts.id ? -1 : 1));
   }
 
   #forgetRetired(): void {
     const held = new Set<string>(this.#member.elections());
-    for (const facts of [this.#jobs, this.#handOvers, this.#starts]) {
+    for (const facts of [this.#jobs, this.#leaderships, this.#epochs]) {
       for (const election of facts.keys()) if (!held.has(election)) facts.delete(election);
     }
   }
@@ -149,18 +158,17 @@ export class ElectorReports {
       },
       conditions: conditions.map((each) => ({ member: electorId, ...each })),
     });
-    for (const { election, epoch, handOver, job, ledForMs, state } of elections) {
+    for (const { awaitsCheck, election, epoch, handOver, job, ledForMs, state } of elections) {
       if (state !== 'leading') continue;
-      // An elector of an earlier version reports 0.
-      if (ledForMs > 0) this.#starts.set(election, { epoch, atMs: monotonicNowMs() - ledForMs });
+      if (awaitsCheck === true) this.#starting.add(address);
       if (job === undefined) this.#jobs.delete(election);
       else this.#jobs.set(election, factsOf(election, job));
-      if (handOver === undefined) {
-        this.#handOvers.delete(election);
-      } else {
-        const { step, waitingFor } = handOver;
-        this.#handOvers.set(election, { epoch, facts: { step, waitingFor } });
-      }
+      this.#leaderships.set(election, {
+        awaitsCheck,
+        epoch,
+        startedAtMs: ledForMs > 0 ? monotonicNowMs() - ledForMs : undefined,
+        handOver: handOver && { step: handOver.step, waitingFor: handOver.waitingFor },
+      });
     }
   }
 }

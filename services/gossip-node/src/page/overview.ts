@@ -85,21 +85,24 @@ export class Overview {
     const data = known.map((each) => {
       const { election, version } = each.record;
       const reports = each.status === 'current' ? this.#reports : undefined;
-      const ledForMs = reports?.ledForMs(election, version.epoch);
+      const { awaitsCheck, handOver, startedAtMs } =
+        reports?.leadershipOf(election, version.epoch) ?? {};
+      const ledForMs = startedAtMs === undefined ? undefined : monotonicNowMs() - startedAtMs;
       const seenForMs = nowMs - (this.#timeline.sinceMs(election) ?? nowMs);
       return {
         ...leaderReply(each),
         sinceMs: Math.max(0, Math.round(ledForMs ?? seenForMs)),
         isSinceKnown: ledForMs !== undefined || this.#timeline.isSinceKnown(election),
         unheardMs: this.#timeline.unheardMs(election, nowMs),
-        handOver: reports?.handOverOf(election, version.epoch),
+        handOver,
+        ...(awaitsCheck === true && { awaitsCheck }),
       };
     });
     const key = known.map(({ record, status }) =>
       [record.election, formatVersion(record.version), status].join(' '),
     );
     const reported = JSON.stringify(
-      data.map(({ handOver, isSinceKnown }) => [handOver, isSinceKnown]),
+      data.map(({ awaitsCheck, handOver, isSinceKnown }) => [awaitsCheck, handOver, isSinceKnown]),
     );
     return { event: 'elections', data, key: key.join() + reported };
   }
