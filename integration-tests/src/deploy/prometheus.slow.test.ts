@@ -38,6 +38,8 @@ test('promtool finds no fault in metrics, alerts and dashboard', async (t) => {
   const dashboard = await readFile(join(deployFolder, 'grafana/herald.json'), 'utf8');
   const queries = dashboard.match(/(?<="expr": )".*"/g) ?? [];
   assert.ok(queries.length > 20);
+  // Other jobs have the metrics `process_*` too.
+  for (const query of queries) assert.match(query, /\bherald_/);
   assert.match(queries.join(), /herald_elector_unplanned_changes_total/);
   assert.match(queries.join(), /herald_leader_unheard_seconds_total/);
   const rules = queries.map((query, index) => {
@@ -46,4 +48,9 @@ test('promtool finds no fault in metrics, alerts and dashboard', async (t) => {
   });
   await writeFile(file, ['groups:', '- name: dashboard', '  rules:', ...rules, ''].join('\n'));
   await runTool('promtool', ['check', 'rules', file]);
+});
+
+test("the manual's Prometheus has the intervals that the dashboard and the alerts assume", async () => {
+  const manual = await readFile(join(deployFolder, '../docs/OPERATIONS.md'), 'utf8');
+  assert.match(manual, /^global:\n +scrape_interval: 15s\n +evaluation_interval: 15s$/m);
 });

@@ -47,6 +47,8 @@ export interface CertificateRequest extends Lifetime {
   readonly hosts?: readonly string[];
   /** Default: the first URI, or else the first host. */
   readonly commonName?: string;
+  /** The extended key usages. Default: both. */
+  readonly usages?: readonly ('serverAuth' | 'clientAuth')[];
 }
 
 export class CertificateAuthority {
@@ -119,7 +121,7 @@ export class CertificateAuthority {
 
   async issue(request: CertificateRequest): Promise<IssuedCertificate> {
     const keys = await subtle.generateKey(algorithm, true, ['sign', 'verify']);
-    const { uris = [], hosts = [] } = request;
+    const { uris = [], hosts = [], usages = ['serverAuth', 'clientAuth'] } = request;
     const names = [
       ...uris.map((value) => ({ type: 'url', value }) as const),
       ...hosts.map((value) => ({ type: isAddress(value) ? 'ip' : 'dns', value }) as const),
@@ -134,7 +136,7 @@ export class CertificateAuthority {
       signingKey: this.#keys.privateKey,
       extensions: [
         ...(names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names)]),
-        new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
+        new ExtendedKeyUsageExtension(usages.map((each) => ExtendedKeyUsage[each])),
         new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
         // The key identifier tells apart CAs that have the same name. Two such CAs are trusted at
         // once while one replaces the other.

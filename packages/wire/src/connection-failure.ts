@@ -14,6 +14,7 @@ export type ConnectionFailure =
   | 'no-route'
   | 'wrong-port'
   | 'certificate-refused'
+  | 'no-server-auth'
   | TlsFailureCode;
 
 const patterns: readonly (readonly [ConnectionFailure, RegExp])[] = [
@@ -21,6 +22,7 @@ const patterns: readonly (readonly [ConnectionFailure, RegExp])[] = [
   ['refused', /ECONNREFUSED/],
   ['no-route', /E(?:HOST|NET)UNREACH/],
   ['wrong-port', wrongPort],
+  ['no-server-auth', /(?:unsupported|unsuitable) certificate purpose/],
   [
     'certificate-refused',
     /alert (?:certificate required|unknown ca|certificate expired|bad certificate)/,
@@ -44,4 +46,11 @@ export function connectionFailureOf(error: unknown): ConnectionFailure | undefin
 /** Whether the other end lacks the method. */
 export function isUnimplemented(error: unknown): boolean {
   return originalText(error).includes('UNIMPLEMENTED');
+}
+
+/** An elector's answer until it has read etcd. Commands of other versions look for this text, so it must not change. */
+export const electorIsStarting = 'this elector is starting';
+
+export function isElectorStarting(error: unknown): boolean {
+  return originalText(error).includes(electorIsStarting);
 }

@@ -159,10 +159,10 @@ describe('a standby', () => {
 });
 
 describe('the cost', () => {
-  test('P6.1: at rest, three electors have one connection each, and send eight calls a second', async () => {
+  test('P6.1: at rest, three electors have one connection each, and send 8.3 calls a second', async () => {
     const { world } = await threeInLine();
     await world.run(2_000);
-    assert.deepEqual(await costOf(world, 10_000), { perSecond: 8, dials: 0, open: 3 });
+    assert.deepEqual(await costOf(world, 10_000), { perSecond: 8.3, dials: 0, open: 3 });
   });
 
   test('P15.3: a busy process opens no connection', async () => {

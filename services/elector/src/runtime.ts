@@ -33,6 +33,7 @@ import { applyPause, leave } from './hand-over/hand-over.ts';
 import { planned, type HandOverMode } from './term/hand-over-mode.ts';
 import { shutDown, type Listener } from './hand-over/shutdown.ts';
 import { waitForEtcd } from './etcd/wait-for-etcd.ts';
+import { watchSpace } from './etcd/watch-space.ts';
 
 interface RuntimeParts {
   readonly loop: Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
@@ -50,6 +51,7 @@ export class ElectorRuntime implements AsyncDisposable {
   readonly #parts: RuntimeParts;
   readonly #context: ElectorContext;
   readonly #stopWaiting = new AbortController();
+  readonly #closing = new AbortController();
 
   constructor(parts: RuntimeParts, context: ElectorContext) {
     this.candidacies = new Map(parts.candidacies.map((each) => [each.election, each]));
@@ -63,6 +65,11 @@ export class ElectorRuntime implements AsyncDisposable {
   start(): void {
     this.#parts.loop.start();
     for (const candidacy of this.candidacies.values()) candidacy.start();
+  }
+
+  /** Aborts when `close` is called. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
   }
 
   get lineageTracker(): Pick<LineageTracker, 'lineage' | 'refusal' | 'refusedLineage'> {
@@ -146,6 +153,7 @@ export class ElectorRuntime implements AsyncDisposable {
     mode: HandOverMode = { waitsFor: 'none' },
     listener?: Listener,
   ): Promise<void> {
+    this.#closing.abort();
     this.#parts.readers.close();
     const parts = {
       ...this.#context,
@@ -315,5 +323,6 @@ export async function startRuntime(
   };
   const runtime = new ElectorRuntime(parts, context);
   runtime.start();
+  if (isMember !== false) void watchSpace(sharedContext, runtime.closing);
   return runtime;
 }

@@ -11,14 +11,16 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator, type Client, type Operator, type OperatorTransport } from '@herald/client';
 import { parseAddress, type Address } from '@herald/core';
-import { timeLimit } from '@herald/program/clock';
-import type { StatusResponse } from '@herald/wire';
+import { monotonicNowMs, timeLimit } from '@herald/program/clock';
+import { isElectorStarting, type StatusResponse } from '@herald/wire';
 import type { Connection } from './command-io.ts';
 
 /** The advertised address gets this head start, because an address in `--join` may be a balancer. */
 const headStartMs = 500;
 /** A balancer leads each connection to another member. */
 const connectionsMax = 8;
+/** How often an elector is asked while it starts. */
+const askAgainMs = 100;
 
 /** An elector that is about to be asked, and what the cluster has reported of it. */
 export interface Addressee {
@@ -42,6 +44,8 @@ interface Call {
   readonly election?: string;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
+  /** Asks a starting elector again until `timeoutMs` has passed. With `--join`, it is a member before it has read etcd. */
+  readonly waitsForStart?: true;
 }
 
 export function seedsOf(client: Client): readonly Address[] {
@@ -102,8 +106,23 @@ async function askAt(
   describeProblem?: Addressee['describeProblem'],
 ): Promise<Reached> {
   const operator = createOperator({ elector: address, transport, trustedKeys, describeProblem });
-  const status = await operator.status(call);
+  const status = await askStatus(operator, call);
   return { address, operator, status, transport, [Symbol.asyncDispose]: () => Promise.resolve() };
+}
+
+async function askStatus(
+  operator: Operator,
+  { waitsForStart, ...call }: Call,
+): Promise<StatusResponse> {
+  const untilMs = waitsForStart ? monotonicNowMs() + call.timeoutMs : -Infinity;
+  for (;;) {
+    try {
+      return await operator.status(call);
+    } catch (error) {
+      if (!isElectorStarting(error) || monotonicNowMs() + askAgainMs > untilMs) throw error;
+    }
+    await sleep(askAgainMs, undefined, { signal: call.signal });
+  }
 }
 
 /** K3: the result keeps the one connection on which the elector has given its id. */

@@ -248,7 +248,13 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
     /alert (?:bad certificate|certificate required|handshake failure|unknown ca)/,
     'requires a client certificate, but none was given or accepted',
     'give --etcd-cert and --etcd-key, or with --keys the folder of an elector. ' +
-      "If you did, add the CA of that certificate to etcd's --trusted-ca-file, and restart etcd",
+      "If you did, add the CA of that certificate to etcd's --trusted-ca-file, and restart etcd. " +
+      'The certificate also needs the extended key usage clientAuth',
+  ],
+  [
+    /(?:unsupported|unsuitable) certificate purpose/,
+    'its certificate lacks the extended key usage serverAuth',
+    "issue etcd's certificate again with extendedKeyUsage=serverAuth,clientAuth",
   ],
   [
     /alert certificate expired/,

@@ -5,7 +5,7 @@ import type { StalledStage } from '../ask/stalled-stage.ts';
 import { keyRemedies } from '../key-remedies.ts';
 import { finding, type Finding } from './finding.ts';
 
-type MemberFailure = ConnectionFailure | StalledStage | 'slow-name';
+type MemberFailure = ConnectionFailure | StalledStage | 'slow-name' | 'no-client-auth';
 
 const progress = {
   name: 'the name was not resolved',
@@ -17,6 +17,7 @@ const progress = {
 const ownAddress = 'If the member runs at another address, correct its --advertise';
 const sameKeys =
   'both ends need keys of the same cluster: copy their folders from the same output of "herald certs"';
+const bothUsages = 'issue it again with extendedKeyUsage=serverAuth,clientAuth';
 const grpcPort = "use the port of the member's --listen (electors: 7400, nodes: 7410)";
 const passThrough = `${grpcPort}. A proxy in front of it must pass TCP through to a running member`;
 
@@ -55,6 +56,14 @@ const failures: Readonly<Record<MemberFailure, readonly [keyof typeof progress, 
     'wrong-identity': ['handshake', sameKeys],
     'no-certificate': ['handshake', sameKeys],
     'certificate-refused': ['handshake', sameKeys],
+    'no-client-auth': [
+      'handshake',
+      `this command's certificate lacks the extended key usage clientAuth: ${bothUsages}`,
+    ],
+    'no-server-auth': [
+      'handshake',
+      `that member's certificate, or its CA, lacks the extended key usage serverAuth: ${bothUsages}`,
+    ],
     expired: ['handshake', keyRemedies.expired],
     'not-yet-valid': ['handshake', keyRemedies['not-yet-valid']],
     answer: [

@@ -4,7 +4,7 @@ import { systemClock } from '@herald/client';
 import { counted, hostOf, messageOf, parseElectionName, type Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs, timeLimit, type Timeout } from '@herald/program/clock';
-import { connectionFailureOf } from '@herald/wire';
+import { connectionFailureOf, missingUsages } from '@herald/wire';
 import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { CommandIo, Connection } from '../ask/command-io.ts';
 import type { StalledStage } from '../ask/stalled-stage.ts';
@@ -24,7 +24,7 @@ export interface Questions extends Pick<Connection, 'tls' | 'transport'> {
 const anyElection = parseElectionName('any');
 
 export async function checkMember(address: Address, questions: Questions): Promise<Finding[]> {
-  const { signal, timeoutMs, transport } = questions;
+  const { signal, timeoutMs, tls, transport } = questions;
   using limit = pagedLimit(questions);
   using probe = stageProbe(address, questions, limit.signal);
   try {
@@ -40,10 +40,15 @@ export async function checkMember(address: Address, questions: Questions): Promi
     const cause = whyNoAddress(hostOf(address));
     if (cause !== undefined) return [failedMember(address, cause, 'slow-name')];
     const reason = messageOf(error);
-    const found = limit.signal.aborted ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
-    const failure = connectionFailureOf(error) ?? (await probe.stage());
+    const isSilent = limit.signal.aborted;
+    const found = isSilent ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
+    const failure = connectionFailureOf(error) ?? (await probe.stage()) ?? 'connection';
     signal.throwIfAborted();
-    return [failedMember(address, found, failure ?? 'connection')];
+    // A member that refuses a certificate ends the connection, and gives no reason.
+    const isEnded = failure === 'ended' || (failure === 'handshake' && !isSilent);
+    if (isEnded && tls && missingUsages(tls.material.cert).includes('clientAuth'))
+      return [failedMember(address, found, 'no-client-auth')];
+    return [failedMember(address, found, failure)];
   }
 }
 

@@ -364,7 +364,8 @@ async function askElector(
     dialled === address ? problem : `(dialled at ${dialled}) ${problem}`;
   const addressee = { address, cluster, id: electorId, seeds: seedsOf(client), describeProblem };
   try {
-    await using reached = await reachElector(addressee, connection, { signal, timeoutMs });
+    const call = { signal, timeoutMs, waitsForStart: true } as const;
+    await using reached = await reachElector(addressee, connection, call);
     const { status } = reached;
     if (status.electorId === electorId)
       return { status, state: electorState(address, status, statusContext.election) };

@@ -1,8 +1,9 @@
 /** `herald status --gate`, against a cluster in memory in which one elector has a condition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { HeraldClientError } from '@herald/client';
 import { exitCodes } from '@herald/program';
-import { conditionKinds, type ConditionCode } from '@herald/wire';
+import { conditionKinds, electorIsStarting, type ConditionCode } from '@herald/wire';
 import {
   clusterOf,
   election,
@@ -26,6 +27,7 @@ function clusterWith(code: ConditionCode): Cluster {
 const { ok, unwell } = exitCodes;
 
 for (const [code, gate, exitWithoutGate] of [
+  ['CERTIFICATE_LOST_USAGE', 'shut', ok],
   ['COMMAND_MISSING', 'shut', ok],
   ['ETCD_CREDENTIALS_REFUSED', 'shut', ok],
   ['ETCD_TLS_REFUSED', 'shut', ok],
@@ -68,5 +70,30 @@ for (const [leader, awaitsCheck, gatedExit] of [
     const plain = await status('--json');
     assert.equal(plain.code, ok);
     assert.match(plain.stdout, /"isWell":true.*"LEADER_IDLE"/);
+  });
+}
+
+test('the answer of a starting elector is that of all released versions', () => {
+  assert.equal(electorIsStarting, 'this elector is starting');
+});
+
+for (const [standby, text, failures, timeout, exit] of [
+  ['finishes its start within the time limit is no problem', electorIsStarting, 2, '60s', ok],
+  ['is still starting at the time limit is a problem', electorIsStarting, Infinity, '1s', unwell],
+  ['fails in another way is not asked again', 'connection refused', 2, '60s', unwell],
+] as const) {
+  test(`K9: a standby that ${standby}`, async () => {
+    const { network, operator } = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
+    let left: number = failures;
+    const status: typeof operator.status = async (...args) => {
+      const answer = await operator.status(...args);
+      if (answer.electorId === 'elector-b' && left-- > 0)
+        throw new HeraldClientError('UNREACHABLE', text);
+      return answer;
+    };
+    const argv = ['status', '--gate', '--join', 'node-1:1', '--timeout', timeout];
+    const { code, stdout } = await run({ network, operator: { ...operator, status } }, argv);
+    assert.equal(code, exit, stdout);
+    assert.equal(stdout.includes(`could not be reached: ${text}`), exit === unwell, stdout);
   });
 }

@@ -1,5 +1,5 @@
 /**
- * The conditions of certificates that end soon or have ended, and of files that cannot replace them.
+ * The conditions of certificates that end soon, have ended or have lost a usage, and of files that cannot replace them.
  *
  * Rule P10.9: A certificate ends soon if less than 14 days and less than a sixth of its life are left. Tools renew one when
  * a third or a fifth is left, so a short-lived one that is renewed in time never does.
@@ -9,6 +9,7 @@ import { formatSpan } from '@herald/core/wording';
 import type { CertificateExpiry } from '../node-messages.ts';
 import { expiriesOf, type CertificatesInUse } from '../tls/expiries.ts';
 import type { Credentials } from '../tls/key-files.ts';
+import { missingUsages } from '../tls/key-usages.ts';
 import { wallClock } from '../tls/tls-material.ts';
 import type { Conditions } from './conditions.ts';
 
@@ -98,6 +99,31 @@ export function watchExpiries(
       const warning = `${reason}; ${remedy}`;
       conditions.set(code, { text, remedy, topic: reason, warning, fields: { reason, remedy } });
     }
+  });
+}
+
+/**
+ * Reports a renewal that has lost a usage. Such a renewal is still accepted, because a member that is alone opens no
+ * connection. A usage that was missing at the start is not reported, because the cluster has formed without it.
+ */
+export function watchUsages(
+  conditions: Conditions,
+  tls: { readonly material: { readonly cert: string } },
+  hasPeers: () => boolean,
+): void {
+  const first = tls.material.cert;
+  let [checked, lost] = [first, ''];
+  conditions.watch(() => {
+    if (tls.material.cert !== checked) {
+      checked = tls.material.cert;
+      const neverHad = missingUsages(first);
+      lost = missingUsages(checked)
+        .filter((each) => !neverHad.includes(each))
+        .join(' and ');
+    }
+    const text = `its renewed certificate lacks ${lost}, so new connections between members can fail`;
+    if (lost !== '' && hasPeers()) conditions.set('CERTIFICATE_LOST_USAGE', { text });
+    else conditions.clear('CERTIFICATE_LOST_USAGE');
   });
 }
 

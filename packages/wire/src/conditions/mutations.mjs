@@ -2,8 +2,10 @@
 export const lists = [
   {
     file: 'certificates.ts',
-    tests: ['packages/certs/src/expiries'],
+    tests: ['packages/certs/src/expiries', 'packages/certs/src/key-usages'],
     edits: [
+      ['K9', 'a lone member reports a lost usage', ' && hasPeers()', ''],
+      ['K9', 'a usage that was never there is lost', '!neverHad.includes(each)', 'true'],
       [
         'P10.9',
         'a short-lived certificate always ends soon',

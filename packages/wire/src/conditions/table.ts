@@ -50,7 +50,8 @@ export const conditionKinds = {
   },
   ETCD_FULL: {
     severity: 'problem',
-    meaning: 'etcd refuses writes with NOSPACE, so jobs stop',
+    meaning:
+      'etcd refuses writes with NOSPACE, so jobs stop, and a restarted elector cannot rejoin',
     remedy:
       'compact and defragment etcd: etcdctl compact --physical REVISION && etcdctl defrag --cluster && etcdctl alarm disarm. ' +
       'For the revision, see "etcd is full" in docs/TROUBLE.md. Raise --quota-backend-bytes if it fills again',
@@ -98,7 +99,7 @@ export const conditionKinds = {
     meaning: 'an elector has the keys or the name of another cluster',
     remedy:
       'give the elector the keys and the name of the cluster that it should join, or correct --join. ' +
-      'If they are right, correct the member that refuses it',
+      'If they are right, correct the member that refuses it. Until you can, stop that member and restart this elector',
     section: 'an-elector-is-refused',
   },
   INTERNAL_ERROR: {
@@ -239,6 +240,16 @@ export const conditionKinds = {
     begins: 'a certificate has expired',
     ends: 'the expired certificate was replaced',
     warnsOf: 'keys',
+  },
+  CERTIFICATE_LOST_USAGE: {
+    severity: 'warning',
+    meaning: 'a renewed certificate lacks an extended key usage that the member had at its start',
+    remedy:
+      'issue it again with extendedKeyUsage=serverAuth,clientAuth before you restart any member',
+    section: 'keys-and-certificates',
+    ends: 'the certificate has its usages again, or no other member is live',
+    warnsOf: 'keys',
+    shutsGate: true,
   },
   KEYS_REFUSED: {
     severity: 'warning',

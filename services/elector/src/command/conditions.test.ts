@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { CertificateAuthority } from '@herald/certs';
 import { eventually, startEtcd, temporaryFolder, type EtcdServer } from '@herald/testbed';
-import { conditionKinds, type ConditionCode } from '@herald/wire';
+import { conditionKinds, generateKeyPair, TlsKeeper, type ConditionCode } from '@herald/wire';
 import type { Elector } from '../elector.ts';
 import { ElectorError } from '../errors.ts';
 import { ConditionScene, leading } from '../test-support/condition-scene.ts';
@@ -213,6 +213,25 @@ const scenes: Readonly<Record<ConditionCode, readonly [text: RegExp, raise: Rais
   CERTIFICATE_EXPIRED: [
     /etcd-ca\.pem expired/,
     async (scene) => scene.startWithTls({ ca: await caEndingIn(-dayMs) }),
+  ],
+  CERTIFICATE_LOST_USAGE: [
+    /lacks clientAuth/,
+    async (scene) => {
+      const authority = await CertificateAuthority.create();
+      const issue = async (role: string, more = {}) => {
+        const uris = [`herald://certificate-lost-usage/${role}`];
+        return { ca: authority.ca, ...(await authority.issue({ uris, ...more })) };
+      };
+      const tls = new TlsKeeper(await issue('elector'));
+      const { signingKey, trustedKey } = generateKeyPair();
+      const keys = { insecure: false, signingKey, tls, trustedKeys: trustedKey };
+      const { address } = await scene.start({ ...keys, id: 'two' });
+      const elector = await scene.start({ ...keys, join: [address] });
+      await eventually('they know each other', () => elector.member.memberCounts().live === 2);
+      tls.replace(await issue('elector', { usages: ['serverAuth'] }));
+      scene.credentials = new TlsKeeper(await issue('operator')).channel('elector');
+      return elector;
+    },
   ],
   KEYS_REFUSED: [
     /were refused: .*password/,

@@ -205,6 +205,18 @@ export class EtcdConnection {
     return this.#raftLog;
   }
 
+  /** The alarms and errors that the member reports. An etcd that has denied the Status RPC is not asked again. */
+  async alarms(untilMs: number): Promise<readonly string[]> {
+    if (this.#isStatusRefused) return [];
+    try {
+      await this.signIn(untilMs - this.#clock.nowMs());
+      return (await this.call('status', {}, untilMs)).errors;
+    } catch (error) {
+      this.#isStatusRefused = isPermissionDenied(error);
+      throw error;
+    }
+  }
+
   /** Whether etcd has denied the Status RPC, which some releases allow only for root. */
   get isStatusRefused(): boolean {
     return this.#isStatusRefused;

@@ -194,6 +194,15 @@ export class Etcd implements Disposable {
     }
   }
 
+  /**
+   * Whether etcd reports the alarm NOSPACE. A member answers this without a quorum, so neither its answer nor its silence
+   * may affect time limits or the choice of endpoint. The request therefore bypasses `EtcdSession.call`.
+   */
+  async isFull(timeoutMs: number): Promise<boolean> {
+    const alarms = await this.#session.connect().alarms(this.#session.clock.nowMs() + timeoutMs);
+    return alarms.some((each) => each.includes('NOSPACE'));
+  }
+
   /** Fetches etcd's Raft index and revision, bypassing the cache of `EtcdConnection.raftLog`. */
   async readRaftLog(): Promise<RaftLog | undefined> {
     const what = "asking how far etcd's log has come";

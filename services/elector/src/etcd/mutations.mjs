@@ -9,6 +9,11 @@ const etcdTests = [
 
 export const lists = [
   {
+    file: 'watch-space.ts',
+    tests: ['../../simulation/full-etcd'],
+    edits: [['K9', 'a failed question ends ETCD_FULL', '() => undefined', '() => false']],
+  },
+  {
     file: 'credential-trial.ts',
     tests: ['./credential-trial'],
     edits: [

@@ -32,6 +32,8 @@ const passOn = ({ send }: EtcdCall): Promise<object> => send();
 export class ConditionScene implements AsyncDisposable {
   /** Answers the calls of the electors of `start`. */
   answer = passOn;
+  /** For the request of `untilReported`. */
+  credentials = credentials.createInsecure();
   readonly etcdOptions: EtcdOptions;
   /** The prefix of the cluster's keys. */
   readonly path: string;
@@ -109,7 +111,7 @@ export class ConditionScene implements AsyncDisposable {
     code: ConditionCode,
     text: RegExp,
   ): Promise<void> {
-    const client = new ElectorClient(address, credentials.createInsecure());
+    const client = new ElectorClient(address, this.credentials);
     const ask = (): Promise<StatusResponse> =>
       new Promise((resolve, reject) => {
         client.status({ election: undefined }, (error, status) =>
