@@ -21,6 +21,9 @@ test("a request to one of a seed's IP addresses sends the seed's host name as :a
   );
   await using transport: ExclusiveTransport = createGrpcTransport({ insecure: true });
   const [first] = await transport.addressesBehind!(seed);
+  // The balancer may route another name to another cluster, so that name must not share or take over the addresses.
+  assert.deepEqual(await transport.addressesBehind!(parseAddress(`other-${seed}`)), []);
+  assert.equal((await transport.addressesBehind!(seed)).length, 2);
   await assert.rejects(transport.members(first!, { signal: t.signal }));
   assert.deepEqual(names, [seed]);
 });

@@ -10,12 +10,15 @@ import { countMachines, lookUpHost } from '@herald/wire/look-up-host';
 export class SeedAddresses {
   readonly #seeds = new Map<Address, Address>();
 
-  /** The IP addresses of `seed`, or an empty list if its name resolves to a single machine. */
+  /**
+   * The IP addresses of `seed`, or an empty list if its name resolves to a single machine. An address that another seed
+   * already uses is left out, because its channel has that seed's `:authority`.
+   */
   async behind(seed: Address): Promise<readonly Address[]> {
     const { host: name, port } = splitAddress(seed);
     const hosts = await lookUpHost(name).catch(() => []);
     if (countMachines(hosts) < 2) return [];
-    const addresses = hosts.map((host) => joinAddress({ host, port }) as Address);
+    const addresses = hosts.map((host) => joinAddress({ host, port }) as Address).filter((address) => (this.#seeds.get(address) ?? seed) === seed);
     for (const address of addresses) {
       this.#seeds.set(address, seed);
       dropOldest(this.#seeds, limits.membersMax);
