@@ -32,8 +32,14 @@ export async function atLeader<Result>(
 ): Promise<Result> {
   const { cache, monitor, parts } = followed;
   const policy = new RetryPolicy(parts.delays, parts.random, call.log);
+  let opinion = monitor.winningOpinion;
   let known = cachedRecord ?? (await monitor.wait(call));
   while (known !== undefined && call.endReason === undefined) {
+    if (opinion !== monitor.winningOpinion) {
+      // The monitor shares a lookup only with calls that still wait when it ends, and this one has ended the wait.
+      opinion = monitor.winningOpinion;
+      if (opinion && !call.log.attempts.includes(opinion)) call.log.note(opinion);
+    }
     const confirmed = isVerifying ? await confirm(followed, call, known) : undefined;
     let end: AttemptResult<Result> = retry;
     if (confirmed?.kind === 'retry') {
