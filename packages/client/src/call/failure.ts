@@ -62,7 +62,8 @@ function describeFromRecord(context: FailureContext): ErrorDescription {
   const last = call.log.attempts.at(-1);
   if (last?.what === 'work' && last.outcome === 'pending') {
     const work = `the work at the leader of ${election} at ${last.endpoint}`;
-    return ['DEADLINE_EXCEEDED', `${work} did not end ${within}: it may have run`];
+    const effect = call.work.trace.mayHaveRun ? 'it may have run' : 'it was not sent';
+    return ['DEADLINE_EXCEEDED', `${work} did not end ${within}: ${effect}`];
   }
   const record = known?.sealed.record;
   const epoch = String(record?.version.epoch ?? 0n);

@@ -4,6 +4,7 @@
  * writes, so this file intercepts that notification. If the request was aborted earlier, the handler refuses the write.
  */
 import type { FetchDispatcher } from '../options/http-options.ts';
+import { ConnectQueues } from './connect-queue.ts';
 import { copyOf } from './response-copy.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
@@ -21,24 +22,34 @@ type Handler = Partial<Record<string, (...args: unknown[]) => unknown>>;
 /**
  * undici has two generations of handlers. Each entry names the method that is called before the
  * first write, the method that receives the status, the position of the status among its arguments,
- * and the global key under which all copies of undici share the default dispatcher.
+ * the methods that end the request, and the global key under which all copies of undici share the default dispatcher.
  */
 const handlerApis = [
   {
     beforeWrite: 'onConnect',
     onHead: 'onHeaders',
     statusAt: 0,
+ onEnd: 'onComplete',
+ onError: 'onError',
     key: Symbol.for('undici.globalDispatcher.1'),
   },
   {
     beforeWrite: 'onRequestStart',
     onHead: 'onResponseStart',
     statusAt: 1,
+ onEnd: 'onResponseEnd',
+ onError: 'onResponseError',
     key: Symbol.for('undici.globalDispatcher.2'),
   },
 ] as const;
 
 const globalDispatchers = globalThis as Partial<Record<symbol, FetchDispatcher>>;
+
+/** A request to a leader that has a host name. */
+export interface NamedRequest {
+  readonly address: string;
+  readonly signal: AbortSignal;
+}
 
 export class DispatchWatch {
   /**
@@ -46,11 +57,16 @@ export class DispatchWatch {
    * or `fetch` is not Node's own.
    */
   progress: 'unknown' | 'connecting' | 'sent' = 'unknown';
+  /** Unlike `progress`, this stays set if a wrapper of `fetch` repeats the request. */
+  wasSent = false;
   /** The HTTP status of the response. It is recorded here because `fetch` does not expose it when it rejects. */
   status: unknown;
   /** To be passed to `fetch`. */
   readonly init: { readonly dispatcher?: FetchDispatcher; readonly redirect: 'error' | 'manual' };
   #hiddenStatus: number | undefined;
+  /** The request is known to be waiting for its first connection. */
+  #isCancellable = false;
+  #isCancelled = false;
   /** A weak reference, so that the caller's long-lived signal does not keep the response alive through this object. */
   #abortHandle: WeakRef<AbortHandle> | undefined;
 
@@ -58,7 +74,7 @@ export class DispatchWatch {
    * Create the request's `Headers` before calling this, because Node creates its default dispatcher
    * only when one of the classes of `fetch` is first used.
    */
-  constructor(given: FetchDispatcher | undefined, isStreamed: boolean, isForLeader: boolean) {
+  constructor(given: FetchDispatcher | undefined, isStreamed: boolean, isForLeader: boolean, named?: NamedRequest) {
     // Hide two kinds of status from `fetch`. On a 421, `fetch` would resend the request to the same server. On a
     // redirect, it would discard the response, because streamed uploads use `redirect: 'error'`. Every other mode
     // buffers the whole upload in memory (Fetch Standard, "HTTP-network-or-cache fetch").
@@ -70,15 +86,25 @@ export class DispatchWatch {
       const supportedApis = handlerApis.filter(
         ({ beforeWrite }) => handler[beforeWrite] !== undefined,
       );
+      const target =
+        given ?? (supportedApis[0] && globalDispatchers[supportedApis[0].key]) ?? fallback;
+      if (target === undefined) return false;
+      const isFirst = this.progress === 'unknown';
+      this.#isCancellable = isFirst && supportedApis.length > 0 && isUndiciDispatcher(target);
       // Resetting `progress` is safe: `fetch` dispatches again only after a 421, which means that the first request did
       // not run.
       this.progress = supportedApis.length === 0 ? 'sent' : 'connecting';
-      for (const { beforeWrite, onHead, statusAt } of supportedApis) {
+      for (const { beforeWrite, onError, onHead, statusAt } of supportedApis) {
         intercept(handler, beforeWrite, ([abortHandle]) => {
           this.progress = 'sent';
+          this.wasSent = true;
+          this.#isCancellable = false;
+          if (this.#isCancelled) abortWith(abortHandle as AbortHandle, new Error('cancelled'));
           if (isStreamed && abortHandle)
             this.#abortHandle = new WeakRef(abortHandle as AbortHandle);
         });
+        // After a failure, a wrapper of `fetch` may send the request without this dispatcher.
+        intercept(handler, onError, () => (this.#isCancellable = false));
         intercept(handler, onHead, (args) => {
           this.status = args[statusAt];
           if (!isHidden(this.status)) return;
@@ -86,9 +112,9 @@ export class DispatchWatch {
           args[statusAt] = placeholderStatus;
         });
       }
-      const target =
-        given ?? (supportedApis[0] && globalDispatchers[supportedApis[0].key]) ?? fallback;
-      return target?.dispatch(options, handler as never) ?? false;
+      const send = (): boolean => target.dispatch(options, handler as never);
+      const isQueued = named && isFirst && supportedApis.length > 0 && isMockActive !== true;
+      return isQueued ? sendQueued(ConnectQueues.of(target), named, handler, send) : send();
     };
     // Forward `isMockActive`, because `fetch` checks it to pass the body in the form that undici's `MockAgent` needs.
     const { isMockActive } = (fallback ?? {}) as { isMockActive?: boolean };
@@ -105,9 +131,15 @@ export class DispatchWatch {
    * Node 20 and 22 stop listening to the signal after a garbage collection.
    */
   abort(reason: unknown): void {
-    const abortHandle = this.#abortHandle?.deref();
-    if (typeof abortHandle === 'function') abortHandle(reason);
-    else abortHandle?.abort(reason);
+    abortWith(this.#abortHandle?.deref(), reason);
+  }
+
+  /**
+   * Returns true only if the request was not sent, and then ensures that it never is. The signal is not enough for
+   * that, because a wrapper of `fetch` may have replaced it.
+   */
+  cancelIfUnsent(): boolean {
+    return (this.#isCancelled ||= this.#isCancellable);
   }
 
   /** The response with the status that the server sent. */
@@ -115,6 +147,43 @@ export class DispatchWatch {
     const status = this.#hiddenStatus;
     return status === undefined ? response : copyOf(response, { status });
   }
+}
+
+/** undici's agents and pools report a connection before they write. A mock or a custom dispatcher may do so later. */
+function isUndiciDispatcher(dispatcher: FetchDispatcher): boolean {
+  return 'destroyed' in dispatcher;
+}
+
+function abortWith(handle: AbortHandle | undefined, reason: unknown): void {
+  if (typeof handle === 'function') handle(reason);
+  else handle?.abort(reason);
+}
+
+/** Calls `send` when the queue allows it, and reports the request's progress to the queue. */
+function sendQueued(
+  queues: ConnectQueues,
+  { address, signal }: NamedRequest,
+  handler: Handler,
+  send: () => boolean,
+): boolean {
+  for (const { beforeWrite, onEnd, onError } of handlerApis) {
+    if (handler[beforeWrite] === undefined) continue;
+    intercept(handler, beforeWrite, () => queues.releaseAll(address));
+    intercept(handler, onEnd, () => queues.releaseAllSoon(address));
+    intercept(handler, onError, () => queues.releaseNext(address, signal));
+  }
+  const fail = (error: unknown): void => {
+    if (handler['onError']) handler['onError'](error);
+    else handler['onResponseError']?.(undefined, error);
+  };
+  try {
+    const released = queues.enter(address, signal);
+    if (released === undefined) return send();
+    released.then(send).catch(fail);
+  } catch (error) {
+    fail(error);
+  }
+  return true;
 }
 
 /** Patches `handler[name]` to call `before` first. `before` may modify the arguments. */

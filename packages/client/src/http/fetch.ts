@@ -3,7 +3,8 @@
  * new call. So a failure after a redirect never repeats the request that was redirected.
  *
  * Rule P5.5: `client.fetch` repeats a request that is not idempotent only if it was refused or never had a connection.
- * A redirect never causes such a repeat. A body is sent in full, or the request fails.
+ * A redirect never causes such a repeat. A body is sent in full, or the request fails. If an error's `mayHaveRun`
+ * is false, a connection that completes later sends nothing.
  */
 import { hostOf, messageOf } from '@herald/core';
 import { dialledHeader } from '@herald/wire';
@@ -22,7 +23,7 @@ import {
   type ClassifiedFailure,
 } from '../call/work-failure.ts';
 import type { InternalWork, InternalWorkContext, WorkContext } from '../work/work.ts';
-import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
+import { DispatchWatch, redirectStatuses, type NamedRequest } from './dispatch-watch.ts';
 import {
   addLeader,
   addTo,
@@ -160,11 +161,13 @@ async function attemptAtLeader(
     const message = `the leader's address ${JSON.stringify(address)} is not host:port: use withLeader`;
     throw new RequestFailure({ ...notSent, final: new HeraldClientError('REJECTED', message) });
   }
-  const watch = createDispatchWatch(request);
+  const named = startsWithIP.test(address) ? undefined : { address, signal: context.signal };
+  const watch = createDispatchWatch(request, named);
   tries.watch = watch;
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
+  context.cancelIfUnsent = () => watch.cancelIfUnsent();
   const headers = Object.assign({}, context.headers, dialledHeader(address));
-  const lookupTimer = lookUpIfLate(address, watch);
+  const lookupTimer = named && lookUpIfLate(address, watch);
   let response: Response;
   try {
     response = await send(request, url, { headers, signal: context.signal }, watch);
@@ -174,6 +177,7 @@ async function attemptAtLeader(
     const progress = watch.progress === 'unknown' ? progressOf(request, error) : watch.progress;
     if (progress === 'unknown' || isInvalidRequest(error)) throw error;
     if (progress === 'sent') throw new RequestFailure(lost, error);
+    if (watch.wasSent) context.noteRun();
     // Do not pass on the abort error, or `withLeader` would assume that the request had already been sent.
     const reason = context.signal.aborted ? 'no connection was made in time' : error;
     throw new RequestFailure(notSent, reason);
@@ -195,8 +199,7 @@ const startsWithIP = /^(?:\[|[\d.]+:)/;
  * Starts our own DNS lookup if connecting is slow, so that a timeout error can mention a slow DNS server. The lookup
  * inside the global `fetch` cannot be observed.
  */
-function lookUpIfLate(address: string, watch: DispatchWatch): NodeJS.Timeout | undefined {
-  if (startsWithIP.test(address)) return undefined;
+function lookUpIfLate(address: string, watch: DispatchWatch): NodeJS.Timeout {
   return setTimeout(() => {
     if (watch.progress === 'connecting') lookUpHost(hostOf(address)).catch(() => undefined);
   }, slowLookUpMs).unref();
@@ -258,8 +261,8 @@ const bodyFinalizers = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
 
-function createDispatchWatch({ body, dispatcher, isForLeader }: LeaderRequest): DispatchWatch {
-  return new DispatchWatch(dispatcher, body instanceof ReplayBody, isForLeader);
+function createDispatchWatch({ body, dispatcher, isForLeader }: LeaderRequest, named?: NamedRequest): DispatchWatch {
+  return new DispatchWatch(dispatcher, body instanceof ReplayBody, isForLeader, named);
 }
 
 async function send(

@@ -58,6 +58,10 @@ export type InternalWork<T> = (
 export interface InternalWorkContext extends WorkContext {
   /** Set by the work: whether its request may have reached the leader, so that an abort would fail the call. */
   awaitsAnswer?: () => boolean;
+  /** Set by the work, and called when the call ends first. Returns true if the request was not sent and never will be. */
+  cancelIfUnsent?: () => boolean;
+  /** Sets `mayHaveRun` for the call, however this run ends. */
+  noteRun(): void;
 }
 
 /** The options of `withLeader` that decide what happens to work whose leader is replaced. */
@@ -105,7 +109,7 @@ export async function runAt<T>(
     return { kind: 'done', result: end.value };
   }
   if (end.kind === 'left') {
-    call.work.trace.noteRun();
+    if (workRun.cancelIfUnsent?.() !== true) call.work.trace.noteRun();
     // Work without a timeout hits the deadline only if there is no leader. The outcome `overtaken` makes the error
     // blame the missing leader instead of slow work.
     log(hasNoTimeout && call.endReason === 'deadline' ? 'overtaken' : 'pending');
@@ -341,10 +345,12 @@ function notRetriedError(
  */
 class WorkRun implements InternalWorkContext, Disposable {
   declare awaitsAnswer?: () => boolean;
+  declare cancelIfUnsent?: () => boolean;
   readonly attempt: number;
   /** The client has learnt of a newer epoch, or that the leader resigned. */
   isOver = false;
   readonly #followed: ElectionContext;
+  readonly #call: PendingCall;
   readonly #known: KnownRecord;
   readonly #cleanups: (() => void)[];
   #controller: AbortController | undefined;
@@ -356,6 +362,7 @@ class WorkRun implements InternalWorkContext, Disposable {
     let { signs } = cache;
     this.attempt = ++call.work.runs;
     this.#followed = followed;
+    this.#call = call;
     this.#known = known;
     this.#cleanups = [
       monitor.keepFreshForWork(parts.clock.nowMs()),
@@ -413,6 +420,10 @@ class WorkRun implements InternalWorkContext, Disposable {
     const reason: unknown = this.#controller?.signal.reason;
     return reason;
   }
+
+  noteRun(): void {
+ this.#call.work.trace.noteRun();
+ }
 
   [Symbol.dispose](): void {
     for (const cleanUp of this.#cleanups) cleanUp();

@@ -1,0 +1,185 @@
+/** Calls to a leader whose host name does not resolve yet. The sockets are real, and the test answers the lookups. */
+import assert from 'node:assert/strict';
+import dns from 'node:dns';
+import { test, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { eventually, patienceMs } from '@herald/testbed';
+import { createTestTier, VirtualClock } from '../memory/index.ts';
+import { failureOf } from '../test-support/fixture.ts';
+import { startServer } from '../test-support/http-leaders.ts';
+import type { LeaderRequestInit } from './request.ts';
+
+// Make Node create its default dispatcher first, or undici would install its own for all tests in this process.
+new Headers();
+const { Agent } = await import('undici');
+
+const limit = { timeout: patienceMs };
+const timeoutMs = 5_000;
+
+async function setUp(t: TestContext, host = 'leader.test') {
+  const server = await startServer(({ socket, url }, response) => {
+    if (url === '/crash') socket.destroy();
+    else if (url !== '/hang') response.end();
+  });
+  const lookups: ((error?: Error) => void)[] = [];
+  const probes: ((found: []) => void)[] = [];
+  t.mock.method(dns.promises, 'lookup', (name: string) =>
+    name === 'localhost' ? new Promise((resolve) => probes.push(resolve)) : Promise.resolve([]),
+  );
+  const agent = new Agent({
+    connect: {
+      lookup: (_host, _options, found) => {
+        lookups.push((error) => found(error ?? null, [{ address: '127.0.0.1', family: 4 }]));
+      },
+    },
+  });
+  const clock = new VirtualClock();
+  const tier = createTestTier({ election: 'payments', clock });
+  tier.elect({ address: `${host}:${server.port}` });
+  const client = tier.createClient({ timeoutMs, http: { dispatcher: agent } });
+  t.after(async () => {
+    server[Symbol.dispose]();
+    await client.close();
+  });
+  await client.withLeader(() => undefined);
+  const post = (path = '/', init?: LeaderRequestInit) =>
+    client.fetch(path, { method: 'POST', ...init });
+  const postMany = (count: number, init?: LeaderRequestInit) =>
+    void Promise.allSettled(Array.from({ length: count }, () => post('/hang', init)));
+  const lookup = (index: number) => eventually(`lookup ${index}`, () => lookups[index]);
+  const probe = (index: number) => eventually(`probe ${index}`, () => probes[index]);
+  return { agent, clock, lookup, lookups, post, postMany, probe, server, tier };
+}
+
+test('calls to a dead host name start one lookup, and then run at the successor', async (t) => {
+  const { clock, lookups, postMany, probe, server, tier } = await setUp(t);
+  postMany(20);
+  await probe(0);
+  tier.elect({ address: server.address });
+  await clock.advance(1_000);
+  await eventually('all requests', () => server.requests === 20);
+  assert.equal(lookups.length, 1);
+});
+
+test('a free thread or a failure lets one more request connect, and a connection lets all', async (t) => {
+  const { lookup, lookups, postMany, probe } = await setUp(t);
+  postMany(6);
+  (await probe(0))([]);
+  await probe(1);
+  assert.equal(lookups.length, 2);
+  (await lookup(1))(new Error('no such name'));
+  await probe(2);
+  assert.equal(lookups.length, 3);
+  (await lookup(0))();
+  await lookup(5);
+});
+
+test('an open connection is still used while a lookup hangs', limit, async (t) => {
+  const { lookup, post, postMany } = await setUp(t);
+  const first = post();
+  (await lookup(0))();
+  await first;
+  // The connection is not free yet, so this request opens another one.
+  postMany(1);
+  await lookup(1);
+  assert.equal((await post()).status, 200);
+});
+
+test('requests do not wait for those of another dispatcher', async (t) => {
+  const { lookup, postMany } = await setUp(t);
+  postMany(1);
+  await lookup(0);
+  const dispatch = t.mock.fn(() => true);
+  postMany(1, { dispatcher: { dispatch } });
+  await eventually('the request', () => dispatch.mock.callCount() === 1);
+});
+
+test('requests to an IP address never wait', async (t) => {
+  const { postMany } = await setUp(t, '127.0.0.1');
+  const dispatch = t.mock.fn(() => true);
+  postMany(3, { dispatcher: { dispatch } });
+  await eventually('all requests', () => dispatch.mock.callCount() === 3);
+});
+
+/** Replaces the global `fetch`, as libraries for timeouts and retries do. */
+function wrapFetch(
+  t: TestContext,
+  wrapper: (send: (changes?: object, url?: string) => Promise<Response>) => Promise<Response>,
+): void {
+  const original = fetch;
+  t.mock.method(globalThis, 'fetch', (given: string, init: RequestInit) =>
+    wrapper((changes, url = given) => original(url, { ...init, ...changes })),
+  );
+}
+
+for (const dropsSignal of [false, true]) {
+  const title = `P5.5: a connection that completes after the deadline sends nothing${dropsSignal ? ', even if a wrapper of fetch drops the signal' : ''}`;
+  test(title, limit, async (t) => {
+    const { agent, clock, lookup, lookups, post, probe, server } = await setUp(t);
+    if (dropsSignal) wrapFetch(t, (send) => send({ signal: null }));
+    const failures = Promise.all([failureOf(post()), failureOf(post())]);
+    await probe(0);
+    await clock.advance(timeoutMs);
+    for (const { code, mayHaveRun, message } of await failures) {
+      assert.deepEqual([code, mayHaveRun], ['DEADLINE_EXCEEDED', false]);
+      assert.match(message, /it was not sent/);
+    }
+    (await lookup(0))();
+    // A dispatcher closes when all its requests have ended.
+    const closed = agent.close().then(() => true);
+    await eventually('the end of all requests', () => {
+      for (const answer of lookups.splice(1)) answer();
+      return Promise.race([closed, setImmediate(false)]);
+    });
+    assert.equal(server.requests, 0);
+  });
+}
+
+type Scene = Awaited<ReturnType<typeof setUp>>;
+
+/** Each scene brings a POST to the state in which its deadline passes. */
+const possibleRuns: Record<string, (scene: Scene, t: TestContext) => [Promise<Response>, Promise<unknown>]> = {
+  'was sent': ({ lookup, post, server }) => {
+    void lookup(0).then((answer) => answer());
+    return [post('/hang'), eventually('the request', () => server.requests === 1)];
+  },
+  'is with a dispatcher that may not report its connections': ({ post }, t) => {
+    const dispatch = t.mock.fn(() => true);
+    const dispatched = eventually('the request', () => dispatch.mock.callCount() === 1);
+    return [post('/', { dispatcher: { dispatch } }), dispatched];
+  },
+  'is with a fetch that ignores dispatchers': ({ post, server }, t) => {
+    wrapFetch(t, (send) => send({ dispatcher: undefined }, `http://${server.address}/hang`));
+    return [post(), eventually('the request', () => server.requests === 1)];
+  },
+  'a wrapper of fetch has sent another way after a failure': ({ lookup, post, server }, t) => {
+    const url = `http://${server.address}/hang`;
+    wrapFetch(t, (send) => send().catch(() => send({ dispatcher: undefined }, url)));
+    void lookup(0).then((answer) => answer(new Error('no such name')));
+    return [post(), eventually('the request', () => server.requests === 1)];
+  },
+  'a wrapper of fetch is repeating': ({ lookup, post }, t) => {
+    wrapFetch(t, (send) => send().catch(() => send()));
+    void lookup(0).then((answer) => answer());
+    return [post('/crash'), lookup(1)];
+  },
+  'a wrapper of fetch has failed to repeat': ({ lookup, post }, t) => {
+    wrapFetch(t, (send) => send().catch(() => send()));
+    void lookup(0).then((answer) => answer());
+    const failed = lookup(1).then((answer) => answer(new Error('no such name')));
+    return [post('/crash'), failed.then(() => setImmediate())];
+  },
+};
+
+for (const [state, start] of Object.entries(possibleRuns)) {
+  test(`P5.5: a POST that ${state} may have run`, async (t) => {
+    const scene = await setUp(t);
+    const [call, ready] = start(scene, t);
+    const failure = failureOf(call);
+    await ready;
+    await scene.clock.advance(timeoutMs);
+    const { mayHaveRun, message } = await failure;
+    assert.equal(mayHaveRun, true);
+    assert.doesNotMatch(message, /not sent/);
+  });
+}
