@@ -1,7 +1,7 @@
 /** Functions, types and error codes of the libraries, from their declarations and comments. */
 import ts from 'typescript';
 
-const libraries = {
+export const libraries = {
   herald: 'packages/cli/dist/index.d.ts',
   'herald/testing': 'packages/cli/dist/testing.d.ts',
   '@herald/client': 'packages/client/dist/index.d.ts',
@@ -61,6 +61,9 @@ function nestedOptionsOf(symbol) {
   return membersOf(symbol)
     .map((member) => checker.getTypeOfSymbol(member))
     .flatMap((type) => (type.isUnion() ? type.types : [type]))
+    .map((type) =>
+      type.aliasSymbol?.name === 'AllowUndefined' ? type.aliasTypeArguments[0] : type,
+    )
     .filter((type) => type.isClassOrInterface() && !type.isClass() && isOurs(type.symbol))
     .map((type) => type.symbol);
 }

@@ -193,7 +193,7 @@ function createParts(
     delays,
     optionNames: options.optionNames,
     pagingMs: options.pagingMs ?? 0,
-    givenTimeoutMs: parseCall({ timeoutMs: options.timeoutMs } as CallOptions, undefined).timeoutMs,
+    givenTimeoutMs: parseCall({ timeoutMs: options.timeoutMs }, undefined).timeoutMs,
     adaptiveDelays: new AdaptiveDelays(delays, options, random, given.clock.nowMs()),
     endpoints: new EndpointPool(seeds, random),
     targets: new Targets(

@@ -72,11 +72,15 @@ const checkOperatorNames = optionCheck<OperatorOptions & SecurityOptions>('creat
 export function createOperator(options: CreateOperatorOptions): Operator {
   checked(() => takeObject(options, 'options'));
   checkOperatorNames(options);
-  if ('transport' in options) return createOperatorOver(options);
+  if (hasTransport(options)) return createOperatorOver(options);
   const security = openSecurity(options, false);
   return withTransport(security, (transport) =>
     createOperatorOver({ ...options, transport, trustedKeys: security.trust }),
   );
+}
+
+function hasTransport(options: CreateOperatorOptions): options is OperatorOptions {
+  return (options as Partial<OperatorOptions>).transport !== undefined;
 }
 
 /** The object that `make` returns owns the transport. If `make` throws, the transport is disposed of here. */

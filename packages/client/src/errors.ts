@@ -36,11 +36,11 @@ export type OptionNames = Readonly<Record<'allowExpired' | 'seeds' | 'trustedKey
 /** What a call did before it failed. */
 export interface FailureDetails {
   readonly cause?: unknown;
-  readonly attempts?: readonly Attempt[];
-  readonly redirects?: number;
-  readonly retries?: number;
-  readonly mayHaveRun?: boolean;
-  readonly retryAfterMs?: number;
+  readonly attempts?: readonly Attempt[] | undefined;
+  readonly redirects?: number | undefined;
+  readonly retries?: number | undefined;
+  readonly mayHaveRun?: boolean | undefined;
+  readonly retryAfterMs?: number | undefined;
 }
 
 export class HeraldClientError extends Error {

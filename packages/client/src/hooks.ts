@@ -34,9 +34,9 @@ export interface CallEnd {
 /** Observes one call. */
 export interface CallObserver {
   /** Called when the call has ended. */
-  readonly onEnd?: (end: CallEnd) => void;
+  readonly onEnd?: ((end: CallEnd) => void) | undefined;
   /** Wraps each run of the work of `withLeader`, for example to run it in the context of a span. */
-  readonly aroundWork?: <T>(leader: LeaderResult, work: () => T) => T;
+  readonly aroundWork?: (<T>(leader: LeaderResult, work: () => T) => T) | undefined;
 }
 
 /**
@@ -46,11 +46,11 @@ export interface CallObserver {
  */
 export interface ClientHooks {
   /** Called when a call begins. It may return an observer for that call. */
-  readonly onCall?: (start: CallStart) => CallObserver | undefined;
+  readonly onCall?: ((start: CallStart) => CallObserver | undefined) | undefined;
   /** Called when a request or a run of the work has ended. An attempt that several calls share is reported once. */
-  readonly onAttempt?: (attempt: Attempt) => void;
+  readonly onAttempt?: ((attempt: Attempt) => void) | undefined;
   /** Called when the client learns of a new or updated leader, or that there is no leader. Not called for renewals. */
-  readonly onChange?: (update: LeaderUpdate) => void;
+  readonly onChange?: ((update: LeaderUpdate) => void) | undefined;
 }
 
 /** Wraps `hook`, so that its errors are reported and do not reach the client. */

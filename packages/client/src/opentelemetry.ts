@@ -25,10 +25,25 @@ import { fieldsOf } from './base/thrown.ts';
 
 export interface OpenTelemetryOptions {
   /** Default: a tracer from the global provider. */
-  readonly tracer?: Tracer;
+  readonly tracer?: Tracer | undefined;
   /** Default: a meter from the global provider. */
-  readonly meter?: Meter;
+  readonly meter?: Meter | undefined;
 }
+
+/**
+ * Unlike the hooks that a program passes, these are never `undefined`. Both types are aliases, because a program's
+ * declaration files could not name an interface that is not exported.
+ */
+type OpenTelemetryHooks = Readonly<{
+  onCall: (start: CallStart) => SpanObserver | undefined;
+  onAttempt: NonNullable<ClientHooks['onAttempt']>;
+  onChange: NonNullable<ClientHooks['onChange']>;
+}>;
+
+type SpanObserver = Readonly<{
+  onEnd?: NonNullable<CallObserver['onEnd']>;
+  aroundWork?: NonNullable<CallObserver['aroundWork']>;
+}>;
 
 const checkNames = optionCheck<OpenTelemetryOptions>('openTelemetryHooks', {
   tracer: true,
@@ -38,7 +53,7 @@ const checkNames = optionCheck<OpenTelemetryOptions>('openTelemetryHooks', {
 const scope = '@herald/client';
 
 /** Creates hooks that report spans and metrics. Pass them to `createClient({ hooks })`. */
-export function openTelemetryHooks(options: OpenTelemetryOptions = {}): Required<ClientHooks> {
+export function openTelemetryHooks(options: OpenTelemetryOptions = {}): OpenTelemetryHooks {
   const given = checkNames(options);
   const tracer = given.tracer ?? trace.getTracer(scope);
   const meter = given.meter ?? metrics.getMeter(scope);
@@ -72,7 +87,7 @@ function observeCall(
   tracer: Tracer,
   { election, what }: CallStart,
   record: (end: CallEnd) => void,
-): CallObserver {
+): SpanObserver {
   const attributes = { 'herald.election': election };
   const span = tracer.startSpan(`${what} ${election}`, { kind: SpanKind.CLIENT, attributes });
   const within = trace.setSpan(context.active(), span);

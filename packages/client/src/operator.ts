@@ -50,32 +50,32 @@ export interface OperatorOptions {
   readonly transport: OperatorTransport;
   /** Checks the signatures of records in the elector's answers. Default: they are not checked. */
   readonly trustedKeys?: RecordCheck | undefined;
-  readonly clock?: Clock;
+  readonly clock?: Clock | undefined;
   /** @internal Makes an error's message from a phrase such as `did not answer`. For `herald status`. */
   readonly describeProblem?: ((problem: string) => string) | undefined;
 }
 
 export interface StatusOptions extends CallOptions {
   /** Default: all elections of the elector. */
-  readonly election?: string;
+  readonly election?: string | undefined;
 }
 
 export interface StepDownOptions extends CallOptions {
   /** Name of the election. */
   readonly election: string;
   /** Shown in the elector's log. */
-  readonly reason?: string;
+  readonly reason?: string | undefined;
   /** Id of the elector to lead next. The request is refused if that elector is not on standby, or does not answer. */
-  readonly to?: string;
+  readonly to?: string | undefined;
 }
 
 export interface RaiseLineageOptions extends CallOptions {
   /** Only reports what was found and what would be done. Default: false. */
-  readonly dryRun?: boolean;
+  readonly dryRun?: boolean | undefined;
   /** The highest lineage (generation of epochs) that you know was in use. The new lineage will be higher. */
-  readonly knownLineage?: WholeNumber;
+  readonly knownLineage?: WholeNumber | undefined;
   /** Raises the lineage to at least this value, even if no raise is needed. */
-  readonly atLeast?: WholeNumber;
+  readonly atLeast?: WholeNumber | undefined;
 }
 
 export interface JobOptions extends CallOptions {

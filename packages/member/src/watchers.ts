@@ -7,9 +7,9 @@ import type { LeaderAnswer } from '@herald/wire';
 
 export interface WatchOptions {
   /** Default: false. */
-  readonly includeRenewals?: boolean;
+  readonly includeRenewals?: boolean | undefined;
   /** Resends the current state after this many milliseconds without an update. Default: never. */
-  readonly repeatMs?: number;
+  readonly repeatMs?: number | undefined;
 }
 
 /** Controls a watch from the reader's side. */
@@ -100,7 +100,7 @@ export class Watchers {
    */
   async *iterate(
     election: ElectionName,
-    { signal, ...options }: WatchOptions & { readonly signal?: AbortSignal },
+    { signal, ...options }: WatchOptions & { readonly signal?: AbortSignal | undefined },
   ): AsyncGenerator<LeaderAnswer, void, undefined> {
     let deliver: (answer: LeaderAnswer | undefined) => void = () => undefined;
     const watch = this.open(election, options, (answer) => {

@@ -24,14 +24,14 @@ export interface NotLeaderDetails {
    * record, so the client next asks the nodes for this epoch. A string is accepted too, so you can
    * pass the value of a header.
    */
-  readonly epoch?: WholeNumber | null;
+  readonly epoch?: WholeNumber | null | undefined;
   /**
    * The newest leader record that the server knows. If it is newer than the client's, the work is retried there at
    * once.
    */
-  readonly known?: CarriedRecord;
+  readonly known?: CarriedRecord | undefined;
   /** The shortest delay before the next attempt, in milliseconds. Must be 0 or more. */
-  readonly retryAfterMs?: number;
+  readonly retryAfterMs?: number | undefined;
   /** Becomes the `cause` of the error. */
   readonly cause?: unknown;
 }

@@ -5,7 +5,7 @@
  * cheaper than another connection. A stall of the client's own process does not count against a node. Delays that the
  * user has set are never adapted.
  */
-import { Backoff, TokenBucket, type Random } from '@herald/core';
+import { Backoff, TokenBucket, type Random, type AllowUndefined } from '@herald/core';
 import type { AttemptLog } from '../base/attempts.ts';
 import { delayTuning as tuning, type Delays } from '../base/tuning.ts';
 
@@ -36,7 +36,12 @@ export class AdaptiveDelays {
   readonly redirectDials: TokenBucket;
 
   /** @param given The user's options, before defaults were applied. */
-  constructor(delays: Delays, given: Partial<Delays>, random: Random, nowMs: number) {
+  constructor(
+    delays: Delays,
+    given: AllowUndefined<Partial<Delays>>,
+    random: Random,
+    nowMs: number,
+  ) {
     this.redirectDials = new TokenBucket(tuning.redirectDials, nowMs);
     this.#delays = delays;
     this.#isHedgeFixed = typeof given.hedgeDelayMs === 'number';

@@ -36,9 +36,9 @@ import { checkNames } from '../options/option-names.ts';
 
 export interface HeraldResolverOptions {
   /** `host:port` of nodes to ask, for targets that name none: `herald:///payments`. */
-  readonly nodes?: readonly string[];
+  readonly nodes?: readonly string[] | undefined;
   /** Options of the clients that Herald creates for targets. Channels with the same nodes share one client. */
-  readonly client?: SharedClientOptions;
+  readonly client?: SharedClientOptions | undefined;
 }
 
 export interface LeaderChannelOptions {
@@ -46,14 +46,14 @@ export interface LeaderChannelOptions {
    * Calls a leader whose record has expired, instead of failing with UNAVAILABLE. Use it for services that refuse calls
    * when they do not lead. Default: false.
    */
-  readonly allowExpired?: boolean;
+  readonly allowExpired?: boolean | undefined;
   /**
    * Calls wait until their deadline if there is no leader or it cannot be reached, as with gRPC's wait-for-ready.
    * Default: false, so they fail with UNAVAILABLE.
    */
-  readonly waitForReady?: boolean;
+  readonly waitForReady?: boolean | undefined;
   /** The service config to use, e.g. with a `retryPolicy`; its load balancing is Herald's. */
-  readonly serviceConfig?: Readonly<Record<string, unknown>>;
+  readonly serviceConfig?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** Options for the constructor of a stub; more can be added by spreading them. */

@@ -18,7 +18,9 @@ export class SeedAddresses {
     const { host: name, port } = splitAddress(seed);
     const hosts = await lookUpHost(name).catch(() => []);
     if (countMachines(hosts) < 2) return [];
-    const addresses = hosts.map((host) => joinAddress({ host, port }) as Address).filter((address) => (this.#seeds.get(address) ?? seed) === seed);
+    const addresses = hosts
+      .map((host) => joinAddress({ host, port }) as Address)
+      .filter((address) => (this.#seeds.get(address) ?? seed) === seed);
     for (const address of addresses) {
       this.#seeds.set(address, seed);
       dropOldest(this.#seeds, limits.membersMax);

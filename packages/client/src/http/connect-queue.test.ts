@@ -138,7 +138,10 @@ for (const dropsSignal of [false, true]) {
 type Scene = Awaited<ReturnType<typeof setUp>>;
 
 /** Each scene brings a POST to the state in which its deadline passes. */
-const possibleRuns: Record<string, (scene: Scene, t: TestContext) => [Promise<Response>, Promise<unknown>]> = {
+const possibleRuns: Record<
+  string,
+  (scene: Scene, t: TestContext) => [Promise<Response>, Promise<unknown>]
+> = {
   'was sent': ({ lookup, post, server }) => {
     void lookup(0).then((answer) => answer());
     return [post('/hang'), eventually('the request', () => server.requests === 1)];
@@ -147,6 +150,10 @@ const possibleRuns: Record<string, (scene: Scene, t: TestContext) => [Promise<Re
     const dispatch = t.mock.fn(() => true);
     const dispatched = eventually('the request', () => dispatch.mock.callCount() === 1);
     return [post('/', { dispatcher: { dispatch } }), dispatched];
+  },
+  'is with an interceptor': ({ agent, lookup, post }) => {
+    const dispatcher = agent.compose((next) => (options, handler) => next(options, handler));
+    return [post('/', { dispatcher }), lookup(0)];
   },
   'is with a fetch that ignores dispatchers': ({ post, server }, t) => {
     wrapFetch(t, (send) => send({ dispatcher: undefined }, `http://${server.address}/hang`));

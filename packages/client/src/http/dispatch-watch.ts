@@ -3,6 +3,7 @@
  * looks the same before and after the request was sent. But a dispatcher has to notify the request's handler before it
  * writes, so this file intercepts that notification. If the request was aborted earlier, the handler refuses the write.
  */
+import { fieldsOf } from '../base/thrown.ts';
 import type { FetchDispatcher } from '../options/http-options.ts';
 import { ConnectQueues } from './connect-queue.ts';
 import { copyOf } from './response-copy.ts';
@@ -29,16 +30,16 @@ const handlerApis = [
     beforeWrite: 'onConnect',
     onHead: 'onHeaders',
     statusAt: 0,
- onEnd: 'onComplete',
- onError: 'onError',
+    onEnd: 'onComplete',
+    onError: 'onError',
     key: Symbol.for('undici.globalDispatcher.1'),
   },
   {
     beforeWrite: 'onRequestStart',
     onHead: 'onResponseStart',
     statusAt: 1,
- onEnd: 'onResponseEnd',
- onError: 'onResponseError',
+    onEnd: 'onResponseEnd',
+    onError: 'onResponseError',
     key: Symbol.for('undici.globalDispatcher.2'),
   },
 ] as const;
@@ -74,7 +75,12 @@ export class DispatchWatch {
    * Create the request's `Headers` before calling this, because Node creates its default dispatcher
    * only when one of the classes of `fetch` is first used.
    */
-  constructor(given: FetchDispatcher | undefined, isStreamed: boolean, isForLeader: boolean, named?: NamedRequest) {
+  constructor(
+    given: FetchDispatcher | undefined,
+    isStreamed: boolean,
+    isForLeader: boolean,
+    named?: NamedRequest,
+  ) {
     // Hide two kinds of status from `fetch`. On a 421, `fetch` would resend the request to the same server. On a
     // redirect, it would discard the response, because streamed uploads use `redirect: 'error'`. Every other mode
     // buffers the whole upload in memory (Fetch Standard, "HTTP-network-or-cache fetch").
@@ -149,9 +155,10 @@ export class DispatchWatch {
   }
 }
 
-/** undici's agents and pools report a connection before they write. A mock or a custom dispatcher may do so later. */
+/** undici's agents and pools report a connection before they write. Mocks, interceptors and others may do so later. */
 function isUndiciDispatcher(dispatcher: FetchDispatcher): boolean {
-  return 'destroyed' in dispatcher;
+  const inherited = fieldsOf(Object.getPrototypeOf(dispatcher))['dispatch'];
+  return 'destroyed' in dispatcher && dispatcher.dispatch === inherited;
 }
 
 function abortWith(handle: AbortHandle | undefined, reason: unknown): void {

@@ -261,7 +261,10 @@ const bodyFinalizers = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
 
-function createDispatchWatch({ body, dispatcher, isForLeader }: LeaderRequest, named?: NamedRequest): DispatchWatch {
+function createDispatchWatch(
+  { body, dispatcher, isForLeader }: LeaderRequest,
+  named?: NamedRequest,
+): DispatchWatch {
   return new DispatchWatch(dispatcher, body instanceof ReplayBody, isForLeader, named);
 }
 

@@ -4,12 +4,42 @@ export const lists = [
     file: 'dispatch-watch.ts',
     tests: ['./connect-queue'],
     edits: [
-      ['P5.5', 'a request that was reported as not sent is sent later', 'if (this.#isCancelled) abortWith', 'if (false) abortWith'],
-      ['P5.5', 'a request that awaits its answer is reported as not sent', 'this.#isCancellable = false;', ''],
-      ['P5.5', 'a request that a wrapper repeats is reported as not sent', '#isCancellable = isFirst && ', '#isCancellable = '],
-      ['P5.5', 'a request that a wrapper failed to repeat is reported as not sent', 'this.wasSent = true;', ''],
-      ['P5.5', 'a request that a wrapper sends another way is reported as not sent', '(this.#isCancellable = false)', 'undefined'],
-      ['P5.5', 'every dispatcher is trusted to report its connections', "'destroyed' in dispatcher", 'true'],
+      [
+        'P5.5',
+        'a request that was reported as not sent is sent later',
+        'if (this.#isCancelled) abortWith',
+        'if (false) abortWith',
+      ],
+      [
+        'P5.5',
+        'a request that awaits its answer is reported as not sent',
+        'this.#isCancellable = false;',
+        '',
+      ],
+      [
+        'P5.5',
+        'a request that a wrapper repeats is reported as not sent',
+        '#isCancellable = isFirst && ',
+        '#isCancellable = ',
+      ],
+      [
+        'P5.5',
+        'a request that a wrapper failed to repeat is reported as not sent',
+        'this.wasSent = true;',
+        '',
+      ],
+      [
+        'P5.5',
+        'a request that a wrapper sends another way is reported as not sent',
+        '(this.#isCancellable = false)',
+        'undefined',
+      ],
+      [
+        'P5.5',
+        'every dispatcher is trusted to report its connections',
+        'isUndiciDispatcher(target)',
+        'true',
+      ],
     ],
   },
   {

@@ -1,7 +1,7 @@
 /**
  * Parses the arguments of `client.fetch` into a request that can be sent more than once, and applies redirects to it.
  */
-import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
+import { ifAny, takeObject, takeOneOf, takeText, type AllowUndefined } from '@herald/core';
 import { parseCall, parseBoolean } from '../options/client-options.ts';
 import { checked, invalid } from '../errors.ts';
 import type { ClientParts } from '../work/followed.ts';
@@ -10,7 +10,7 @@ import { fieldsOf } from '../base/thrown.ts';
 import { type HttpOptions, takeDispatcher, type FetchDispatcher } from '../options/http-options.ts';
 import { ReplayBody } from './replay-body.ts';
 
-export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
+export interface LeaderRequestInit extends AllowUndefined<Omit<RequestInit, 'dispatcher'>> {
   /**
    * The request can be sent twice without harm, so it is also repeated after a lost connection. Default: true for GET,
    * HEAD, OPTIONS, PUT and DELETE.
@@ -29,10 +29,10 @@ export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
 }
 
 /** The standard `fetch`, with a few more options. */
-export type LeaderFetch = (
-  input: string | URL | Request,
-  init?: LeaderRequestInit,
-) => Promise<Response>;
+export type LeaderFetch = {
+  // Declared as a method, so that the standard `fetch` has this type although its options refuse `undefined`.
+  fetch(input: string | URL | Request, init?: LeaderRequestInit): Promise<Response>;
+}['fetch'];
 
 export interface LeaderRequest {
   readonly url: URL;

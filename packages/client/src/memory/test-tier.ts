@@ -15,6 +15,7 @@ import {
   type ElectionName,
   type LeaderRecord,
   type Version,
+  type AllowUndefined,
 } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
@@ -25,20 +26,20 @@ export interface TestTierOptions {
   /** Name of the election. */
   readonly election: string;
   /** The number of nodes, at `node-1.test:7400` and so on. Default: 3. */
-  readonly nodes?: number;
+  readonly nodes?: number | undefined;
   /** Default: the system's clock. Pass a `VirtualClock` to control the time. */
-  readonly clock?: Clock;
+  readonly clock?: Clock | undefined;
 }
 
 export interface TestLeader {
   /** `host:port` of the service that leads. */
   readonly address: string;
   /** The leader's id. Default: derived from the epoch. */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /** The metadata that clients receive with this leader. Default: none. */
-  readonly metadata?: Readonly<Record<string, string>>;
+  readonly metadata?: Readonly<Record<string, string>> | undefined;
   /** How long the leader's record is valid, in milliseconds. Default: one hour. */
-  readonly validityMs?: number;
+  readonly validityMs?: number | undefined;
 }
 
 const checkTierNames = optionCheck<TestTierOptions>('createTestTier', {
@@ -79,11 +80,14 @@ export class TestTier {
   }
 
   /** Creates a client of this cluster. The caller must close it. */
-  createClient(options: Partial<Omit<ClientOverOptions, 'election' | 'transport'>> = {}): Client {
+  createClient(
+    options: AllowUndefined<Partial<Omit<ClientOverOptions, 'election' | 'transport'>>> = {},
+  ): Client {
+    const { clock = this.#clock, seeds = this.seeds } = { ...options };
     return createClientOver({
-      seeds: this.seeds,
-      clock: this.#clock,
       ...options,
+      seeds,
+      clock,
       election: this.election,
       transport: this.network.transport(),
     });

@@ -16,6 +16,7 @@ import {
   type Random,
   type TokenLike,
   type WholeNumber,
+  type AllowUndefined,
 } from '@herald/core';
 import type { AddressMap } from '../leader/address-map.ts';
 import type { Requirement } from '../leader/leader-cache.ts';
@@ -38,37 +39,37 @@ export interface ClientOptions extends SecurityOptions {
   /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */
   readonly election: string;
   /** Default time limit of a call, in milliseconds. Default: 5000, and up to 15000 while the leader hands over. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * `getLeader` answers from its cache if a node confirmed the record within this many milliseconds; 0 sends a request
    * each time. While calls are made, a watched node confirms it every second. Default: 1500.
    */
-  readonly cacheMs?: number;
+  readonly cacheMs?: number | undefined;
   /**
    * How long one node may take to answer, in milliseconds. Default: 1000, but the client waits up
    * to 8000 for a slow node if no other node answers first.
    */
-  readonly attemptTimeoutMs?: number;
+  readonly attemptTimeoutMs?: number | undefined;
   /**
    * How long to wait for a slow node before a second one is asked, in milliseconds. Default: 50, 500 for a new
    * connection, and more while nodes are far away or slow.
    */
-  readonly hedgeDelayMs?: number;
+  readonly hedgeDelayMs?: number | undefined;
   /** First back-off between requests, in milliseconds. Default: 20. */
-  readonly backoffBaseMs?: number;
+  readonly backoffBaseMs?: number | undefined;
   /** Longest back-off, in milliseconds. Default: 500. */
-  readonly backoffCapMs?: number;
+  readonly backoffCapMs?: number | undefined;
   /**
    * How long non-idempotent work of `withLeader` waits for a replaced leader's response, in milliseconds. It also
    * applies to `fetch` if that leader had stopped renewing its record. Default: 500.
    */
-  readonly lastAnswerMs?: number;
+  readonly lastAnswerMs?: number | undefined;
   /**
    * The addresses that a leader may have: patterns of `host:port`, with `*` for any characters but a colon, or a
    * function that is given the address. Records of leaders elsewhere are ignored. Default: any address, as long as the
    * leader's elector is a member.
    */
-  readonly allowTargets?: AllowTargets;
+  readonly allowTargets?: AllowTargets | undefined;
   /**
    * For a caller outside the cluster's network. Maps each advertised `host:port` to the address to dial instead, such
    * as `{ 'elector-1:8080': '127.0.0.1:8081' }`, or the text `FROM=TO,FROM=TO`. It applies to members, and to the
@@ -77,23 +78,23 @@ export interface ClientOptions extends SecurityOptions {
    */
   readonly addressMap?: AddressMap | undefined;
   /** How `fetch` reaches the leader's service: `{ scheme, dispatcher }`. Default: plain HTTP for a path. */
-  readonly http?: HttpOptions;
+  readonly http?: HttpOptions | undefined;
   /** Callbacks for calls, attempts and changes of leader, for metrics and traces. */
-  readonly hooks?: ClientHooks;
+  readonly hooks?: ClientHooks | undefined;
   /**
    * Classifies errors of `withLeader`'s work, for protocols with their own way to report "not the leader" or "nothing
    * was sent". Default: errors of gRPC and sockets are recognised.
    */
-  readonly readFailure?: FailureReader;
+  readonly readFailure?: FailureReader | undefined;
   /**
    * A custom or shared transport, which its creator disposes of. With it, `keys`, `tls` and `insecure` are ignored.
    * Default: gRPC.
    */
-  readonly transport?: Transport;
+  readonly transport?: Transport | undefined;
   /** For tests. Default: the monotonic clock of the platform. */
-  readonly clock?: Clock;
+  readonly clock?: Clock | undefined;
   /** For tests: uniform in [0, 1). Default: `Math.random`. */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
 }
 
 /** Options that only the `herald` CLI passes. They are not in the public types. */
@@ -105,9 +106,9 @@ export interface CommandOptions {
 
 export interface CallOptions {
   /** Ends this call with `ABORTED`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** How long the call may take, in milliseconds. Default: the client's `timeoutMs`. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 export interface ConvergenceOptions extends CallOptions {
@@ -115,7 +116,7 @@ export interface ConvergenceOptions extends CallOptions {
    * Also lists each member, with the peer that told it of the latest leader change. This shows the gossip tree.
    * Default: false.
    */
-  readonly details?: boolean;
+  readonly details?: boolean | undefined;
 }
 
 export interface GetLeaderOptions extends CallOptions {
@@ -123,16 +124,16 @@ export interface GetLeaderOptions extends CallOptions {
    * Waits for a leader of this epoch or a later one. Epochs can restart after etcd loses its data, so prefer a fencing
    * token or a `version`, whose `lineage` keeps them comparable.
    */
-  readonly minEpoch?: WholeNumber | TokenLike;
+  readonly minEpoch?: WholeNumber | TokenLike | undefined;
   /**
    * Maximum age of the record, in milliseconds. Records are renewed every third of the lease time, so a lower value may
    * wait for the next renewal.
    */
-  readonly maxAgeMs?: number;
+  readonly maxAgeMs?: number | undefined;
   /** Also asks the leader's elector to confirm that it leads. This costs one more request per call. Default: false. */
-  readonly verify?: boolean;
+  readonly verify?: boolean | undefined;
   /** Also returns a leader whose record has expired, with the `status` `expired`. Default: false. */
-  readonly allowExpired?: boolean;
+  readonly allowExpired?: boolean | undefined;
 }
 
 export interface WithLeaderOptions extends GetLeaderOptions {
@@ -141,31 +142,31 @@ export interface WithLeaderOptions extends GetLeaderOptions {
    * limits only how long the leader may be missing or keep refusing the work. Running work continues while no member
    * answers. Default: the client's `timeoutMs`.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * Declares that the work can run twice without harm. It is then also retried if it may have run, for example after
    * the connection was lost or the leader was replaced. Default: false.
    */
-  readonly idempotent?: boolean;
+  readonly idempotent?: boolean | undefined;
   /**
    * How long work that is not idempotent may wait for its answer after the leader was replaced, in milliseconds. Its
    * signal then aborts. Set it to the call's time limit if a slow leader must not fail the call in a deployment. If
    * the leader's health checks timed out, the wait is 500 at most. Default: the client's `lastAnswerMs`.
    */
-  readonly lastAnswerMs?: number;
+  readonly lastAnswerMs?: number | undefined;
 }
 
 export interface WatchLeaderOptions {
   /** Ends the watch. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Also yields each renewal of the same leader. Default: false. */
-  readonly includeRenewals?: boolean;
+  readonly includeRenewals?: boolean | undefined;
   /**
    * Called when the watch has had no current leader for 2 to 4 s, with the error that `getLeader` would throw. Each
    * `code` is reported once until there is a leader again, and the watch continues. Default: a process warning, if the
    * watch has no record 2 s after its start.
    */
-  readonly onTrouble?: (error: HeraldClientError) => void;
+  readonly onTrouble?: ((error: HeraldClientError) => void) | undefined;
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
@@ -180,7 +181,7 @@ export function parseElection(name: unknown): ElectionName {
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
-export function parseDelays(options: Partial<Delays>): Delays {
+export function parseDelays(options: AllowUndefined<Partial<Delays>>): Delays {
   const delay = (field: keyof Delays, min: number): number =>
     checked(() => takeDuration(unlessFalse(options[field]) ?? defaults[field], field, min));
   const delays = {

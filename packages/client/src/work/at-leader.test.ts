@@ -41,7 +41,10 @@ for (const [when, roundTripMs] of [
     });
     const [{ attempts, source }] = await Promise.all([call, fleet.costOf(900)]);
     const winners = attempts.filter(({ outcome }) => outcome === 'current');
-    assert.deepEqual(winners.map(({ endpoint }) => endpoint), [source.endpoint]);
+    assert.deepEqual(
+      winners.map(({ endpoint }) => endpoint),
+      [source.endpoint],
+    );
     assert.equal(reported.filter((attempt) => attempt === winners[0]).length, 1);
   });
 }

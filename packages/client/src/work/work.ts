@@ -422,8 +422,8 @@ class WorkRun implements InternalWorkContext, Disposable {
   }
 
   noteRun(): void {
- this.#call.work.trace.noteRun();
- }
+    this.#call.work.trace.noteRun();
+  }
 
   [Symbol.dispose](): void {
     for (const cleanUp of this.#cleanups) cleanUp();

@@ -17,7 +17,7 @@ export interface Contact {
  */
 export interface CertifiedIdentity {
   readonly role: Role;
-  readonly nodeId?: NodeId;
+  readonly nodeId?: NodeId | undefined;
 }
 
 /** Rule P10.4: A member must have the id that its certificate names. Returns a description of the mismatch, if any. */

@@ -26,9 +26,9 @@ export interface GuardInterceptorOptions {
    * `/shop.Tickets/Draw`. Default: all methods except those of the standard health and reflection
    * services.
    */
-  readonly guards?: (path: string) => boolean;
+  readonly guards?: ((path: string) => boolean) | undefined;
   /** Whether response streams end when the leadership ends. Default: true. */
-  readonly endStreams?: boolean;
+  readonly endStreams?: boolean | undefined;
 }
 
 const standardServices = /^\/grpc\.(health|reflection)\./;

@@ -36,14 +36,14 @@ export interface TestElectorOptions extends Pick<
   'elections' | 'logger' | 'stopTimeoutMs' | 'ttlSeconds'
 > {
   /** Name of the elector. Default: `test`. */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /**
    * Ids of other candidates, at `ID.test:8080`. One of them leads while this elector does not, and `stepDown` can name
    * them. Default: none.
    */
-  readonly standbys?: readonly string[];
+  readonly standbys?: readonly string[] | undefined;
   /** The time of day for jobs, until `runJob` moves it. Default: now. */
-  readonly now?: Date;
+  readonly now?: Date | undefined;
 }
 
 const checkNames = optionCheck<TestElectorOptions>('createTestElector', {

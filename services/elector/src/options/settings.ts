@@ -71,10 +71,12 @@ export type GivenOptions = {
 type Defaulted =
   'allowForeign' | 'handleSignals' | 'lastWill' | 'logger' | 'prefix' | keyof typeof ranges;
 
+type DefaultedOptions = { readonly [Field in Defaulted]: NonNullable<ElectorOptions[Field]> };
+
 /** The settings of an elector without its member, which is all that `herald once` is. */
 export interface RuntimeSettings
   extends
-    Required<Pick<ElectorOptions, Defaulted>>,
+    DefaultedOptions,
     Pick<GivenOptions, 'health' | 'metrics' | 'observer' | 'signal' | 'state'> {
   readonly id: NodeId;
   readonly cluster: ClusterName;

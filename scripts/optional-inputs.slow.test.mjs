@@ -1,0 +1,187 @@
+/**
+ * Walks all types that the libraries export, as a project with `exactOptionalPropertyTypes` sees them. A type is an
+ * input if programs pass it to Herald, and an output if Herald returns it or passes it to a callback.
+ */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { createClient, createOperator, HeraldClientError, NotLeaderError } from '@herald/client';
+import { leaderChannel, registerHeraldResolver } from '@herald/client/grpc';
+import { openTelemetryHooks } from '@herald/client/opentelemetry';
+import { createTestTier, VirtualClock } from '@herald/client/testing';
+import ts from 'typescript';
+import { leaderGuard } from '../packages/cli/dist/index.js';
+import { createTestElector } from '../packages/cli/dist/testing.js';
+import { takeSettings } from '../services/elector/dist/options/settings.js';
+import { libraries } from './reference-of-libraries.mjs';
+
+const { Request, Response } = globalThis;
+
+const program = ts.createProgram(Object.values(libraries), {
+  module: ts.ModuleKind.NodeNext,
+  lib: ['lib.esnext.d.ts'],
+  types: ['node'],
+  strict: true,
+  exactOptionalPropertyTypes: true,
+});
+const checker = program.getTypeChecker();
+
+const isOurs = (node) => node && !node.getSourceFile().fileName.includes('/node_modules/');
+const isPublic = (symbol) =>
+  !symbol.name.startsWith('#') &&
+  !symbol.getJsDocTags(checker).some(({ name }) => name === 'internal');
+
+const constructedByHerald = new Set(['Candidacy', 'Elector']);
+
+/** For each direction, the types that were visited, and whether each optional property accepts `undefined`. */
+const [inputs, outputs] = [0, 1].map(() => ({ types: new Set(), optional: new Map() }));
+
+function visit(type, side, path) {
+  if (side.types.has(type)) return;
+  side.types.add(type);
+  if (type.isUnionOrIntersection()) for (const each of type.types) visit(each, side, path);
+  if (!(type.flags & ts.TypeFlags.Object)) return;
+  if (type.objectFlags & ts.ObjectFlags.Reference)
+    for (const each of checker.getTypeArguments(type)) visit(each, side, path);
+  const isOwnType = isOurs(type.symbol?.declarations?.[0]);
+  if (!isOwnType && !(type.objectFlags & ts.ObjectFlags.Mapped)) return;
+  // Programs do not implement Herald's classes or its elections, but only pass them back.
+  if ((type.isClass() || type.symbol?.name === 'Election') && side === inputs)
+    return visit(type, outputs, path);
+  for (const signature of [...type.getCallSignatures(), ...type.getConstructSignatures()]) {
+    if (constructedByHerald.has(type.symbol.name)) continue;
+    for (const each of signature.parameters)
+      visit(checker.getTypeOfSymbol(each), side === inputs ? outputs : inputs, path);
+    visit(signature.getReturnType(), side, path);
+  }
+  const owner = isOwnType && !type.symbol.name.startsWith('__') ? type.symbol.name : path;
+  for (const property of type.getProperties().filter(isPublic)) {
+    const [name, value] = [`${owner}.${property.name}`, checker.getTypeOfSymbol(property)];
+    if (property.flags & ts.SymbolFlags.Optional) side.optional.set(name, acceptsUndefined(value));
+    visit(value, side, name);
+  }
+}
+
+/** The compiler has a second `undefined` for a missing property, so the types are compared by identity. */
+function acceptsUndefined(type) {
+  if (type.flags & (ts.TypeFlags.Any | ts.TypeFlags.Unknown)) return true;
+  return (type.isUnion() ? type.types : [type]).includes(checker.getUndefinedType());
+}
+
+for (const file of Object.values(libraries)) {
+  const module = checker.getSymbolAtLocation(program.getSourceFile(file));
+  for (const symbol of checker.getExportsOfModule(module)) {
+    if (symbol.declarations.some(ts.isTypeOnlyExportDeclaration)) continue;
+    visit(checker.getTypeOfSymbol(symbol), outputs, symbol.name);
+  }
+}
+
+const namesIn = ({ optional }, accepts) =>
+  [...optional.keys()].filter((name) => optional.get(name) === accepts).sort();
+
+it('every optional input accepts undefined, unless its type is also an output', () => {
+  for (const nested of ['EtcdTls.ca', 'CallObserver.onEnd', 'LeaderRequestInit.signal'])
+    assert.ok(inputs.optional.has(nested), `the walk reaches ${nested}`);
+  assert.deepEqual(
+    namesIn(inputs, false).filter((name) => !outputs.optional.has(name)),
+    [],
+  );
+});
+
+it('no output accepts undefined because it shares its type with an input', () => {
+  // These were released that way.
+  const known = [
+    'ElectorError.cause',
+    'OperatorTransport.stepDown.to',
+    'Transport.convergence.details',
+  ];
+  assert.deepEqual(
+    namesIn(outputs, true).filter((name) => inputs.optional.has(name)),
+    known,
+  );
+});
+
+/** Every optional name of every input. Unknown options without a value are ignored, so each function can get them all. */
+const allUndefined = Object.fromEntries(
+  [...inputs.optional.keys()].map((name) => [name.split('.').at(-1), undefined]),
+);
+
+/** Each function spreads `unset` into all options that it passes, and returns what it observes. */
+const uses = {
+  async 'a client'(unset, t) {
+    t.mock.method(Math, 'random', () => 0.5);
+    t.mock.method(globalThis, 'fetch', async (url, init) => {
+      const { headers, method, redirect } = new Request(url, init);
+      return Response.json([url, method, redirect, [...headers]]);
+    });
+    const clock = new VirtualClock();
+    const tier = createTestTier({ ...unset, election: 'a', clock });
+    tier.elect({ ...unset, address: '127.0.0.1:8080' });
+    const nested = { http: unset, hooks: { ...unset, onCall: () => unset } };
+    const common = { election: 'a', seeds: tier.seeds, transport: tier.network.transport(), clock };
+    const seen = [];
+    for (const client of [
+      tier.createClient(unset),
+      createClient({ ...unset, ...common, ...nested }),
+    ]) {
+      t.after(() => client.close());
+      seen.push(
+        await client.getLeader(unset),
+        await client.withLeader((leader) => leader, unset),
+        await client.watchLeader(unset).next(),
+        await client.listMembers(unset),
+        await client.convergence(unset),
+        await (await client.fetch(new Request('http://a/', { method: 'PUT' }), unset)).json(),
+        leaderChannel(client, unset).options['grpc.service_config'],
+      );
+    }
+    registerHeraldResolver({ ...unset, client: unset });
+    return [seen, Object.keys(openTelemetryHooks(unset))];
+  },
+  async 'an operator'(unset) {
+    const options = { ...unset, elector: '127.0.0.1:7400' };
+    await createOperator({ ...options, insecure: true })[Symbol.asyncDispose]();
+    const requests = [];
+    const record = async (_elector, request) => {
+      requests.push(request);
+      throw new HeraldClientError('REJECTED', 'recorded');
+    };
+    const operator = createOperator({
+      ...options,
+      transport: new Proxy({}, { get: () => record }),
+    });
+    for (const method of ['status', 'pause', 'resume', 'raiseLineage', 'jobs'])
+      await assert.rejects(operator[method](unset), /recorded/);
+    for (const method of ['stepDown', 'job', 'forgetRuns'])
+      await assert.rejects(operator[method]({ ...unset, election: 'a' }), /recorded/);
+    return requests;
+  },
+  'an error': (unset) => [
+    new NotLeaderError('no', unset),
+    new HeraldClientError('CLOSED', 'no', unset),
+  ],
+  "an elector's settings"(unset) {
+    const options = { ...unset, insecure: true, elections: [{ ...unset, name: 'a' }] };
+    const etcd = { ...unset, endpoints: 'http://127.0.0.1:2379' };
+    return [takeSettings(options), takeSettings({ ...options, etcd })];
+  },
+  async 'a running elector'(unset) {
+    const test = createTestElector({ ...unset, elections: ['a', 'job'] });
+    const { elector } = test;
+    const [candidacy, job] = elector.elections;
+    job.schedule('* * * * *', () => undefined, unset);
+    leaderGuard(elector, 'a').middleware(unset);
+    leaderGuard(elector, 'a').interceptor(unset);
+    await test.grant('a');
+    await candidacy.proclaim(unset);
+    const seen = [candidacy.profile, await candidacy.stepDown(unset)];
+    await elector.pause(unset);
+    await elector.close(unset);
+    return [seen, await candidacy.leadership(unset).next()];
+  },
+};
+
+for (const [what, use] of Object.entries(uses)) {
+  it(`for ${what}, an option that is undefined counts as absent`, async (t) => {
+    assert.deepEqual(await use(allUndefined, t), await use({}, t));
+  });
+}
