@@ -79,7 +79,7 @@ const namesIn = ({ optional }, accepts) =>
   [...optional.keys()].filter((name) => optional.get(name) === accepts).sort();
 
 it('every optional input accepts undefined, unless its type is also an output', () => {
-  for (const nested of ['EtcdTls.ca', 'CallObserver.onEnd', 'LeaderRequestInit.signal'])
+  for (const nested of ['EtcdTls.ca', 'CallObserver.onEnd', 'Election.fetch.signal'])
     assert.ok(inputs.optional.has(nested), `the walk reaches ${nested}`);
   assert.deepEqual(
     namesIn(inputs, false).filter((name) => !outputs.optional.has(name)),

@@ -10,7 +10,7 @@ import { fieldsOf } from '../base/thrown.ts';
 import { type HttpOptions, takeDispatcher, type FetchDispatcher } from '../options/http-options.ts';
 import { ReplayBody } from './replay-body.ts';
 
-export interface LeaderRequestInit extends AllowUndefined<Omit<RequestInit, 'dispatcher'>> {
+export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
   /**
    * The request can be sent twice without harm, so it is also repeated after a lost connection. Default: true for GET,
    * HEAD, OPTIONS, PUT and DELETE.
@@ -29,9 +29,18 @@ export interface LeaderRequestInit extends AllowUndefined<Omit<RequestInit, 'dis
 }
 
 /** The standard `fetch`, with a few more options. */
-export type LeaderFetch = {
+export type LeaderFetch = (
+  input: string | URL | Request,
+  init?: LeaderRequestInit,
+) => Promise<Response>;
+
+/**
+ * A `LeaderFetch` whose options also accept `undefined`. It is a separate type, because programs pass a
+ * `LeaderRequestInit` on to the standard `fetch`, which refuses that.
+ */
+export type ClientFetch = {
   // Declared as a method, so that the standard `fetch` has this type although its options refuse `undefined`.
-  fetch(input: string | URL | Request, init?: LeaderRequestInit): Promise<Response>;
+  fetch(input: string | URL | Request, init?: AllowUndefined<LeaderRequestInit>): Promise<Response>;
 }['fetch'];
 
 export interface LeaderRequest {
@@ -64,7 +73,7 @@ const originHeaders = ['authorization', 'cookie', 'host', 'proxy-authorization']
 /** @throws HeraldClientError `INVALID_ARGUMENT`, or the standard's `TypeError`. */
 export function parseRequest(
   input: string | URL | Request,
-  init: LeaderRequestInit,
+  init: AllowUndefined<LeaderRequestInit>,
   { givenTimeoutMs, http }: Pick<ClientParts, 'givenTimeoutMs' | 'http'>,
 ): LeaderRequest {
   // A `Request` is recognised by its fields, because it may come from another copy of undici.
