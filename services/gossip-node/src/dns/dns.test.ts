@@ -292,12 +292,25 @@ describe('P9: who leads, over DNS', () => {
     }
     socket.close();
     assert.equal((await exchange(node.port, good.subarray(0, 20))).rcode, rcodes.malformed);
-    assert.equal((await node.ask(name, 'A', { flags: 5 << 11 })).rcode, rcodes.notImplemented);
     const tcp = connect(node.port, '127.0.0.1');
     tcp.on('error', () => undefined);
     tcp.write(Buffer.alloc(100_000, 0xff));
     await new Promise((resolve) => tcp.once('close', resolve));
     assert.equal((await node.ask(name)).answers?.length, 1);
+  });
+
+  test('NOTIMP repeats the opcode and the question, by which a client recognizes its reply', async () => {
+    await using node = await startNode();
+    const questions = [{ name, type: 'SOA', class: 'IN' } as const];
+    for (let opcode = 1; opcode <= 15; opcode++) {
+      const flags = opcode << 11;
+      const whole = encode({ flags, questions });
+      for (const query of [whole, whole.subarray(0, 20), encode({ flags })]) {
+        const reply = await exchange(node.port, query);
+        assert.deepEqual([reply.rcode, (reply.flags ?? 0) >> 11], [rcodes.notImplemented, opcode]);
+        assert.deepEqual(reply.questions, query === whole ? questions : []);
+      }
+    }
   });
 
   test('the questions of one address are rate-limited', async () => {
