@@ -15,6 +15,7 @@ class AskedElectors {
   nowMs = 0;
   change = 'first';
   hasLeader = true;
+  details = 'no etcd';
   readonly askedAtMs: number[] = [];
   /** The gRPC code with which the elector on each port fails. */
   readonly failures = new Map<string, status>();
@@ -29,7 +30,7 @@ class AskedElectors {
         this.askedAtMs.push(this.nowMs);
         const code = this.failures.get(address.slice(-1));
         if (code === undefined) return Promise.resolve({ leaderships });
-        return Promise.reject(Object.assign(new Error('failed'), { code, details: 'no etcd' }));
+        return Promise.reject(Object.assign(new Error('failed'), { code, details: this.details }));
       },
     },
   );
@@ -94,4 +95,11 @@ test('released electors are passed over, and the last answer outlasts a failure'
   fleet.change = 'second';
   const stale = { leaderships, problem: '127.0.0.1:4: no etcd' };
   assert.deepEqual(await fleet.histories.get(election), stale);
+});
+
+test('a failed read is reported without the diagnostics of gRPC', async () => {
+  const fleet = new AskedElectors();
+  fleet.details = 'Deadline exceeded after 2.001s,LB pick: 0.024s,remote_addr=127.0.0.1:3';
+  for (const port of '123') fleet.failures.set(port, status.DEADLINE_EXCEEDED);
+  assert.equal((await fleet.histories.get(election)).problem, '127.0.0.1:3: no answer in time');
 });

@@ -5,7 +5,7 @@
 import { status } from '@grpc/grpc-js';
 import { limits, Semaphore, TokenBucket, type Address, type ElectionName } from '@herald/core';
 import { dropOldest } from '@herald/member';
-import type { ListedLeadership } from '@herald/wire';
+import { readableReason, type ListedLeadership } from '@herald/wire';
 import type { AskElector } from './ask-elector.ts';
 
 /** A dashboard may read all elections at once, and again every 30 s. An elector allows as much (P6.1). */
@@ -104,7 +104,7 @@ export class Histories {
         const { code, details } = error as { readonly code?: status; readonly details?: string };
         // In a mixed fleet, the trouble of a newer elector is the more useful one.
         if (code === status.UNIMPLEMENTED) problem ??= 'electors before 0.4 keep no history';
-        else problem = `${address}: ${details ?? String(error)}`;
+        else problem = `${address}: ${readableReason(details ?? String(error))}`;
       }
     }
     return { leaderships: earlier, problem: problem ?? 'this node can reach no elector' };
