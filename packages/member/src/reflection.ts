@@ -1,6 +1,6 @@
 /**
- * gRPC server reflection. Indexing the protos is expensive, and few processes ever receive a reflection call. So the
- * index is created at the first call, and shared by all servers of the process.
+ * gRPC server reflection. Indexing the protos is expensive, and few servers ever receive a reflection call. So the
+ * index is created at the first call.
  */
 import type {
   handleBidiStreamingCall,
@@ -11,7 +11,7 @@ import type {
 } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
 import { assert } from '@herald/core';
-import { reflectionDefinition } from '@herald/wire';
+import { healthDefinition, reflectionDefinition } from '@herald/wire';
 
 type Method = MethodDefinition<unknown, unknown> & {
   readonly handle: handleBidiStreamingCall<unknown, unknown>;
@@ -19,11 +19,11 @@ type Method = MethodDefinition<unknown, unknown> & {
 
 /** The only method of the reflection service, in both v1 and v1alpha. */
 const methodName = 'ServerReflectionInfo';
-let methods: readonly Method[] | undefined;
 
-export function addReflection(server: Server): void {
+export function addReflection(server: Server, { withHealth = true } = {}): void {
   // Load the proto definitions now, because an upgrade may replace their file before the first call.
-  const protos = reflectionDefinition();
+  const protos = { ...reflectionDefinition(), ...(withHealth && healthDefinition()) };
+  let methods: readonly Method[] | undefined;
   for (const version of ['v1', 'v1alpha']) {
     const path = `/grpc.reflection.${version}.ServerReflection/${methodName}`;
     const method = (): Method => {

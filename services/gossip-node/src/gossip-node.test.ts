@@ -150,13 +150,14 @@ test('health watchers receive NOT_SERVING before the node stops', async () => {
   assert.deepEqual(statuses, ['SERVING', 'NOT_SERVING', 'gone']);
 });
 
-test('reflection lists the services of every node in the process', async () => {
+test('reflection lists the services of every node in the process, and health where it is served', async () => {
   await using first = await start('node-a');
-  await using second = await start('node-b');
+  await using second = await start('node-b', { health: false });
   for (const { address } of [first, second]) {
     const services = await listServices(address);
     assert.match(services, /herald\.v1\.Node/);
     assert.match(services, /herald\.v1\.Gossip/);
+    assert.equal(services.includes('grpc.health.v1.Health'), address === first.address);
   }
 });
 

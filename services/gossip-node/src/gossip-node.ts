@@ -55,7 +55,7 @@ export async function createGossipNode(options: GossipNodeOptions): Promise<Goss
       addNodeService(server, nodeServiceHandlers(newMember, rest));
       addDiscovery(server, newMember, { closing: newMember.closing, ...rest });
       health?.addTo(server);
-      if (withReflection) addReflection(server);
+      if (withReflection) addReflection(server, { withHealth });
     },
   });
   if (options.seeds.length === 0 && options.logger) {
