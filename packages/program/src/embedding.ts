@@ -11,5 +11,5 @@ export { warnOfLoopbackNames } from './loopback-names.ts';
 export { followOwnAddress } from './own-address.ts';
 export type { MovableMember } from './own-address.ts';
 export { whyNotWritable } from './paths.ts';
-export { takeAdvertised, takeServiceAddress } from './reachable.ts';
+export { takeAdvertised, takeServiceAddress, warnOfUnsetHost } from './reachable.ts';
 export { heraldVersion } from './version.ts';

@@ -58,3 +58,17 @@ test('a host that is advertised without a port gets the port on which the member
   assert.throws(() => advertised('7400', networkOf('[::]:7403')), /must be host:port/);
   assert.throws(() => advertised('web-1', networkOf('[::]:0')), /must be host:port/);
 });
+
+test('the hosts undefined and null are accepted with one warning for each member, and similar hosts with none', () => {
+  const counts = { undefined: 1, null: 1, 'null.example': 0, 'dev-null': 0 };
+  for (const take of [takeAdvertised, takeServiceAddress]) {
+    for (const [host, count] of Object.entries(counts)) {
+      const texts: string[] = [];
+      const collect = (_field: string, text: string): void => void texts.push(text);
+      for (const address of [`${host}:1`, `${host}:2`]) {
+        assert.equal(take(address, 'address', networkOf('[::]:7400'), collect), address);
+      }
+      assert.equal(texts.length, count, host);
+    }
+  }
+});

@@ -28,7 +28,9 @@ export function takeServiceAddress(
   warn: Warn,
 ): Address {
   const isLocal = isOneMachine(network);
-  return takeDestination(takeOwnAddress(value, field), field, { isLocal, warn });
+  const address = takeDestination(takeOwnAddress(value, field), field, { isLocal, warn });
+  warnOfUnsetHost(address, field, warn);
+  return address;
 }
 
 /**
@@ -47,7 +49,9 @@ export function takeAdvertised(
   if (value !== undefined && value !== null) {
     const options = { isLocal: isOneMachine(network), here: ownHost(host), warn };
     const address = isHostAlone(value) && port !== 0 ? `${value.trim()}:${port}` : value;
-    return takeDestination(takeOwnAddress(address, field), field, options);
+    const advertised = takeDestination(takeOwnAddress(address, field), field, options);
+    warnOfUnsetHost(advertised, field, warn);
+    return advertised;
   }
   // A loopback address will do if all others are on this machine.
   if (hostKind(host) === 'other' || network.others.every(isOnThisMachine)) return undefined;
@@ -55,6 +59,20 @@ export function takeAdvertised(
   const fix = 'give the host:port by which they do, or own-address';
   const rule = `is required, since others cannot reach this process at ${where}; ${fix}`;
   throw new InvalidValueError(field, rule);
+}
+
+/** Each member has one `warn` function. It warns once, although a thousand of its elections may have the same host. */
+const warnedOfUnsetHost = new WeakSet<Warn>();
+
+/** Warns of what `${process.env.POD_IP}:8080` gives without the variable. It is no error, because a host may have that name. */
+export function warnOfUnsetHost(address: string, field: string, warn: Warn): void {
+  const host = hostOf(address);
+  if ((host !== 'undefined' && host !== 'null') || warnedOfUnsetHost.has(warn)) return;
+  warnedOfUnsetHost.add(warn);
+  warn(
+    field,
+    `${address} has the host "${host}", which others probably cannot reach. Is a variable not set?`,
+  );
 }
 
 /** Whether the whole cluster is on this machine. If so, `0.0.0.0` can stand for this machine. */

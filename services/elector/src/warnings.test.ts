@@ -91,6 +91,13 @@ async function assertWarned(pattern?: RegExp): Promise<void> {
   if (pattern) assert.match(warnings.join(), pattern);
 }
 
+test('proclaiming the host of an unset variable causes one warning', async () => {
+  await using elector = await start({});
+  for (const each of elector.elections) await each.proclaim({ address: 'http://undefined:8080' });
+  assert.equal(elector.election('b').profile.address, 'http://undefined:8080');
+  await assertWarned(/^proclaim: \S+ has the host "undefined", .* Is a variable not set\?$/);
+});
+
 test('a ttlSeconds value that looks like milliseconds is accepted with one warning', async () => {
   const base = {
     cluster,
