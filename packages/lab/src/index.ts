@@ -4,6 +4,7 @@
  */
 export { labDefaults, startLab } from './lab.ts';
 export type { Lab, LabOptions } from './lab.ts';
+export { startLaggingNode } from './lagging-node.ts';
 export { labNames } from './names.ts';
 export { readKeys } from './security.ts';
 export { Controls } from './dev/controls.ts';

@@ -11,6 +11,7 @@ import type { Change, Lab } from '../lab.ts';
 import { rounded } from '../statistics.ts';
 import { formatMs, type Terminal } from '../terminal.ts';
 import { askLeader, askWhile, judgeCalls, type ProbeCall } from './client-probe.ts';
+import { showRedirect } from './redirect.ts';
 import {
   judge,
   reportChange,
@@ -84,6 +85,13 @@ export async function demonstrate(
   terminal.row('etcd', `${clients} connections, all of them from electors`);
 
   const massFailure = losesNodes ? await showMassFailure(options) : null;
+
+  // This scene comes last, so that its node and its change of leader disturb no measurement.
+  terminal.heading(
+    `${massFailure === null ? 6 : 7}. A node misses a change of leader, and redirects its client`,
+  );
+  const redirect = await showRedirect(lab, terminal, changeLimits(options));
+
   const report: LabReport = {
     nodes: lab.nodes.live.length,
     electors: lab.electors.all.length,
@@ -94,12 +102,13 @@ export async function demonstrate(
     idle,
     members: { allKnownMs: rounded(allKnownMs, 0), massFailure },
   };
-  const findings = judge(report, {
+  const observed = {
     overlaps: leaderships.overlaps().length,
     leaderships: leaderships.all.length,
     epochInEtcd: (await lab.candidates())[0]?.createRevision,
     epochInHerald: leaderships.current()?.epoch,
-  });
+  };
+  const findings = [...judge(report, observed), redirect];
   terminal.heading('What Herald promises');
   for (const { promise, held, seen } of findings) {
     const verdict = held ? terminal.tone('held', 'good') : terminal.tone('BROKEN', 'bad');
@@ -272,9 +281,10 @@ function describeCall({ result, startMs, endMs }: ProbeCall): string {
   return `${result.leaderId} leads, epoch ${result.epoch}, ${after}`;
 }
 
-function nextChange(
-  { lab, ttlSeconds, signal }: DemonstrationOptions,
-  afterEpoch: bigint,
-): Promise<Change> {
-  return lab.awaitChange(afterEpoch, { timeoutMs: ttlSeconds * 1_000 + successorMarginMs, signal });
+function nextChange(options: DemonstrationOptions, afterEpoch: bigint): Promise<Change> {
+  return options.lab.awaitChange(afterEpoch, changeLimits(options));
+}
+
+function changeLimits({ ttlSeconds, signal }: DemonstrationOptions) {
+  return { timeoutMs: ttlSeconds * 1_000 + successorMarginMs, signal };
 }

@@ -82,6 +82,7 @@ describe('herald dev', { skip }, () => {
       [secure, plain],
       [plain, secure],
     ] as const) {
+      assert.match(dev.stdout, /slow-node: behind,[^]*: current,[^]*held: .* after [1-9] redirect/);
       const page = /http:\S+(?=\/#token=)/.exec(dev.stdout)?.[0] ?? '';
       assert.match(await (await fetch(page)).text(), /Herald/);
       const [pointing = '', ...commands] = commandsOf(dev);
@@ -93,6 +94,7 @@ describe('herald dev', { skip }, () => {
         const { exit, stdout, stderr } = await runProgram(['sh', '-ec', script], { cwd: '/' });
         assert.equal(exit, 0, `${command}\n${stdout}${stderr}`);
         assert.match(stdout, /demo|elector-\d/, command);
+        assert.doesNotMatch(stdout, /^slow-node(?!.* left)/m, command);
       }
     }
     for (const dev of [secure, plain]) {
