@@ -11,6 +11,8 @@ import { eventually, patienceMs, startHerald, takeFreePorts, type Program } from
 import { Etcd3 } from 'etcd3';
 import { createElector, leaderGuard, type Elector } from 'herald';
 import { startChosenEtcd } from './chosen-etcd.ts';
+import { testConvergenceWindow } from './convergence-window.ts';
+import { readLeader } from './without-sdk.ts';
 
 const election = 'payments';
 const electorIds = ['elector-1', 'elector-2', 'elector-3'];
@@ -127,6 +129,16 @@ describe(`the main path, on ${etcd.description}`, () => {
     const { leaderId, electorAddress } = await agreedLeader();
     assert.equal(electorAddress, addressOf(leaderId));
   });
+
+  it('a client that @grpc/proto-loader makes from proto/ reads the leader without the SDK', async () => {
+    const { address, epoch, leaderId } = await agreedLeader();
+    const { leader, version } = await eventually('a current record', () =>
+      readLeader(addressOf('node-1'), election),
+    );
+    assert.deepEqual([leader.id, leader.address, version.epoch], [leaderId, address, `${epoch}`]);
+  });
+
+  describe('in the convergence window', () => testConvergenceWindow(etcd.endpoint));
 
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
     it(`a standby takes over when the leader gets ${signal}`, async () => {
