@@ -4,6 +4,7 @@
 #
 #   docker compose up --build --detach --wait
 #   curl http://127.0.0.1:17480/payments/1       the service; the web UI is at http://127.0.0.1:9410
+#   docker compose run --rm follow               a client that calls the leader until Ctrl-C
 #   docker compose run --rm herald leader --timeout 30s
 #   docker compose up --detach --scale node=50
 #   docker compose down --volumes
@@ -313,6 +314,12 @@ services:
   operator:
     <<: *command
     volumes: ['operator:/keys:ro']
+
+  # A program with the client SDK. It prints who leads and which replica takes each call, until Ctrl-C.
+  follow:
+    <<: *command
+    entrypoint: [herald-init, node, /herald/follow.js]
+    volumes: ['client:/keys:ro', './examples/follow.js:/herald/follow.js:ro,z']
 
   # Prints an archive of the keys for programs on this machine: `docker compose run --rm -T keys | tar -xf -`.
   keys:

@@ -124,7 +124,7 @@ export async function prepareCompose(program: string): Promise<ComposeCluster> {
   // The page writes keys, which must not replace those of a developer's own cluster.
   await succeed(`
     git -C "$CLONE" ls-files --cached --others --exclude-standard | tar -cC "$CLONE" --ignore-failed-read -T - | tar -x
-    chmod -R a+rX examples/compose
+    chmod -R a+rX examples
     ln -s "$CLONE/node_modules" .`);
 
   return {

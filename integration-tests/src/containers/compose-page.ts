@@ -17,8 +17,8 @@ const limits = { timeoutMs: 240_000, pollMs: 500 };
 
 /** These commands change nothing, so a reader repeats them until the containers have started. */
 const question = /^(\w+=\$\()?(curl|herald (leader|status|convergence|members|doctor))\b/;
-/** This command runs until the reader ends it. */
-const loopCommand = 'node examples/follow.js';
+/** These commands run until the reader ends them. */
+const loopCommands = ['docker compose run --rm follow', 'node examples/follow.js'];
 
 interface ComposePage extends AsyncDisposable {
   /** Runs the sections before this one that have not run yet, each as a subtest. */
@@ -48,7 +48,8 @@ export async function openPage(
     for (const [url] of command.matchAll(/https?:\S+/g)) {
       assert.equal(new URL(url).hostname, '127.0.0.1');
     }
-    if (command === loopCommand) {
+    if (loopCommands.includes(command)) {
+      loopOffset = 0;
       loop = cluster.start(command);
       await untilLoopShows(shown);
     } else if (question.test(command)) {
@@ -72,7 +73,11 @@ export async function openPage(
       else assert.equal(text, await read(path));
     }
     if (section.includes('Ctrl-C')) {
-      assert.equal(await loop?.stop({ signal: 'SIGINT' }), 'SIGINT', loop?.stderr);
+      assert.ok(loop?.isRunning, `no call of the loop fails\n${loop?.stderr}`);
+      assert.notEqual(await loop.stop({ signal: 'SIGINT' }), 'SIGKILL', 'Ctrl-C ends the loop');
+      const isRemoved = async (): Promise<boolean> =>
+        (await cluster.inspect()).every(({ Name }) => !Name.includes('follow'));
+      await eventually('the container of the loop to be removed', isRemoved, limits);
     }
     for (const { HostConfig, Name } of await cluster.inspect()) {
       for (const { HostIp } of Object.values(HostConfig.PortBindings ?? {}).flat()) {

@@ -31,11 +31,11 @@ test('docker-compose.yml', async (t) => {
   await using page = await openPage(t, cluster, (text) =>
     text.replace('node=50', 'node=12').replaceAll(/\b54\b/g, '16'),
   );
-  await page.runUntil('Get the keys');
+  await page.runUntil('Watch a client');
 
   await t.test('is healthy when `up --wait` returns', async () => {
     const others = (await inspect()).filter(({ State }) => State.Health?.Status !== 'healthy');
-    assert.deepEqual(others.map(serviceOf), ['certs']);
+    assert.deepEqual(others.map(serviceOf), ['certs'], 'no tool has started, such as `follow`');
   });
 
   await page.runUntil('More nodes');

@@ -25,7 +25,7 @@ const instructions = {
 };
 const composeDown = 'docker compose down --volumes';
 /** These run until Ctrl-C. */
-const endless = /^(npm start|node )/;
+const endless = /^(npm start|node |docker compose run --rm follow)/;
 
 /** A shell in the clone. The variables of a line remain for the next. */
 function openTerminal(home: string, name: string): (line: string) => Program {
@@ -126,7 +126,17 @@ it('the README and the tour lead from a clone to a failover', async (t) => {
         assert.deepEqual(left, [], 'nothing stays behind');
       }
     }
-    for (const block of [fastTests, ...others]) await succeed(first(block));
+    let follower: Program | undefined;
+    for (const block of [fastTests, ...others]) {
+      if (endless.test(block)) {
+        follower = first(block);
+        running.push(follower);
+        await untilPrinted(follower, /^elector-\d leads/m);
+      } else await succeed(first(block));
+    }
+    assert.ok(follower);
+    await untilPrinted(follower, /^(elector-\d) leads[^]*^(?!\1)elector-\d leads/m);
+    await follower.stop({ signal: 'SIGINT' });
     const [page = ''] = /http:\/\/127\.0\.0\.1:\d+/.exec(readme) ?? [];
     assert.match(await (await fetch(page)).text(), /Herald/);
   } finally {
