@@ -19,7 +19,7 @@ export const useCommand = defineCommand({
       flag: join.flag,
       repeatable: true,
       schema: listOf(address),
-      description: 'Members to ask. One reachable member is enough',
+      description: 'Members to ask. One is enough, unless it is down or cut off',
     },
     keys: {
       flag: '--keys <folder>',

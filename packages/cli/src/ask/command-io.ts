@@ -88,7 +88,7 @@ export const join = {
   env: 'HERALD_JOIN',
   repeatable: true,
   schema: listOf(address),
-  description: `Member to ask. One reachable member is enough; default: ${usualMembers.join(', ')}, or another port up to 7499 that answers`,
+  description: `Member to ask. One is enough, unless it is down or cut off; default: ${usualMembers.join(', ')}, or another port up to 7499 that answers`,
 } as const;
 
 /** Extracts the names from an elector's `HERALD_ELECTION`, such as `payments=10.0.0.1:8080,reports`. */
