@@ -142,7 +142,8 @@ const possibleRuns: Record<
   string,
   (scene: Scene, t: TestContext) => [Promise<Response>, Promise<unknown>]
 > = {
-  'was sent': ({ lookup, post, server }) => {
+  'was sent without its signal': ({ lookup, post, server }, t) => {
+    wrapFetch(t, (send) => send({ signal: null }));
     void lookup(0).then((answer) => answer());
     return [post('/hang'), eventually('the request', () => server.requests === 1)];
   },
@@ -166,7 +167,7 @@ const possibleRuns: Record<
     return [post(), eventually('the request', () => server.requests === 1)];
   },
   'a wrapper of fetch is repeating': ({ lookup, post }, t) => {
-    wrapFetch(t, (send) => send().catch(() => send()));
+    wrapFetch(t, (send) => send().catch(() => send({ signal: null })));
     void lookup(0).then((answer) => answer());
     return [post('/crash'), lookup(1)];
   },
