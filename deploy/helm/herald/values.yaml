@@ -1,4 +1,5 @@
 # Only etcd.endpoints must be set, and the Secrets must exist: see docs/DEPLOY.md.
+# The chart also accepts `enabled`, which has an effect only in a parent chart's `condition: herald.enabled`.
 
 # Built from the Dockerfile of this repository. The tag's default is the chart's appVersion.
 image:
@@ -33,6 +34,8 @@ electors:
   port: null
   # Your service as containers of the pod. Unless they have a preStop, they get one that outlasts the hand-over.
   containers: []
+  # They run at the start of every elector's pod, also on standbys.
+  initContainers: []
   # Or your service as a command that `herald run` starts only on the leader: [payments, --port, '8080']. It must be in
   # the image.
   run: []
@@ -49,13 +52,17 @@ electors:
   # its own volume and also survives the pod. Kubernetes accepts that only for a new StatefulSet, so delete the current
   # one with --cascade=orphan first.
   state: { size: '', storageClass: '' }
-  # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}, or
+  # More options, such as {name: HERALD_CHECK, value: 'http://$(POD_IP):8080/healthz'} (IPv6 pods need [$(POD_IP)]), or
   # {name: HERALD_CHECK_COMMAND, value: payments-probe}, whose program must be in the elector's image. Without one of
   # them only the port of your service is checked, so a service that hangs keeps leading. For production, also add
   # {name: HERALD_TTL, value: 5s}: the default lease of 3 s has little to spare while etcd elects a leader of its own.
   # With `run` the default is 10 s. There a failed check kills the command, so add {name: HERALD_CHECK_FAILURES, value: '3'}.
   # If the command needs another signal than SIGTERM to stop, add {name: HERALD_STOP_SIGNAL, value: SIGQUIT}.
   env: []
+  # ConfigMaps and Secrets with variables for the elector's container, and so for `run`: [{secretRef: {name: payments}}].
+  # The chart's own variables and env take precedence. HERALD_STOP_DELAY, HERALD_STOP_TIMEOUT and HERALD_FINISH_TIMEOUT
+  # belong in env, because the chart computes the grace period from them, and cannot see them here.
+  envFrom: []
   # Mounts the Secret NAME-operator at /operator, for `herald step-down` and `herald pause` in the elector's container.
   operatorKeys: false
   # The default covers a planned change, by the values of HERALD_STOP_DELAY, HERALD_STOP_TIMEOUT and HERALD_FINISH_TIMEOUT in
@@ -74,10 +81,13 @@ electors:
   # Mounts of the elector's container.
   volumeMounts: []
   nodeSelector: {}
+  affinity: {}
   tolerations: []
   serviceAccountName: ''
   priorityClassName: ''
   podAnnotations: {}
+  # The labels by which the chart selects its pods are refused, such as app.kubernetes.io/name, instance and component.
+  podLabels: {}
 
 # The Service NAME-leader takes callers to the leader, through HAProxy. It exists only if electors.port is set.
 leaderService:
@@ -99,14 +109,16 @@ leaderService:
   resources:
     requests: { cpu: 50m, memory: 64Mi }
     limits: { memory: 256Mi }
-  # The machines of your callers. Callers elsewhere use any proxy. Before Kubernetes 1.34, all callers do if you set this or
-  # tolerations.
+  # The machines of your callers. Callers elsewhere use any proxy. Before Kubernetes 1.34, all callers do if you set this,
+  # affinity or tolerations.
   nodeSelector: {}
+  affinity: {}
   # If there are none, the DaemonSet tolerates every taint, because callers may run anywhere.
   tolerations: []
   serviceAccountName: ''
   priorityClassName: ''
   podAnnotations: {}
+  podLabels: {}
 
 # One node runs on each machine. The Service NAME-node routes to the one on the caller's own machine.
 nodes:
@@ -118,10 +130,27 @@ nodes:
   volumes: []
   volumeMounts: []
   nodeSelector: {}
+  affinity: {}
   tolerations: []
   serviceAccountName: ''
   priorityClassName: ''
   podAnnotations: {}
+  podLabels: {}
+
+# Lets the Prometheus Operator scrape the electors and nodes. The operator must be installed first.
+podMonitor:
+  enabled: false
+  # The labels by which your Prometheus selects its monitors, such as {release: kube-prometheus-stack}.
+  labels: {}
+  # With a longer interval, panels of Herald's dashboard can be empty.
+  interval: 15s
+
+# Limits incoming connections to Herald's ports and electors.port. Other ports of your service need a policy of your own.
+networkPolicy:
+  enabled: false
+  # Who may connect besides the pods of this release, in the form of a NetworkPolicy's `from`. List your callers, Prometheus,
+  # and all other members of the same Herald cluster. If the list is empty, all pods of this namespace may.
+  from: []
 
 # Members of the same cluster that were not installed by this release: [herald-elector.infra:7400]
 join: []

@@ -1,15 +1,20 @@
 /** Checks the resources that the chart renders from its values. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { processLimits } from '@herald/program/embedding';
-import { render, type Container } from './chart.ts';
+import { render, type Container, type Release } from './chart.ts';
+import { listedPorts } from './ports.ts';
 import { deployFolder, whyMissing } from './tools.ts';
 
 const skip = (await whyMissing('helm', 'version')) ?? false;
 const payments = { name: 'payments', image: 'payments:1.0' };
 const electors = { port: 8080, containers: [payments] };
+const inPool = { matchExpressions: [{ key: 'pool', operator: 'Exists' }] };
+const affinity = {
+  nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [inPool] } },
+};
 const workloads = {
   electors: 'StatefulSet/herald-elector',
   nodes: 'DaemonSet/herald-node',
@@ -77,7 +82,12 @@ describe('the proxies of the chart', { skip }, () => {
     assert.equal(await routing({}, '1.34.0'), 'PreferSameNode');
     assert.equal(await routing({ nodeSelector }, '1.34.0'), 'PreferSameNode');
     assert.equal(await routing({}, '1.33.5-eks-1'), 'Local');
-    for (const some of [{ nodeSelector }, { replicas: 2 }, { tolerations: [{ key: 'gpu' }] }])
+    for (const some of [
+      { nodeSelector },
+      { affinity },
+      { replicas: 2 },
+      { tolerations: [{ key: 'gpu' }] },
+    ])
       assert.equal(await routing(some, '1.33.0'), undefined);
   });
 
@@ -201,9 +211,83 @@ describe('the pods of the chart', { skip }, () => {
     await assert.rejects(taken, /electors\.volumes: .* rename "state"/);
   });
 
+  test('labels, affinity, envFrom and init containers reach their pods', async () => {
+    const own = (team: string) => ({ affinity, podLabels: { team } });
+    const envFrom = [{ secretRef: { name: 'payments' } }];
+    const initContainers = [{ ...payments, name: 'prepare' }];
+    const release = await render({
+      electors: { ...electors, ...own('electors'), envFrom, initContainers },
+      nodes: own('nodes'),
+      leaderService: own('leaderService'),
+    });
+    for (const [team, workload] of Object.entries(workloads)) {
+      const { metadata, spec } = release.pod(workload);
+      const { team: label, ...matchLabels } = metadata.labels;
+      assert.deepEqual([label, spec['affinity']], [team, affinity]);
+      assert.deepEqual(release.spec(workload)['selector'], { matchLabels });
+    }
+    const { spec } = release.pod(workloads.electors);
+    assert.deepEqual(spec['initContainers'], initContainers);
+    assert.deepEqual(spec.containers[0]?.['envFrom'], envFrom);
+  });
+
+  test("podLabels cannot replace a selector's label", async () => {
+    for (const [component, label] of [
+      ['electors', 'app.kubernetes.io/name'],
+      ['nodes', 'app.kubernetes.io/instance'],
+      ['leaderService', 'app.kubernetes.io/component'],
+      ['nodes', 'statefulset.kubernetes.io/pod-name'],
+    ] as const) {
+      const values = { electors, [component]: { podLabels: { [label]: 'own' } } };
+      await assert.rejects(render(values), new RegExp(`selects its pods by ${label}`));
+    }
+  });
+
   test("a variable in env replaces the chart's own", async () => {
     const { containers } = await electorPod({ env: envOf({ HERALD_STATE: '/data' }) });
     assert.deepEqual(valuesOf(containers[0], 'HERALD_STATE'), ['/data']);
+  });
+});
+
+describe('the optional resources of the chart', { skip }, () => {
+  const enabled = { podMonitor: { enabled: true }, networkPolicy: { enabled: true } };
+  const ownLabels = { 'app.kubernetes.io/name': 'herald', 'app.kubernetes.io/instance': 'herald' };
+  const ruleOf = (release: Release, name: string) => {
+    const [rule] = release.spec(`NetworkPolicy/${name}`)['ingress'] as [
+      { from: unknown; ports: { port: number }[] },
+    ];
+    return { from: rule.from, ports: rule.ports.map(({ port }) => `*:${port}`).sort() };
+  };
+
+  test('they exist only on request, also with the reused values of an earlier chart', async () => {
+    for (const values of [{}, { podMonitor: null, networkPolicy: null }, enabled]) {
+      const release = await render(values);
+      for (const name of ['PodMonitor/herald', 'NetworkPolicy/herald-elector'])
+        assert.equal(release.has(name), values === enabled);
+    }
+  });
+
+  test("the policies open the ports of SECURITY.md and the service's, and no others", async () => {
+    const release = await render({ ...enabled, electors: { ...electors, port: 3000 } });
+    for (const [workload, ports] of [
+      [workloads.electors, ['*:3000', ...listedPorts('herald elector'), '*:9400']],
+      [workloads.nodes, [...listedPorts('herald node'), '*:9410']],
+      [workloads.leaderService, listedPorts('haproxy.cfg', 'leaderService')],
+    ] as const) {
+      const name = basename(workload);
+      assert.deepEqual(ruleOf(release, name).ports, ports);
+      const { podSelector } = release.spec(`NetworkPolicy/${name}`);
+      assert.deepEqual(podSelector, release.spec(workload)['selector']);
+    }
+  });
+
+  test("the policies admit the release's pods, and the given peers or else the namespace", async () => {
+    const admitted = async (from: readonly object[]) =>
+      ruleOf(await render({ networkPolicy: { enabled: true, from } }), 'herald-elector').from;
+    const own = { podSelector: { matchLabels: ownLabels } };
+    const shop = { podSelector: { matchLabels: { app: 'shop' } } };
+    assert.deepEqual(await admitted([]), [own, { podSelector: {} }]);
+    assert.deepEqual(await admitted([shop]), [own, shop]);
   });
 });
 

@@ -18,6 +18,8 @@ const installations = {
     certificates: { issuer: 'herald' },
     electors: { port: 8080, containers },
     nodes: { tolerations: [{ operator: 'Exists' }] },
+    networkPolicy: { enabled: true },
+    enabled: true,
   },
   'shared keys, and a Deployment of proxies in HTTP mode': {
     etcd,

@@ -18,7 +18,7 @@ export interface Container extends Fields {
 }
 
 export interface Pod {
-  readonly metadata: { readonly annotations?: Fields };
+  readonly metadata: { readonly annotations?: Fields; readonly labels: Fields };
   readonly spec: Fields & {
     readonly containers: readonly Container[];
     readonly volumes: readonly { readonly name: string }[];

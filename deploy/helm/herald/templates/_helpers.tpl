@@ -13,6 +13,14 @@ app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{- /* The `podLabels` of a component. */}}
+{{- define "herald.podLabels" -}}
+{{- range $label, $_ := pick . "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" "statefulset.kubernetes.io/pod-name" }}
+{{- fail (printf "podLabels: the chart selects its pods by %s; remove that label" $label) }}
+{{- end }}
+{{- toYaml . }}
+{{- end }}
+
 {{- define "herald.image" -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
@@ -28,7 +36,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{- /* The fields of a pod's spec that come straight from the `values` of its component. */}}
 {{- define "herald.podOptions" -}}
-{{- $options := pick .values "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" }}
+{{- $options := pick .values "serviceAccountName" "priorityClassName" "nodeSelector" "affinity" "tolerations" }}
 {{- $_ := set $options "imagePullSecrets" .root.Values.image.pullSecrets }}
 {{- range $field, $value := $options }}
 {{- if not $value }}{{ $_ := unset $options $field }}{{ end }}

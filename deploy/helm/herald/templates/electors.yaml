@@ -91,6 +91,7 @@ spec:
     metadata:
       labels: {{- include "herald.selector" . | nindent 8 }}
         app.kubernetes.io/component: elector
+        {{- with $values.podLabels }}{{ include "herald.podLabels" . | nindent 8 }}{{ end }}
       {{- with $values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -112,6 +113,9 @@ spec:
             matchLabels: {{- include "herald.selector" $ | nindent 14 }}
               app.kubernetes.io/component: elector
         {{- end }}
+      {{- with $values.initContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: elector
           image: {{ $values.image | default (include "herald.image" .) }}
@@ -125,6 +129,9 @@ spec:
           args: [elector]
           {{- end }}
           env: {{- dict "own" (include "herald.electorEnv" .) "given" $values.env | include "herald.env" | nindent 12 }}
+          {{- with $values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - { name: grpc, containerPort: 7400 }
             - { name: http, containerPort: 9400 }

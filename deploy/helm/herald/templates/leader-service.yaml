@@ -3,6 +3,7 @@
 metadata:
   labels: {{- include "herald.selector" .root | nindent 4 }}
     app.kubernetes.io/component: leader
+    {{- with .values.podLabels }}{{ include "herald.podLabels" . | nindent 4 }}{{ end }}
   {{- $checksum := dict "checksum/config" (include "herald.haproxy" .root | sha256sum) }}
   annotations: {{- merge $checksum (.values.podAnnotations | default dict) | toYaml | nindent 4 }}
 spec:
@@ -127,7 +128,7 @@ spec:
   {{- if not $values.replicas }}
   {{- if semverCompare ">=1.34.0-0" .Capabilities.KubeVersion.Version }}
   trafficDistribution: PreferSameNode
-  {{- else if not (or $outgoing $values.nodeSelector $values.tolerations) }}
+  {{- else if not (or $outgoing $values.nodeSelector $values.affinity $values.tolerations) }}
   internalTrafficPolicy: Local
   {{- end }}
   {{- end }}

@@ -25,6 +25,7 @@ spec:
     metadata:
       labels: {{- include "herald.selector" . | nindent 8 }}
         app.kubernetes.io/component: node
+        {{- with $values.podLabels }}{{ include "herald.podLabels" . | nindent 8 }}{{ end }}
       {{- with $values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
