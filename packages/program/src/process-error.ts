@@ -35,7 +35,7 @@ export const exitCodeHelp = [
   '  2  bad options, nothing was done',
   '  3  not reachable: etcd, a port, a node',
   '  4  nobody leads, or the elector that was asked does not; status gives 5',
-  '  5  a problem was found and printed: status, doctor, runs',
+  '  5  a problem was found and printed: status, doctor, runs, step-down --trial',
   '  75 another machine leads: run --no-wait',
 ].join('\n');
 

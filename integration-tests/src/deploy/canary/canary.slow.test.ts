@@ -1,6 +1,6 @@
 /** Follows the deployment of docs/RUN.md under traffic, with its replicas, its HAProxy and its addresses. */
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -27,7 +27,16 @@ if (skip === undefined) ownNetwork();
 const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const callersUrl = 'http://10.0.0.9:8080/';
 const server = fileURLToPath(new URL('server.js', import.meta.url));
+/** The test of the systemd units runs the script with its default ports. */
+const ports = { HTTP_PORT: '9405', GRPC_PORT: '7405' };
+const withPorts = (text: string): string =>
+  text.replaceAll('9400', ports.HTTP_PORT).replaceAll('7400', ports.GRPC_PORT);
+const access = withPorts('--keys keys/operator --join 10.0.0.1:7400');
 const served = async (): Promise<string> => (await fetch(callersUrl)).text();
+const ready = (host: string): Promise<unknown> =>
+  eventually(`${host} to be ready`, (note) =>
+    fetch(`http://${host}:${ports.HTTP_PORT}/readyz`).then(({ ok }) => ok, note),
+  );
 
 test('the deployment of docs/RUN.md tries a release on a canary', { skip }, async (t) => {
   for (const host of [...hosts, '10.0.0.9'])
@@ -45,26 +54,26 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
     await replicas.get(host)?.stop({ graceMs: 30_000 });
     const variables = { HERALD_ETCD: etcd.endpoint, HERALD_KEYS: 'keys/elector' };
     const program = release === 'missing' ? './missing' : process.execPath;
+    const checked = release === 'on-loopback' ? '127.0.0.1' : host;
     replicas.set(
       host,
-      operator.start(`exec sh replica.sh ${host} '${program}' ${release}`, variables),
+      operator.start(`exec sh replica.sh ${host} '${program}' ${release} ${checked}`, variables),
     );
   };
   using operator = await openOperator(folder.path, replace);
-  const gate = (): Promise<ProgramExit> =>
-    operator.start('herald status --gate --keys keys/operator --join 10.0.0.1:7400').ended();
+  const gate = (): Promise<ProgramExit> => operator.start(`herald status --gate ${access}`).ended();
 
   const deploy = async (
     release: string,
     exit: number,
     variables: NodeJS.ProcessEnv,
   ): Promise<LoadResult & { readonly output: string }> => {
-    const command = (await printed('RUN', 'sh deploy.sh web')).replace('v2', release);
+    const command = withPorts(await printed('RUN', 'sh deploy.sh web')).replace('v2', release);
     let output = '';
     replaced = [];
     const load = await underLoad(callersUrl, async () => {
       const passesGate = async (): Promise<Program | false> => {
-        const attempt = operator.start(command, variables);
+        const attempt = operator.start(command, { ...ports, ...variables });
         await attempt.ended();
         return attempt.stdout.includes('The gate is open.') && attempt;
       };
@@ -77,19 +86,27 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
     );
     return { ...load, output };
   };
-  const isRolledBack = async (release: string, startSeconds: number): ReturnType<typeof deploy> => {
-    const result = await deploy(release, 1, { START_SECONDS: String(startSeconds) });
+  const isRolledBack = async (
+    release: string,
+    cause: RegExp,
+    variables: NodeJS.ProcessEnv = {},
+  ): ReturnType<typeof deploy> => {
+    const result = await deploy(release, 1, { START_SECONDS: '40', ...variables });
     const host = replaced[0]?.host;
     assert.deepEqual(replaced, [
       { host, release },
       { host, release: 'v1' },
     ]);
     assert.match(result.output, /stepped down from web/);
+    assert.match(result.output, cause);
     assert.equal(await served(), 'v1');
     return result;
   };
 
-  const replica = await printed('RUN', 'file replica.sh');
+  const replica = withPorts(await printed('RUN', 'file replica.sh')).replace(
+    'http://$host',
+    () => 'http://$4',
+  );
   await writeFile(
     join(folder.path, 'replica.sh'),
     replica.replace(/-- python3.*/, () => `-- "$2" '${server}' "$host" "$3"`),
@@ -98,39 +115,72 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
   assert.equal(await operator.start('herald certs --cluster prod --out keys').ended(), 0);
   const bind = await printed('RUN', '> haproxy.cfg');
   assert.equal(await operator.start(bind.replace('/opt/herald/deploy', deployFolder)).ended(), 0);
+  const configuration = join(folder.path, 'haproxy.cfg');
+  await writeFile(configuration, withPorts(await readFile(configuration, 'utf8')));
   const proxy = startProgram(['haproxy', '-f', 'haproxy.cfg'], { cwd: folder.path });
   t.after(() => Promise.all([proxy, ...replicas.values()].map((each) => each.kill())));
   for (const host of hosts) await replace(host, 'v1');
   await eventually('the first release', async (note) => (await served().catch(note)) === 'v1');
-  for (const host of hosts) {
-    await eventually(`${host} to be ready`, (note) =>
-      fetch(`http://${host}:9400/readyz`).then(({ ok }) => ok, note),
-    );
-  }
+  for (const host of hosts) await ready(host);
 
   await t.test('a release that exits at once is rolled back', async () => {
-    assert.deepEqual((await isRolledBack('exits', 2)).failed, []);
+    assert.deepEqual((await isRolledBack('exits', /program exited with 1$/m)).failed, []);
   });
 
   await t.test('a release whose command is missing is rolled back', async () => {
-    assert.deepEqual((await isRolledBack('missing', 2)).failed, []);
+    assert.deepEqual((await isRolledBack('missing', /program exited with 127/)).failed, []);
   });
 
   await t.test(
-    'K9: a release that never passes its check shuts the gate, and is rolled back',
-    async (step) => {
-      let gateExit: ProgramExit | undefined;
-      beforeSecond = async () => {
-        gateExit = await gate();
-      };
-      step.after(() => (beforeSecond = undefined));
-      assert.deepEqual((await isRolledBack('never-passes', 2)).failed, []);
-      assert.equal(gateExit, 5);
+    'K11: a release that never passes its check steps down, and is rolled back',
+    async () => {
+      const { failed } = await isRolledBack('never-passes', /told to step down/, {
+        START_SECONDS: '2',
+      });
+      assert.deepEqual(failed, []);
+      const history = operator.start(`herald history web ${access}`);
+      await history.ended();
+      assert.match(history.stdout, /step-down by .*failed trial/);
+    },
+  );
+
+  await t.test(
+    'K9: an interrupted trial leaves a canary without a pass, which shuts the gate',
+    async () => {
+      const host = replaced[0]?.host ?? assert.fail('no standby is known');
+      await replace(host, 'never-passes');
+      await ready(host);
+      await eventually('an open gate', async () => (await gate()) === 0);
+      const trial = operator.start(
+        `exec herald step-down web --to web-${host} --trial 1s --trial-start 1h ${access}`,
+      );
+      await eventually('the trial to begin', () => trial.stderr.includes('to lead and pass'));
+      assert.notEqual(await trial.stop(), 0);
+      assert.match(trial.stderr, /may still lead/);
+      assert.equal(await gate(), 5);
+      await replace(host, 'v1');
+      await ready(host);
     },
   );
 
   await t.test('a release that passes its check only once is rolled back', async () => {
-    await isRolledBack('passes-once', 15);
+    await isRolledBack('passes-once', /ended: failed check|--trial-start/, { START_SECONDS: '5' });
+  });
+
+  await t.test(
+    'a release on loopback passes the trial, and the real call rolls it back',
+    async () => {
+      await isRolledBack('on-loopback', /passed the trial.*curl: /s, { HOLD_SECONDS: '1' });
+    },
+  );
+
+  await t.test('nothing is replaced if the port belongs to another service', async () => {
+    replaced = [];
+    const all = hosts.map((host) => `mail-${host}@${host}`).join(' ');
+    const script = operator.start(`sh deploy.sh mail v1 v2 ${all}`, ports);
+    assert.notEqual(await script.ended(), 0);
+    assert.match(script.stderr, /no standby of mail answers/);
+    assert.deepEqual(replaced, []);
   });
 
   await t.test('a good release reaches all replicas, with one change of leader', async () => {

@@ -38,7 +38,7 @@ export async function openOperator(
   })) {
     await writeFile(join(bin, name), `#!/bin/sh\nexec ${command}\n`, { mode: 0o755 });
   }
-  await saveScripts(home, 'RUN', 'serves.sh', 'deploy.sh');
+  await saveScripts(home, 'RUN', 'deploy.sh');
   const env = { PATH: `${bin}:${process.env['PATH'] ?? ''}`, XDG_CONFIG_HOME: home };
   return {
     start: (script, variables) =>

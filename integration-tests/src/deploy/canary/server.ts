@@ -12,5 +12,5 @@ const server = createServer(({ url }, response) => {
   if (url === '/hello') checkCount++;
   const fails = release === 'never-passes' || (release === 'passes-once' && checkCount > 1);
   response.writeHead(fails ? 500 : 200).end(release);
-}).listen(8080, host);
+}).listen(8080, release === 'on-loopback' ? '127.0.0.1' : host);
 process.on('SIGTERM', () => setTimeout(() => server.close(), lingerMs));

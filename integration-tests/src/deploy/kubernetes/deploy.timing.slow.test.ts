@@ -197,7 +197,7 @@ test('on Kubernetes, in HTTP mode', { skip: !cluster && withoutCluster }, async 
 
 test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async (t) => {
   assert.ok(cluster);
-  const [machine] = await machinesOf(cluster);
+  const [machine] = await machinesOf(cluster, 1);
   const serviceImage = `${cluster.image.repository}:${cluster.image.tag}`;
   const page = await Page.read();
   await using release = await Release.install({
@@ -211,7 +211,6 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
   // A canary's log is deleted in its rollback, so the changes of leader cannot be counted.
   const step = stepsOf(t, release, callFiguresOf);
   const canary = 'herald-elector-2';
-  await saveScripts(namespace.folder, 'RUN', 'serves.sh');
   await saveScripts(namespace.folder, 'DEPLOY', 'deploy-chart.sh');
   const command = await printed('DEPLOY', 'sh deploy-chart.sh');
   const values = JSON.parse(await namespace.shell('helm get values herald --output json')) as {
@@ -236,14 +235,18 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
   await release.settle();
   const former = await revisions();
 
-  for (const [fault, run] of Object.entries({
-    'exits at once': ['sh', '-c', 'exit 1'],
-    'never passes its check': ['sleep', '600'],
-  })) {
+  const onLoopback = "http.createServer((_, answer) => answer.end()).listen(8080, '127.0.0.1')";
+  for (const [fault, run, cause] of [
+    ['exits at once', ['sh', '-c', 'exit 1'], 'program exited with 1'],
+    ['listens only on loopback', ['node', '--eval', onLoopback], 'did not pass its check'],
+  ] as const) {
     await step(`a release that ${fault} reaches one pod, and is rolled back`, async () => {
       const before = await others();
       const outcome = await release.during(() =>
-        assert.rejects(deploy({ run }, 3), /ended with 1:.*stepped down.*Rollback was a success/s),
+        assert.rejects(
+          deploy({ run }, 3),
+          new RegExp(`ended with 1:.*${cause}.*Rollback was a success`, 's'),
+        ),
       );
       assert.deepEqual([await others(), await revisions()], [before, former]);
       const partition = '--output=jsonpath={.spec.updateStrategy.rollingUpdate.partition}';
@@ -255,6 +258,7 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
     });
   }
 
+  let undo: string | undefined;
   await step(
     'a good release reaches all pods and fails no call, also if the canary has led',
     async () => {
@@ -263,6 +267,7 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
       const outcome = await release.during(async () => {
         const output = await deploy({ podAnnotations: { release: 'v2' } }, 40);
         assert.equal(output.match(/stepped down/g)?.length, 2, output);
+        undo = /To undo this deployment: (.*)$/.exec(output)?.[1];
       });
       assert.deepEqual(outcome.failed, []);
       assert.deepEqual(
@@ -273,6 +278,15 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
       return outcome;
     },
   );
+
+  await step('the printed command undoes the deployment on all pods', async () => {
+    const outcome = await release.during(() =>
+      namespace.shell(undo ?? assert.fail('the script printed no command')),
+    );
+    assert.deepEqual(await revisions(), former);
+    assert.deepEqual(outcome.failed, []);
+    return outcome;
+  });
 });
 
 function assertAtMost({ failed }: Outcome, count: number): void {
@@ -318,12 +332,15 @@ function seconds(ms: number): string {
 }
 
 /** The machines that accept pods. */
-async function machinesOf({ kubeconfig }: Cluster): Promise<readonly [string, ...string[]]> {
+async function machinesOf(
+  { kubeconfig }: Cluster,
+  needed = 3,
+): Promise<readonly [string, ...string[]]> {
   const columns = '--output=custom-columns=NAME:.metadata.name,TAINTS:.spec.taints';
   const table = await succeed(['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes', columns]);
   const [first, ...more] = table.match(/^\S+(?= +<none>$)/gm) ?? [];
-  const problem = `HERALD_TEST_KUBECONFIG: the cluster needs three machines without taints\n${table}`;
-  assert.ok(first !== undefined && more.length >= 2, problem);
+  const problem = `HERALD_TEST_KUBECONFIG: the cluster needs ${needed} machines without taints\n${table}`;
+  assert.ok(first !== undefined && more.length + 1 >= needed, problem);
   return [first, ...more];
 }
 

@@ -41,6 +41,7 @@ test('step-down: exits with 0 on success, and with 4 if the elector does not lea
     epoch: '0',
     successor: null,
     hasStandby: null,
+    trial: null,
     cluster: 'memory',
     via: { kind: 'elector', address: 'elector-a:7400' },
   });

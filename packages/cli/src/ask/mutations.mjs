@@ -19,4 +19,18 @@ export const lists = [
       ['K10', 'a pause succeeds although the elector still leads', 'isLeading(status) || ', ''],
     ],
   },
+  {
+    file: 'trial.ts',
+    tests: ['./trial'],
+    edits: [
+      ['K11', 'a trial spans two leaderships', ' || status.epoch !== epoch', ''],
+      ['K11', 'a canary of 0.8.0 needs no pass', ' || status.idleBecause === notPassed', ''],
+      ['K11', 'a canary passes while it hands over', 'status.handOver !== undefined', 'false'],
+    ],
+  },
+  {
+    file: 'canary.ts',
+    tests: ['./trial'],
+    edits: [['K11', 'a canary of 0.7.0 is tried', "checkVersion(id, facts?.build ?? '');", '']],
+  },
 ];

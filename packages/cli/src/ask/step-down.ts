@@ -1,11 +1,13 @@
 /** `herald step-down`: an operator moves one leadership to a standby. */
 import { parseNodeId } from '@herald/core';
 import {
+  durationMs,
   exitCodes,
   onOff,
   parsedBy,
   ProcessError,
   text,
+  visibleText,
   type ParsedOptions,
 } from '@herald/program';
 import type { StatusResponse } from '@herald/wire';
@@ -24,14 +26,17 @@ import {
   type Connection,
 } from './command-io.ts';
 import { awaitHandOver } from './await-hand-over.ts';
+import { reachCanary, type CanarySearch } from './canary.ts';
 import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
 import { failWithKnown } from './known-elections.ts';
 import { reachElector, seedsOf, type Addressee } from './reach.ts';
 import { clusterAt, formatRoute, routeTo } from './route.ts';
 import { awaitSuccessor } from './successor.ts';
+import { formatTrial, runTrial, type Canary } from './trial.ts';
 
 /** The time limit of each request if `--timeout` is not given. */
 const silenceMs = 5_000;
+const defaultTrialStartMs = 15_000;
 
 const stepDownOptions = {
   election,
@@ -45,6 +50,19 @@ const stepDownOptions = {
     schema: parsedBy(parseNodeId),
     optional: true,
     description: 'Id of the elector to lead next; default: the first standby',
+  },
+  trialMs: {
+    flag: '--trial <duration>',
+    schema: durationMs({}),
+    optional: true,
+    description:
+      'Exit with code 5 unless the elector in --to passes its health check, and then keeps leading for this long',
+  },
+  trialStartMs: {
+    flag: '--trial-start <duration>',
+    schema: durationMs({ minMs: 1_000 }),
+    optional: true,
+    description: `With --trial: time to lead and pass the check, after which that elector is told to step down; default: ${defaultTrialStartMs / 1_000}s`,
   },
   requireStandby: {
     flag: '--require-standby',
@@ -72,9 +90,21 @@ export const stepDownCommand = (io: CommandIo) =>
     options: stepDownOptions,
     variables: joinOverrides('--elector', elector.env),
     argument: '--election',
-    examples: ['herald step-down payments --to elector-2 --keys keys/operator'],
+    examples: [
+      'herald step-down payments --to elector-2 --keys keys/operator',
+      'herald step-down payments --to elector-2 --trial 10s --keys keys/operator',
+    ],
+    check: ({ to, trialMs, trialStartMs }) => {
+      if (trialMs !== undefined && to === undefined)
+        return [{ field: '--trial', message: 'needs --to, which names the elector to try' }];
+      if (trialStartMs !== undefined && trialMs === undefined)
+        return [{ field: '--trial-start', message: 'needs --trial' }];
+      return [];
+    },
     run: async ({ note, options, print, signal }) => {
       const { election, reason, requireStandby, timeoutMs = silenceMs, to } = options;
+      const { trialMs: holdMs = 0, trialStartMs: startMs = defaultTrialStartMs } = options;
+      const report = (line: string): void => note(`herald step-down: ${line}\n`);
       const connection = connect(io, options);
       const addressee =
         options.elector === undefined
@@ -97,6 +127,17 @@ export const stepDownCommand = (io: CommandIo) =>
             : `the elector at ${asked} runs an earlier version, and cannot tell whether there is a standby`;
         throw new ProcessError('FAILED', `${why}: nothing was changed`);
       }
+      await using canary = await canaryOf(io, options, {
+        connection,
+        leader: reached,
+        report,
+        signal,
+      });
+      const failWithoutVerdict = (error: unknown): never => {
+        if (canary === undefined || !signal.aborted) throw error;
+        report(`the trial has no verdict, and ${canary.id} may still lead`);
+        throw signal.reason;
+      };
       const response = await awaitHandOver(
         (call) => operator.stepDown({ election, reason, ...call, ...(to && { to }) }),
         {
@@ -106,9 +147,9 @@ export const stepDownCommand = (io: CommandIo) =>
           timeoutMs: options.timeoutMs,
           silenceMs,
           signal,
-          report: (line) => note(`herald step-down: ${line}\n`),
+          report,
         },
-      );
+      ).catch(failWithoutVerdict);
       const { epoch, steppedDown } = response;
       const hasStandby = standbys === 'unknown' ? undefined : standbys === 'some';
       const successor =
@@ -118,16 +159,34 @@ export const stepDownCommand = (io: CommandIo) =>
       const outcome = steppedDown
         ? `stepped down from ${election}: epoch ${epoch} ended${describeNext(to, successor, hasStandby)}`
         : `does not lead ${election}: nothing was changed`;
-      if (!options.json) note(formatRoute(route));
-      print(
-        options.json
-          ? toLine({ election, steppedDown, epoch, successor, hasStandby, ...route })
-          : `the elector at ${asked} ${outcome}\n`,
-      );
+      if (!options.json) {
+        note(formatRoute(route));
+        print(`the elector at ${asked} ${outcome}\n`);
+      }
+      const plan = { formerEpoch: epoch, holdMs, report, signal, startMs };
+      const trial =
+        steppedDown && canary ? await runTrial(canary, plan).catch(failWithoutVerdict) : undefined;
+      if (options.json)
+        print(toLine({ election, steppedDown, epoch, successor, hasStandby, ...route, trial }));
+      else if (canary && trial) print(`${visibleText(formatTrial(canary.id, trial))}\n`);
       if (!steppedDown) return exitCodes.noLeader;
+      if (trial) return trial.verdict === 'passed' ? exitCodes.ok : exitCodes.unwell;
       return to === undefined || successor === to ? exitCodes.ok : exitCodes.failed;
     },
   });
+
+/** The elector to watch, or undefined without `--trial`. */
+async function canaryOf(
+  io: CommandIo,
+  options: ParsedOptions<typeof stepDownOptions>,
+  search: Pick<CanarySearch, 'connection' | 'leader' | 'report' | 'signal'>,
+): Promise<(Canary & AsyncDisposable) | undefined> {
+  const { election, elector, timeoutMs = silenceMs, to, trialMs } = options;
+  if (to === undefined || trialMs === undefined) return undefined;
+  const join = elector === undefined ? options.join : [elector];
+  await using client = await openClient(io, { ...options, join }, search.connection);
+  return await reachCanary(to, { ...search, client, election, timeoutMs });
+}
 
 /** Whether the election has a standby. An elector of an earlier build does not report the number of candidates. */
 function standbysIn({ elections: [asked] }: StatusResponse): 'some' | 'none' | 'unknown' {

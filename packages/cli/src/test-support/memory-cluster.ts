@@ -160,6 +160,7 @@ function jobDueIn(ms: number): JobInfo {
 export function clusterOf(
   electors: Readonly<Record<string, Standing | undefined>>,
   phi?: number,
+  build = '1.2.3',
 ): Cluster {
   const c = cluster();
   const node = c.network.at('node-1:1');
@@ -185,7 +186,7 @@ export function clusterOf(
       suspected: false,
       unreachableForMs: 0,
       zone: '',
-      build: '1.2.3',
+      build,
       metadata: {},
     },
   }));

@@ -198,7 +198,7 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     const check = new CommandCheck(() => false, 600_000, silentLogger);
     candidacy.isReadyIn = check.isReadyIn;
     assert.equal(candidacy.awaitsCheck, true);
-    assert.match(candidacy.idleBecause ?? '', /has not passed/);
+    assert.equal(candidacy.idleBecause, 'its command has not passed its --check yet');
     await start(stubborn, { check });
     const steppedDown = candidacy.stepDown({ graceful: true });
     await eventually('the hand-over', () => !candidacy.isLeader());

@@ -1,0 +1,75 @@
+/** Connects a trial (`trial.ts`) to the elector that it watches. */
+import type { Client } from '@herald/client';
+import { parseAddress, type ElectionName } from '@herald/core';
+import { ProcessError } from '@herald/program';
+import { timeLimit } from '@herald/program/clock';
+import { awaitHandOver } from './await-hand-over.ts';
+import type { Connection } from './command-io.ts';
+import { findMember } from './members.ts';
+import { reachElector, seedsOf, type Reached } from './reach.ts';
+import { routeTo } from './route.ts';
+import { patienceMs, type Canary } from './trial.ts';
+
+/** Earlier electors seem ready during the first seconds of their command's start. */
+const oldestVersion = '0.8.0';
+
+export interface CanarySearch {
+  readonly client: Client;
+  readonly connection: Connection;
+  readonly election: ElectionName;
+  /** The elector that is about to step down. It still has the history if the canary exits. */
+  readonly leader: Reached;
+  readonly report: (line: string) => void;
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+/** Call this before the step-down, so that no leadership goes to an elector that cannot be watched. */
+export async function reachCanary(
+  id: string,
+  { client, connection, election, leader, report, signal, timeoutMs }: CanarySearch,
+): Promise<Canary & AsyncDisposable> {
+  const call = { signal, timeoutMs };
+  const list = await client.listMembers(call);
+  const { contact, facts } = findMember(id, list, 'elector');
+  checkVersion(id, facts?.build ?? '');
+  const addressee = { address: contact.address, cluster: list.cluster, id, seeds: seedsOf(client) };
+  const reached = await reachElector(addressee, connection, { ...call, election });
+  await routeTo(addressee, reached, connection, call).catch(async (error: unknown) => {
+    await reached[Symbol.asyncDispose]();
+    throw error;
+  });
+  const { address: elector, operator } = reached;
+
+  return {
+    id,
+    status: () =>
+      operator.status({ election, signal, timeoutMs: patienceMs }).then(
+        ({ elections }) => elections[0],
+        () => undefined,
+      ),
+    history: async () => {
+      using limit = timeLimit(patienceMs, signal);
+      const answers = [leader, reached].map(async ({ address, transport }) =>
+        transport.getHistory?.(parseAddress(address), { election }, limit),
+      );
+      return (await Promise.any(answers).catch(() => undefined))?.leaderships ?? [];
+    },
+    stepDown: (reason) => {
+      const limits = { signal, silenceMs: patienceMs, timeoutMs: undefined };
+      const wait = { ...limits, election, elector, operator, report };
+      return awaitHandOver((order) => operator.stepDown({ election, reason, ...order }), wait).then(
+        () => true,
+        () => false,
+      );
+    },
+    [Symbol.asyncDispose]: () => reached[Symbol.asyncDispose](),
+  };
+}
+
+function checkVersion(id: string, version: string): void {
+  if (version.localeCompare(oldestVersion, 'en', { numeric: true }) >= 0) return;
+  const found = version === '' ? `the version of ${id} is unknown` : `${id} runs ${version}`;
+  const message = `--trial needs an elector of ${oldestVersion} or later, but ${found}: nothing was changed`;
+  throw new ProcessError('FAILED', message);
+}

@@ -1,0 +1,146 @@
+/**
+ * `herald step-down --trial`: watches the successor, which is called the canary here. Electors know nothing of a trial,
+ * so it ends with the command.
+ *
+ * Rule K11: A trial succeeds only if the canary has passed its check, and has then kept one epoch for the whole time. A
+ * canary that leads without a pass is told to step down. If its version cannot report a pass, nothing is changed.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { formatSpan } from '@herald/core/wording';
+import { monotonicNowMs } from '@herald/program/clock';
+import type { ElectionStatus, LeadershipEnd, ListedLeadership } from '@herald/wire';
+
+const askEveryMs = 250;
+/** How long the canary may be silent, and how long the history may take to show a cause. */
+export const patienceMs = 5_000;
+/** 0.8.0 has no `awaitsCheck`, and that field also turns false if the check cannot be started. This text covers both. */
+const notPassed = 'its command has not passed its --check yet';
+/** A leader's key is deleted before its cause is written. Meanwhile, the history shows one of these. */
+const provisionalCauses = ['unknown', 'vanished'];
+
+export type CanaryStatus = Pick<
+  ElectionStatus,
+  'awaitsCheck' | 'epoch' | 'handOver' | 'idleBecause' | 'state'
+>;
+
+export interface Canary {
+  readonly id: string;
+  /** Undefined if the canary does not answer. */
+  status(): Promise<CanaryStatus | undefined>;
+  /** The election's leaderships, newest last. Empty if they cannot be read. */
+  history(): Promise<readonly ListedLeadership[]>;
+  /** Resolves with whether the canary has confirmed that it no longer leads. */
+  stepDown(reason: string): Promise<boolean>;
+}
+
+interface Trial {
+  /** The epoch that ended with the step-down. */
+  readonly formerEpoch: bigint;
+  readonly startMs: number;
+  readonly holdMs: number;
+  readonly signal: AbortSignal;
+  /** Shows a line of progress to the user. */
+  readonly report: (line: string) => void;
+}
+
+/** `--json` prints these fields. */
+export interface TrialResult {
+  readonly verdict: 'passed' | 'ended' | 'not-ready' | 'not-leading' | 'unreachable';
+  /** With `ended`: the cause in the history, if it could be read. */
+  readonly cause: string | undefined;
+  readonly summary: string;
+}
+
+const processTime = {
+  nowMs: monotonicNowMs,
+  sleep: (ms: number, signal: AbortSignal): Promise<void> => sleep(ms, undefined, { signal }),
+};
+
+/** Rejects only if the trial's signal aborts. */
+export async function runTrial(
+  canary: Canary,
+  { formerEpoch, holdMs, report, signal, startMs }: Trial,
+  time = processTime,
+): Promise<TrialResult> {
+  const { id } = canary;
+  const [start, hold] = [formatSpan(startMs), formatSpan(holdMs)];
+  const startByMs = time.nowMs() + startMs;
+  // Not the canary's epoch as a standby, because it can get a new key during a long hand-over.
+  let epoch: bigint | undefined;
+  let passedMs: number | undefined;
+  let missedMs: number | undefined;
+  let wasHandingOver = false;
+
+  report(`waiting up to ${start} for ${id} to lead and pass its check`);
+  for (let waitMs = 0; ; waitMs = askEveryMs) {
+    await time.sleep(waitMs, signal);
+    const askedMs = time.nowMs();
+    const status = await canary.status();
+    const isLate = askedMs >= startByMs;
+    if (status?.state === 'leading') epoch ??= status.epoch;
+
+    if (status?.state !== 'leading' || status.epoch !== epoch) {
+      const end = firstEndOf(id, formerEpoch, await canary.history());
+      signal.throwIfAborted();
+      if (end === undefined && epoch === undefined && status !== undefined) {
+        if (isLate) return result('not-leading', `it did not lead within ${start}`);
+        missedMs = undefined;
+        continue;
+      }
+      missedMs ??= askedMs;
+      const isRecorded = end !== undefined && !provisionalCauses.includes(end.cause);
+      if (isRecorded || time.nowMs() - missedMs >= patienceMs) return lost(status, end);
+      continue;
+    }
+
+    missedMs = undefined;
+    if (status.handOver !== undefined) {
+      // The cause is recorded when the hand-over ends, for which the canary has its own time limit.
+      if (!wasHandingOver) report(`waiting for ${id} to finish a hand-over`);
+      wasHandingOver = true;
+    } else if (status.awaitsCheck === true || status.idleBecause === notPassed) {
+      // A command can fail again while it starts, and 0.8.0 leads for a moment before it reports a start.
+      passedMs = undefined;
+      if (isLate) return dismiss(canary, `it did not pass its check within ${start}`);
+    } else if (passedMs === undefined) {
+      passedMs = time.nowMs();
+      report(`${id} is ready, and has to keep leading for ${hold}`);
+    } else if (askedMs - passedMs >= holdMs) {
+      return result('passed', `it was ready, and then kept epoch ${status.epoch} for ${hold}`);
+    }
+  }
+}
+
+function result(verdict: TrialResult['verdict'], summary: string, cause?: string): TrialResult {
+  return { verdict, cause, summary };
+}
+
+function lost(status: CanaryStatus | undefined, end: LeadershipEnd | undefined): TrialResult {
+  if (end !== undefined) return result('ended', `its leadership ended: ${end.summary}`, end.cause);
+  return status === undefined
+    ? result('unreachable', 'it does not answer, and may still lead')
+    : result('ended', 'its leadership ended, and "herald history" may show why');
+}
+
+async function dismiss(canary: Canary, why: string): Promise<TrialResult> {
+  const outcome = (await canary.stepDown(`failed trial: ${why}`))
+    ? 'so it was told to step down'
+    : 'and may still lead, because it did not confirm a step-down';
+  return result('not-ready', `${why} (--trial-start), ${outcome}`);
+}
+
+/** The end of this elector's first leadership after that epoch. Epochs are comparable only within a lineage. */
+function firstEndOf(
+  id: string,
+  formerEpoch: bigint,
+  history: readonly ListedLeadership[],
+): LeadershipEnd | undefined {
+  const newest = history.at(-1)?.lineage;
+  return history.find(
+    ({ epoch, leaderId, lineage }) => leaderId === id && lineage === newest && epoch > formerEpoch,
+  )?.end;
+}
+
+export function formatTrial(id: string, { summary, verdict }: TrialResult): string {
+  return `${id} ${verdict === 'passed' ? 'passed' : 'failed'} the trial: ${summary}`;
+}
