@@ -540,3 +540,11 @@ tests:
               summary: etcd at e uses 75% of its quota
               description: Turn on --auto-compaction-retention, then run etcdctl defrag. No elector can become a candidate once etcd is full.
               runbook: docs/TROUBLE.md#heraldetcdfillsup
+
+  - name: epochs that differ only because one member is scraped later, during a fast deployment
+    interval: 15s
+    input_series:
+      - { series: 'herald_leader_epoch{election="payments", instance="a"}', values: 2+1x20 }
+      - { series: 'herald_leader_epoch{election="payments", instance="b"}', values: 1+1x20 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: HeraldEpochsDiffer, exp_alerts: [] }

@@ -110,10 +110,14 @@ groups:
           runbook: docs/TROUBLE.md#heraldviewexpired
 
       - alert: HeraldEpochsDiffer
+        # Members are scraped at different times, so their epochs seem to differ after each change of leader.
+        # A member is behind only if it lacks an epoch that another one had two scrapes ago.
         expr: >-
           max by (cluster, election) (herald_leader_epoch)
           - min by (cluster, election) (herald_leader_epoch) > 0
-        for: 1m
+          and max by (cluster, election) (herald_leader_epoch offset 30s)
+          > min by (cluster, election) (herald_leader_epoch)
+        for: 30s
         labels:
           severity: warning
         annotations:
