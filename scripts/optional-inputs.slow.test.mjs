@@ -55,6 +55,8 @@ function visit(type, side, path) {
   }
   const owner = isOwnType && !type.symbol.name.startsWith('__') ? type.symbol.name : path;
   for (const property of type.getProperties().filter(isPublic)) {
+    // Programs pass the standard's options on to the standard `fetch`, which refuses `undefined`.
+    if (owner === 'LeaderRequestInit' && !isOurs(property.declarations[0])) continue;
     const [name, value] = [`${owner}.${property.name}`, checker.getTypeOfSymbol(property)];
     if (property.flags & ts.SymbolFlags.Optional) side.optional.set(name, acceptsUndefined(value));
     visit(value, side, name);
@@ -79,7 +81,7 @@ const namesIn = ({ optional }, accepts) =>
   [...optional.keys()].filter((name) => optional.get(name) === accepts).sort();
 
 it('every optional input accepts undefined, unless its type is also an output', () => {
-  for (const nested of ['EtcdTls.ca', 'CallObserver.onEnd', 'Election.fetch.signal'])
+  for (const nested of ['EtcdTls.ca', 'CallObserver.onEnd', 'LeaderRequestInit.timeoutMs'])
     assert.ok(inputs.optional.has(nested), `the walk reaches ${nested}`);
   assert.deepEqual(
     namesIn(inputs, false).filter((name) => !outputs.optional.has(name)),

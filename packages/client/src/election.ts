@@ -7,7 +7,7 @@ import type {
   WatchLeaderOptions,
   WithLeaderOptions,
 } from './options/client-options.ts';
-import type { ClientFetch } from './http/request.ts';
+import type { LeaderFetch } from './http/request.ts';
 import type { LeaderResult, LeaderUpdate } from './leader/results.ts';
 import type { HeardRecord, Work } from './work/work.ts';
 
@@ -41,14 +41,14 @@ export interface Election {
    */
   withLeader<T>(work: Work<T>, options?: WithLeaderOptions): Promise<T>;
   /**
-   * A `LeaderFetch`: the standard `fetch`, sent to the leader: takes a path, or replaces the host of a URL, and adds Herald's headers.
+   * The standard `fetch`, sent to the leader: takes a path, or replaces the host of a URL, and adds Herald's headers.
    * Continues at the next leader if the request was refused or never sent, and after a lost connection only if it is
    * `idempotent`. Needs no `this`, so you can pass it to a library.
    *
    * @throws HeraldClientError (as a rejection) as `withLeader` does. If `signal` aborts, rejects with
    *   `signal.reason`.
    */
-  readonly fetch: ClientFetch;
+  readonly fetch: LeaderFetch;
   /**
    * Calls `listener` synchronously whenever `leader` or its status changes, and when the client is closed. Call the
    * returned function to stop watching.

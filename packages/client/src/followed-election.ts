@@ -38,7 +38,7 @@ import {
 import type { CancelTimer } from './base/clock.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import { createFetch } from './http/fetch.ts';
-import type { ClientFetch } from './http/request.ts';
+import type { LeaderFetch } from './http/request.ts';
 import { safeHook, type CallStart } from './hooks.ts';
 import { LeaderWatch } from './leader/leader-watch.ts';
 import { successorDueInMs } from './leader/signs-of-life.ts';
@@ -95,7 +95,7 @@ export class FollowedElection implements Election {
         : 0;
   }
 
-  readonly fetch: ClientFetch;
+  readonly fetch: LeaderFetch;
   readonly #followed: ElectionContext;
   readonly #parts: ClientParts;
   #watches = 0;

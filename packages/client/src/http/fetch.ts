@@ -39,7 +39,7 @@ import {
   parseRequest,
   redirected,
   urlAt,
-  type ClientFetch,
+  type LeaderFetch,
   type LeaderRequest,
 } from './request.ts';
 
@@ -70,7 +70,7 @@ interface FetchCall {
   tries?: LeaderAttempts;
 }
 
-export function createFetch(withLeader: WithLeader, followed: ElectionContext): ClientFetch {
+export function createFetch(withLeader: WithLeader, followed: ElectionContext): LeaderFetch {
   const { parts } = followed;
   return async (input, init) => {
     const first = parseRequest(input, init ?? {}, parts);

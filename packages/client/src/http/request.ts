@@ -1,7 +1,7 @@
 /**
  * Parses the arguments of `client.fetch` into a request that can be sent more than once, and applies redirects to it.
  */
-import { ifAny, takeObject, takeOneOf, takeText, type AllowUndefined } from '@herald/core';
+import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
 import { parseCall, parseBoolean } from '../options/client-options.ts';
 import { checked, invalid } from '../errors.ts';
 import type { ClientParts } from '../work/followed.ts';
@@ -34,15 +34,6 @@ export type LeaderFetch = (
   init?: LeaderRequestInit,
 ) => Promise<Response>;
 
-/**
- * A `LeaderFetch` whose options also accept `undefined`. It is a separate type, because programs pass a
- * `LeaderRequestInit` on to the standard `fetch`, which refuses that.
- */
-export type ClientFetch = {
-  // Declared as a method, so that the standard `fetch` has this type although its options refuse `undefined`.
-  fetch(input: string | URL | Request, init?: AllowUndefined<LeaderRequestInit>): Promise<Response>;
-}['fetch'];
-
 export interface LeaderRequest {
   readonly url: URL;
   /** The leader's address replaces the host of `url`. False after a redirect to another origin. */
@@ -73,7 +64,7 @@ const originHeaders = ['authorization', 'cookie', 'host', 'proxy-authorization']
 /** @throws HeraldClientError `INVALID_ARGUMENT`, or the standard's `TypeError`. */
 export function parseRequest(
   input: string | URL | Request,
-  init: AllowUndefined<LeaderRequestInit>,
+  init: LeaderRequestInit,
   { givenTimeoutMs, http }: Pick<ClientParts, 'givenTimeoutMs' | 'http'>,
 ): LeaderRequest {
   // A `Request` is recognised by its fields, because it may come from another copy of undici.
