@@ -1,5 +1,12 @@
 /** The client. It has one `LeaderCache` and one `Monitor` for each election, and all of them share its connections. */
-import { ifAny, ifGiven, takeFunction, takeObject, type ElectionName } from '@herald/core';
+import {
+  ifAny,
+  ifGiven,
+  takeFunction,
+  takeObject,
+  type ElectionName,
+  type AllowUndefined,
+} from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
 import { parseAddressMap } from './leader/address-map.ts';
 import {
@@ -56,12 +63,12 @@ export interface Client extends Election, AsyncDisposable {
    */
   election(name: string): Election;
   /** Lists the members that one node knows, with what each has published about itself and whether it is reachable. */
-  listMembers(options?: CallOptions): Promise<MemberList>;
+  listMembers(options?: AllowUndefined<CallOptions>): Promise<MemberList>;
   /**
    * @internal For `herald status`. Like `listMembers`, but also returns the node's health conditions and elections. It
    * is optional, because programs implement this interface in their tests.
    */
-  survey?(options: CallOptions): Promise<MemberList>;
+  survey?(options: AllowUndefined<CallOptions>): Promise<MemberList>;
   /** Counters for all elections together. */
   stats(): ClientStats;
   /**

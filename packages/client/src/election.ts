@@ -1,5 +1,5 @@
 /** The public interface of one election that a client follows. */
-import type { ElectionName } from '@herald/core';
+import type { ElectionName, AllowUndefined } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
 import type {
   ConvergenceOptions,
@@ -29,7 +29,7 @@ export interface Election {
    * @throws HeraldClientError (as a rejection) no later than the deadline. The error lists the
    *   attempts.
    */
-  getLeader(options?: GetLeaderOptions): Promise<LeaderResult>;
+  getLeader(options?: AllowUndefined<GetLeaderOptions>): Promise<LeaderResult>;
   /**
    * Runs `work` at the leader. If the work did not run, it is retried with back-off, at the successor if there is one.
    * That is the case if the server was unreachable, if Herald's guard refused, or if the work threw a `NotLeaderError`.
@@ -39,7 +39,7 @@ export interface Election {
    * @throws HeraldClientError (as a rejection) for all other failures, with the attempts. Its `mayHaveRun` shows
    *   whether the work may have run.
    */
-  withLeader<T>(work: Work<T>, options?: WithLeaderOptions): Promise<T>;
+  withLeader<T>(work: Work<T>, options?: AllowUndefined<WithLeaderOptions>): Promise<T>;
   /**
    * The standard `fetch`, sent to the leader: takes a path, or replaces the host of a URL, and adds Herald's headers.
    * Continues at the next leader if the request was refused or never sent, and after a lost connection only if it is
@@ -70,5 +70,5 @@ export interface Election {
    * Reports how many members know of this election's latest change (a renewal is not a change), and which members lag.
    * This usually takes milliseconds, but up to 5 s if some members do not answer. Default time-out: 10 s.
    */
-  convergence(options?: ConvergenceOptions): Promise<ConvergenceAnswer>;
+  convergence(options?: AllowUndefined<ConvergenceOptions>): Promise<ConvergenceAnswer>;
 }

@@ -15,6 +15,7 @@ import {
   type Address,
   type ElectionName,
   type WholeNumber,
+  type AllowUndefined,
 } from '@herald/core';
 import {
   optionCheck,
@@ -90,36 +91,36 @@ export interface JobOrderOptions extends JobOptions {
 
 export interface Operator extends AsyncDisposable {
   /** Returns the elector's state in its elections. */
-  status(options?: StatusOptions): Promise<StatusResponse>;
+  status(options?: AllowUndefined<StatusOptions>): Promise<StatusResponse>;
   /**
    * Ends the elector's leadership, if it leads, and moves it to the back of the standby queue. If `to` is given, the
    * response names the new leader. If `to` fails during the hand-over, the first standby leads instead. Without
    * `timeoutMs`, the call waits while the elector reports unfinished work, plus 5 s.
    */
-  stepDown(options: StepDownOptions): Promise<StepDownResponse>;
+  stepDown(options: AllowUndefined<StepDownOptions>): Promise<StepDownResponse>;
   /**
    * Keeps the elector out of all its elections, even after a restart. If it leads, a standby takes over. The response
    * names the current leaders. Waits as `stepDown` does. Idempotent.
    */
-  pause(options?: CallOptions): Promise<StatusResponse>;
+  pause(options?: AllowUndefined<CallOptions>): Promise<StatusResponse>;
   /** Ends a pause. The elector rejoins at the back of the standby queue. Idempotent. */
-  resume(options?: CallOptions): Promise<StatusResponse>;
+  resume(options?: AllowUndefined<CallOptions>): Promise<StatusResponse>;
   /**
    * Starts a new lineage (generation of epochs), so that electors continue after etcd was wiped or restored. This
    * happens only if it is needed or `atLeast` requires it, and only when no former leader can still lead.
    */
-  raiseLineage(options?: RaiseLineageOptions): Promise<RaiseLineageResponse>;
+  raiseLineage(options?: AllowUndefined<RaiseLineageOptions>): Promise<RaiseLineageResponse>;
   /** Returns when the job of an election is due, and its last runs. Any elector of the cluster can answer. */
-  job(options: JobOptions): Promise<JobInfo>;
+  job(options: AllowUndefined<JobOptions>): Promise<JobInfo>;
   /** Forgets the past runs of a job, so that only future scheduled times trigger a run. */
-  forgetRuns(options: JobOptions): Promise<JobInfo>;
+  forgetRuns(options: AllowUndefined<JobOptions>): Promise<JobInfo>;
   /** All jobs of the cluster, each with its last run. */
-  jobs(options?: CallOptions): Promise<JobList>;
+  jobs(options?: AllowUndefined<CallOptions>): Promise<JobList>;
   /**
    * Requests one run of a job, puts the job on hold, or ends the hold. The request is refused while
    * an elector of an earlier build is a candidate.
    */
-  orderJob(options: JobOrderOptions): Promise<JobInfo>;
+  orderJob(options: AllowUndefined<JobOrderOptions>): Promise<JobInfo>;
 }
 
 const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
@@ -165,7 +166,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
    */
   const waitingForHandOver =
     <Answer>(
-      { timeoutMs }: CallOptions,
+      { timeoutMs }: Pick<CallOptions, 'timeoutMs'>,
       election: ElectionName | undefined,
       send: (sent: TransportCall) => Promise<Answer>,
     ): Send<Answer> =>
@@ -193,7 +194,10 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     };
   const setPaused = (paused: boolean) => async (sent: TransportCall) =>
     checkedStatus(await transport.setPaused(elector, { paused }, sent));
-  const askAboutJob = (what: 'getJob' | 'forgetRuns', call: JobOptions): Promise<JobInfo> => {
+  const askAboutJob = (
+    what: 'getJob' | 'forgetRuns',
+    call: AllowUndefined<JobOptions>,
+  ): Promise<JobInfo> => {
     const election = parseElection(takeCall(call).election);
     return askOnce(
       target,
@@ -285,7 +289,7 @@ async function askOnce<Answer>(
     'describeProblem'
   >,
   what: Attempt['what'],
-  call: CallOptions,
+  call: AllowUndefined<CallOptions>,
   send: Send<Answer>,
 ): Promise<Answer> {
   checkNames[what]?.(call);

@@ -1,5 +1,6 @@
 /** Calls to a leader whose host name does not resolve yet. The sockets are real, and the test answers the lookups. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import dns from 'node:dns';
 import { test, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -18,6 +19,7 @@ const timeoutMs = 5_000;
 
 async function setUp(t: TestContext, host = 'leader.test') {
   const server = await startServer(({ socket, url }, response) => {
+    if (url === '/close') response.setHeader('connection', 'close');
     if (url === '/crash') socket.destroy();
     else if (url !== '/hang') response.end();
   });
@@ -85,6 +87,35 @@ test('an open connection is still used while a lookup hangs', limit, async (t) =
   assert.equal((await post()).status, 200);
 });
 
+for (const isWrapped of [false, true]) {
+  const title = `an idle connection${isWrapped ? ' of a wrapped dispatcher' : ''} is used while the lookup for a closed one hangs`;
+  test(title, limit, async (t) => {
+    const { agent, lookup, post, postMany, probe } = await setUp(t);
+    const init = isWrapped ? { dispatcher: { dispatch: agent.dispatch.bind(agent) } } : {};
+    const warm = Promise.all([post('/close', init), post('/', init), once(agent, 'disconnect')]);
+    (await probe(0))([]);
+    for (const answer of [await lookup(0), await lookup(1)]) answer();
+    await warm;
+    for (let turn = 0; turn < 3; turn++) await setImmediate();
+    postMany(1, init);
+    await lookup(2);
+    assert.equal((await post('/', init)).status, 200);
+  });
+}
+
+for (const path of ['/hang', '/crash']) {
+  test(`requests wait for each other once the only connection has met ${path}`, async (t) => {
+    const { agent, lookup, lookups, post, postMany, probe, server } = await setUp(t);
+    const closed = path === '/crash' && once(agent, 'disconnect');
+    post(path).catch(() => undefined);
+    (await lookup(0))();
+    await Promise.all([closed, eventually('the request', () => server.requests === 1)]);
+    postMany(5);
+    await probe(0);
+    assert.equal(lookups.length, 2);
+  });
+}
+
 test('requests do not wait for those of another dispatcher', async (t) => {
   const { lookup, postMany } = await setUp(t);
   postMany(1);
@@ -151,6 +182,13 @@ const possibleRuns: Record<
     const dispatch = t.mock.fn(() => true);
     const dispatched = eventually('the request', () => dispatch.mock.callCount() === 1);
     return [post('/', { dispatcher: { dispatch } }), dispatched];
+  },
+  'is with a subclass of Agent that sends in its own way': ({ post }, t) => {
+    const dispatch = t.mock.fn(() => true);
+    class OwnAgent extends Agent {}
+    OwnAgent.prototype.dispatch = dispatch;
+    const dispatched = eventually('the request', () => dispatch.mock.callCount() === 1);
+    return [post('/', { dispatcher: new OwnAgent() }), dispatched];
   },
   'is with an interceptor': ({ agent, lookup, post }) => {
     const dispatcher = agent.compose((next) => (options, handler) => next(options, handler));

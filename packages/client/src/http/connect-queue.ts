@@ -5,12 +5,13 @@
  * of a stopped container takes seconds to fail. So the successor's name would wait behind every call to the dead leader.
  *
  * While one request has no connection yet, the next waits here, where an abort can still remove it. It is sent as soon
- * as Node has a free thread for its lookup, which a lookup of `localhost` shows. The leader's name cannot serve as that
- * probe, because perhaps only a proxy can resolve it.
+ * as a connection is idle, or Node has a free thread for its lookup, which a lookup of `localhost` shows. The leader's
+ * name cannot serve as that probe, because perhaps only a proxy can resolve it.
  */
 import { promises as dns } from 'node:dns';
 import timers from 'node:timers';
 import { onAbort } from '../base/on-abort.ts';
+import { IdleConnections } from './idle-connections.ts';
 
 // Read once, so that fake timers in a program's tests do not stop the queue.
 const { setImmediate } = timers;
@@ -25,24 +26,29 @@ interface Queue {
 /** Each dispatcher has its own queues, because it has its own connections, and may resolve names in its own way. */
 const queuesByDispatcher = new WeakMap<object, ConnectQueues>();
 
-/** One queue for each address to which a request is connecting. */
+/** One queue for each origin to which a request is connecting. */
 export class ConnectQueues {
+  readonly idle: IdleConnections;
   readonly #queues = new Map<string, Queue>();
 
+  private constructor(dispatcher: object) {
+    this.idle = new IdleConnections(dispatcher);
+  }
+
   static of(dispatcher: object): ConnectQueues {
-    const queues = queuesByDispatcher.get(dispatcher) ?? new ConnectQueues();
+    const queues = queuesByDispatcher.get(dispatcher) ?? new ConnectQueues(dispatcher);
     queuesByDispatcher.set(dispatcher, queues);
     return queues;
   }
 
   /** Resolves when the request may be sent, and rejects if it aborts first. `undefined` if it need not wait. */
-  enter(address: string, request: AbortSignal): Promise<void> | undefined {
-    const queue = this.#queues.get(address);
+  enter(origin: string, request: AbortSignal): Promise<void> | undefined {
+    const queue = this.#queues.get(origin);
     if (queue === undefined) {
-      this.#queues.set(address, { connecting: request, waiting: new Map() });
+      this.#queues.set(origin, { connecting: request, waiting: new Map() });
       return undefined;
     }
-    if (queue.waiting.size === 0) this.#probe(address, queue.connecting);
+    if (queue.waiting.size === 0) this.#probe(origin, queue.connecting);
     return new Promise((resolve, reject) => {
       queue.waiting.set(request, resolve);
       onAbort(request, () => {
@@ -53,37 +59,38 @@ export class ConnectQueues {
   }
 
   /** Called when a request has got a connection. */
-  releaseAll(address: string): void {
-    for (const release of this.#queues.get(address)?.waiting.values() ?? []) release();
-    this.#queues.delete(address);
+  releaseAll(origin: string): void {
+    for (const release of this.#queues.get(origin)?.waiting.values() ?? []) release();
+    this.#queues.delete(origin);
   }
 
   /** Called when a response has ended. undici frees its connection in an immediate that runs after our first one. */
-  releaseAllSoon(address: string): void {
-    setImmediate(() => setImmediate(() => this.releaseAll(address)));
+  releaseAllSoon(origin: string): void {
+    setImmediate(() => setImmediate(() => this.releaseAll(origin)));
   }
 
   /** Lets one request through, if the queue still waits for `previous`. */
-  releaseNext(address: string, previous: AbortSignal): void {
-    const queue = this.#queues.get(address);
+  releaseNext(origin: string, previous: AbortSignal): void {
+    const queue = this.#queues.get(origin);
     if (queue?.connecting !== previous) return;
     const [first] = queue.waiting;
     if (first === undefined) {
-      this.#queues.delete(address);
+      this.#queues.delete(origin);
       return;
     }
     const [request, release] = first;
     queue.waiting.delete(request);
     queue.connecting = request;
     release();
-    if (queue.waiting.size > 0) this.#probe(address, request);
+    if (queue.waiting.size > 0) this.#probe(origin, request);
   }
 
-  #probe(address: string, request: AbortSignal): void {
+  #probe(origin: string, request: AbortSignal): void {
     // By the next immediate, the request has taken an idle connection or has started its lookup.
     setImmediate(() => {
-      if (this.#queues.get(address)?.connecting !== request) return;
-      void waitForLookupThread().then(() => this.releaseNext(address, request));
+      if (this.#queues.get(origin)?.connecting !== request) return;
+      if (this.idle.mayExist(origin)) this.releaseNext(origin, request);
+      else void waitForLookupThread().then(() => this.releaseNext(origin, request));
     });
   }
 }

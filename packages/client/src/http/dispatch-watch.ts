@@ -48,7 +48,7 @@ const globalDispatchers = globalThis as Partial<Record<symbol, FetchDispatcher>>
 
 /** A request to a leader that has a host name. */
 export interface NamedRequest {
-  readonly address: string;
+  readonly origin: string;
   readonly signal: AbortSignal;
 }
 
@@ -157,8 +157,11 @@ export class DispatchWatch {
 
 /** undici's agents and pools report a connection before they write. Mocks, interceptors and others may do so later. */
 function isUndiciDispatcher(dispatcher: FetchDispatcher): boolean {
-  const inherited = fieldsOf(Object.getPrototypeOf(dispatcher))['dispatch'];
-  return 'destroyed' in dispatcher && dispatcher.dispatch === inherited;
+  // Their base class defines both `destroyed` and `dispatch`. A subclass may override the latter.
+  let base: unknown = dispatcher;
+  do base = Object.getPrototypeOf(base);
+  while (base !== null && !Object.hasOwn(base as object, 'destroyed'));
+  return dispatcher.dispatch === fieldsOf(base)['dispatch'];
 }
 
 function abortWith(handle: AbortHandle | undefined, reason: unknown): void {
@@ -169,22 +172,32 @@ function abortWith(handle: AbortHandle | undefined, reason: unknown): void {
 /** Calls `send` when the queue allows it, and reports the request's progress to the queue. */
 function sendQueued(
   queues: ConnectQueues,
-  { address, signal }: NamedRequest,
+  { origin, signal }: NamedRequest,
   handler: Handler,
   send: () => boolean,
 ): boolean {
+  const setBusy = queues.idle.track(origin);
   for (const { beforeWrite, onEnd, onError } of handlerApis) {
     if (handler[beforeWrite] === undefined) continue;
-    intercept(handler, beforeWrite, () => queues.releaseAll(address));
-    intercept(handler, onEnd, () => queues.releaseAllSoon(address));
-    intercept(handler, onError, () => queues.releaseNext(address, signal));
+    intercept(handler, beforeWrite, () => {
+      setBusy(true);
+      queues.releaseAll(origin);
+    });
+    intercept(handler, onEnd, () => {
+      setBusy(false);
+      queues.releaseAllSoon(origin);
+    });
+    intercept(handler, onError, () => {
+      setBusy(false);
+      queues.releaseNext(origin, signal);
+    });
   }
   const fail = (error: unknown): void => {
     if (handler['onError']) handler['onError'](error);
     else handler['onResponseError']?.(undefined, error);
   };
   try {
-    const released = queues.enter(address, signal);
+    const released = queues.enter(origin, signal);
     if (released === undefined) return send();
     released.then(send).catch(fail);
   } catch (error) {

@@ -161,7 +161,9 @@ async function attemptAtLeader(
     const message = `the leader's address ${JSON.stringify(address)} is not host:port: use withLeader`;
     throw new RequestFailure({ ...notSent, final: new HeraldClientError('REJECTED', message) });
   }
-  const named = startsWithIP.test(address) ? undefined : { address, signal: context.signal };
+  const named = startsWithIP.test(address)
+    ? undefined
+    : { origin: new URL(url).origin, signal: context.signal };
   const watch = createDispatchWatch(request, named);
   tries.watch = watch;
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';

@@ -105,8 +105,9 @@ export interface CommandOptions {
 }
 
 export interface CallOptions {
+  // Programs pass these options on to `fetch`, which refuses `undefined`. So only Herald's parameters allow it.
   /** Ends this call with `ABORTED`. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: AbortSignal;
   /** How long the call may take, in milliseconds. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }
@@ -211,7 +212,7 @@ export function parseLastAnswerMs(value: unknown): number {
  * @throws HeraldClientError `INVALID_ARGUMENT`
  */
 export function parseCall<Default extends number | undefined>(
-  options: CallOptions,
+  options: AllowUndefined<CallOptions>,
   defaultTimeoutMs: Default,
 ): { readonly signal: AbortSignal | undefined; readonly timeoutMs: number | Default } {
   return checked(() => {
