@@ -58,6 +58,7 @@ electors:
   # {name: HERALD_TTL, value: 5s}: the default lease of 3 s has little to spare while etcd elects a leader of its own.
   # With `run` the default is 10 s. There a failed check kills the command, so add {name: HERALD_CHECK_FAILURES, value: '3'}.
   # If the command needs another signal than SIGTERM to stop, add {name: HERALD_STOP_SIGNAL, value: SIGQUIT}.
+  # Values can use $(POD_IP), which the chart sets. If you set POD_IP yourself, list it first.
   env: []
   # ConfigMaps and Secrets with variables for the elector's container, and so for `run`: [{secretRef: {name: payments}}].
   # The chart's own variables and env take precedence. HERALD_STOP_DELAY, HERALD_STOP_TIMEOUT and HERALD_FINISH_TIMEOUT
@@ -144,6 +145,8 @@ podMonitor:
   labels: {}
   # With a longer interval, panels of Herald's dashboard can be empty.
   interval: 15s
+  # The label cluster of all metrics. Set it if one Prometheus watches several clusters, or the alerts mix them up.
+  cluster: ''
 
 # Limits incoming connections to Herald's ports and electors.port. Other ports of your service need a policy of your own.
 networkPolicy:

@@ -267,6 +267,12 @@ describe('the optional resources of the chart', { skip }, () => {
     }
   });
 
+  test('the monitor sets the label by which the alerts tell clusters apart', async () => {
+    const release = await render({ podMonitor: { enabled: true, cluster: 'prod' } });
+    const [endpoint] = release.spec('PodMonitor/herald')['podMetricsEndpoints'] as [{ relabelings: unknown[] }];
+    assert.deepEqual(endpoint.relabelings.at(-1), { targetLabel: 'cluster', replacement: 'prod' });
+  });
+
   test("the policies open the ports of SECURITY.md and the service's, and no others", async () => {
     const release = await render({ ...enabled, electors: { ...electors, port: 3000 } });
     for (const [workload, ports] of [

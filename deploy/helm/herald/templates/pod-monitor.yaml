@@ -17,4 +17,7 @@ spec:
       relabelings:
         # The service's containers may have a port named http too.
         - { action: keep, sourceLabels: [__meta_kubernetes_pod_container_port_number], regex: '9400|9410' }
+        {{- with $values.cluster }}
+        - { targetLabel: cluster, replacement: {{ replace "$" "$$" . | quote }} }
+        {{- end }}
 {{- end }}

@@ -28,14 +28,14 @@ const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const callersUrl = 'http://10.0.0.9:8080/';
 const server = fileURLToPath(new URL('server.js', import.meta.url));
 /** The test of the systemd units runs the script with its default ports. */
-const ports = { HTTP_PORT: '9405', GRPC_PORT: '7405' };
+const ports = { ELECTOR_HTTP_PORT: '9405', ELECTOR_GRPC_PORT: '7405' };
 const withPorts = (text: string): string =>
-  text.replaceAll('9400', ports.HTTP_PORT).replaceAll('7400', ports.GRPC_PORT);
+  text.replaceAll('9400', ports.ELECTOR_HTTP_PORT).replaceAll('7400', ports.ELECTOR_GRPC_PORT);
 const access = withPorts('--keys keys/operator --join 10.0.0.1:7400');
 const served = async (): Promise<string> => (await fetch(callersUrl)).text();
 const ready = (host: string): Promise<unknown> =>
   eventually(`${host} to be ready`, (note) =>
-    fetch(`http://${host}:${ports.HTTP_PORT}/readyz`).then(({ ok }) => ok, note),
+    fetch(`http://${host}:${ports.ELECTOR_HTTP_PORT}/readyz`).then(({ ok }) => ok, note),
   );
 
 test('the deployment of docs/RUN.md tries a release on a canary', { skip }, async (t) => {
@@ -173,6 +173,19 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
       await isRolledBack('on-loopback', /passed the trial.*curl: /s, { HOLD_SECONDS: '1' });
     },
   );
+
+  await t.test('a canary that loses the leadership during the real call is rolled back', async () => {
+    const smokeTest = `SMOKE_TEST='herald step-down web --timeout 60s ${access}'`;
+    const all = hosts.map((host) => `web-${host}@${host}`).join(' ');
+    replaced = [];
+    await eventually('an open gate', async () => (await gate()) === 0);
+    const variables = { ...ports, START_SECONDS: '40', HOLD_SECONDS: '1' };
+    const script = operator.start(`${smokeTest} sh deploy.sh web v1 v2 ${all}`, variables);
+    assert.equal(await script.ended(), 1);
+    assert.match(script.stdout, /passed the trial.*stepped down/s);
+    assert.deepEqual(replaced.map(({ release }) => release), ['v2', 'v1']);
+    await eventually('the former release', async (note) => (await served().catch(note)) === 'v1');
+  });
 
   await t.test('nothing is replaced if the port belongs to another service', async () => {
     replaced = [];

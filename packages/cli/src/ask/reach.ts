@@ -45,7 +45,7 @@ interface Call {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   /** Asks a starting elector again until `timeoutMs` has passed. With `--join`, it is a member before it has read etcd. */
-  readonly waitsForStart?: true;
+  readonly waitsForStart?: boolean;
 }
 
 export function seedsOf(client: Client): readonly Address[] {

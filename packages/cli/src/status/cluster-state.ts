@@ -7,16 +7,17 @@ import { HeraldClientError, type Client } from '@herald/client';
 import { compareVersions, limits, messageOf, type LeaderClaim, type Vacancy } from '@herald/core';
 import { visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import type {
-  Condition,
-  ConvergenceAnswer,
-  ElectionStatus,
-  JobInfo,
-  KnownElection,
-  MemberCondition,
-  MemberInfo,
-  MemberList,
-  StatusResponse,
+import {
+  electorIsStarting,
+  type Condition,
+  type ConvergenceAnswer,
+  type ElectionStatus,
+  type JobInfo,
+  type KnownElection,
+  type MemberCondition,
+  type MemberInfo,
+  type MemberList,
+  type StatusResponse,
 } from '@herald/wire';
 import type { Connection } from '../ask/command-io.ts';
 import { membersState, standingOf, type MembersState } from '../ask/members.ts';
@@ -358,13 +359,16 @@ async function askElector(
   cluster: string,
   statusContext: StatusContext,
 ): Promise<ElectorAnswer> {
-  const { client, connection, signal, timeoutMs } = statusContext;
+  const { before, client, connection, signal, timeoutMs } = statusContext;
+  // `herald top` waits only once, so that an elector which is stuck does not delay every update.
+  const lastSilence = before?.electors.find((each) => each.electorId === electorId)?.silence;
+  const waitsForStart = lastSilence?.includes(electorIsStarting) !== true;
   const dialled = mapped(address, connection);
   const describeProblem = (problem: string): string =>
     dialled === address ? problem : `(dialled at ${dialled}) ${problem}`;
   const addressee = { address, cluster, id: electorId, seeds: seedsOf(client), describeProblem };
   try {
-    const call = { signal, timeoutMs, waitsForStart: true } as const;
+    const call = { signal, timeoutMs, waitsForStart };
     await using reached = await reachElector(addressee, connection, call);
     const { status } = reached;
     if (status.electorId === electorId)

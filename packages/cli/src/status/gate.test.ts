@@ -77,23 +77,39 @@ test('the answer of a starting elector is that of all released versions', () => 
   assert.equal(electorIsStarting, 'this elector is starting');
 });
 
+function failingStandby(text: string, fails: () => boolean): Cluster {
+    const { network, operator } = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
+    const status: typeof operator.status = async (...args) => {
+      const answer = await operator.status(...args);
+      if (answer.electorId === 'elector-b' && fails())
+        throw new HeraldClientError('UNREACHABLE', text);
+      return answer;
+    };
+return { network, operator: { ...operator, status } };
+}
+
 for (const [standby, text, failures, timeout, exit] of [
   ['finishes its start within the time limit is no problem', electorIsStarting, 2, '60s', ok],
   ['is still starting at the time limit is a problem', electorIsStarting, Infinity, '1s', unwell],
   ['fails in another way is not asked again', 'connection refused', 2, '60s', unwell],
 ] as const) {
   test(`K9: a standby that ${standby}`, async () => {
-    const { network, operator } = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
     let left: number = failures;
-    const status: typeof operator.status = async (...args) => {
-      const answer = await operator.status(...args);
-      if (answer.electorId === 'elector-b' && left-- > 0)
-        throw new HeraldClientError('UNREACHABLE', text);
-      return answer;
-    };
     const argv = ['status', '--gate', '--join', 'node-1:1', '--timeout', timeout];
-    const { code, stdout } = await run({ network, operator: { ...operator, status } }, argv);
+    const { code, stdout } = await run(failingStandby(text, () => left-- > 0), argv);
     assert.equal(code, exit, stdout);
     assert.equal(stdout.includes(`could not be reached: ${text}`), exit === unwell, stdout);
   });
 }
+
+test('top waits for a standby that is stuck in its start only in one update', async () => {
+  let [updates, laterQuestions] = [0, 0];
+  const stuck = failingStandby(electorIsStarting, () => {
+ if (updates > 0) laterQuestions++;
+ return true;
+ });
+  await run(stuck, ['top', '--json', '--join', 'node-1:1', '--timeout', '1s'], (_, end) => {
+    if (++updates === 2) end();
+  });
+  assert.equal(laterQuestions, 1);
+});
