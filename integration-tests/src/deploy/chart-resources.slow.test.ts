@@ -269,7 +269,9 @@ describe('the optional resources of the chart', { skip }, () => {
 
   test('the monitor sets the label by which the alerts tell clusters apart', async () => {
     const release = await render({ podMonitor: { enabled: true, cluster: 'prod' } });
-    const [endpoint] = release.spec('PodMonitor/herald')['podMetricsEndpoints'] as [{ relabelings: unknown[] }];
+    const [endpoint] = release.spec('PodMonitor/herald')['podMetricsEndpoints'] as [
+      { relabelings: unknown[] },
+    ];
     assert.deepEqual(endpoint.relabelings.at(-1), { targetLabel: 'cluster', replacement: 'prod' });
   });
 

@@ -174,18 +174,24 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
     },
   );
 
-  await t.test('a canary that loses the leadership during the real call is rolled back', async () => {
-    const smokeTest = `SMOKE_TEST='herald step-down web --timeout 60s ${access}'`;
-    const all = hosts.map((host) => `web-${host}@${host}`).join(' ');
-    replaced = [];
-    await eventually('an open gate', async () => (await gate()) === 0);
-    const variables = { ...ports, START_SECONDS: '40', HOLD_SECONDS: '1' };
-    const script = operator.start(`${smokeTest} sh deploy.sh web v1 v2 ${all}`, variables);
-    assert.equal(await script.ended(), 1);
-    assert.match(script.stdout, /passed the trial.*stepped down/s);
-    assert.deepEqual(replaced.map(({ release }) => release), ['v2', 'v1']);
-    await eventually('the former release', async (note) => (await served().catch(note)) === 'v1');
-  });
+  await t.test(
+    'a canary that loses the leadership during the real call is rolled back',
+    async () => {
+      const smokeTest = `SMOKE_TEST='herald step-down web --timeout 60s ${access}'`;
+      const all = hosts.map((host) => `web-${host}@${host}`).join(' ');
+      replaced = [];
+      await eventually('an open gate', async () => (await gate()) === 0);
+      const variables = { ...ports, START_SECONDS: '40', HOLD_SECONDS: '1' };
+      const script = operator.start(`${smokeTest} sh deploy.sh web v1 v2 ${all}`, variables);
+      assert.equal(await script.ended(), 1);
+      assert.match(script.stdout, /passed the trial.*stepped down/s);
+      assert.deepEqual(
+        replaced.map(({ release }) => release),
+        ['v2', 'v1'],
+      );
+      await eventually('the former release', async (note) => (await served().catch(note)) === 'v1');
+    },
+  );
 
   await t.test('nothing is replaced if the port belongs to another service', async () => {
     replaced = [];

@@ -78,14 +78,14 @@ test('the answer of a starting elector is that of all released versions', () => 
 });
 
 function failingStandby(text: string, fails: () => boolean): Cluster {
-    const { network, operator } = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
-    const status: typeof operator.status = async (...args) => {
-      const answer = await operator.status(...args);
-      if (answer.electorId === 'elector-b' && fails())
-        throw new HeraldClientError('UNREACHABLE', text);
-      return answer;
-    };
-return { network, operator: { ...operator, status } };
+  const { network, operator } = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
+  const status: typeof operator.status = async (...args) => {
+    const answer = await operator.status(...args);
+    if (answer.electorId === 'elector-b' && fails())
+      throw new HeraldClientError('UNREACHABLE', text);
+    return answer;
+  };
+  return { network, operator: { ...operator, status } };
 }
 
 for (const [standby, text, failures, timeout, exit] of [
@@ -96,7 +96,10 @@ for (const [standby, text, failures, timeout, exit] of [
   test(`K9: a standby that ${standby}`, async () => {
     let left: number = failures;
     const argv = ['status', '--gate', '--join', 'node-1:1', '--timeout', timeout];
-    const { code, stdout } = await run(failingStandby(text, () => left-- > 0), argv);
+    const { code, stdout } = await run(
+      failingStandby(text, () => left-- > 0),
+      argv,
+    );
     assert.equal(code, exit, stdout);
     assert.equal(stdout.includes(`could not be reached: ${text}`), exit === unwell, stdout);
   });
@@ -105,9 +108,9 @@ for (const [standby, text, failures, timeout, exit] of [
 test('top waits for a standby that is stuck in its start only in one update', async () => {
   let [updates, laterQuestions] = [0, 0];
   const stuck = failingStandby(electorIsStarting, () => {
- if (updates > 0) laterQuestions++;
- return true;
- });
+    if (updates > 0) laterQuestions++;
+    return true;
+  });
   await run(stuck, ['top', '--json', '--join', 'node-1:1', '--timeout', '1s'], (_, end) => {
     if (++updates === 2) end();
   });
