@@ -87,6 +87,11 @@ test('an open connection is still used while a lookup hangs', limit, async (t) =
   assert.equal((await post()).status, 200);
 });
 
+/** undici and the queue need two turns of the event loop after a response has ended. */
+async function untilFree(): Promise<void> {
+  for (let turn = 0; turn < 3; turn++) await setImmediate();
+}
+
 for (const isWrapped of [false, true]) {
   const title = `an idle connection${isWrapped ? ' of a wrapped dispatcher' : ''} is used while the lookup for a closed one hangs`;
   test(title, limit, async (t) => {
@@ -96,12 +101,35 @@ for (const isWrapped of [false, true]) {
     (await probe(0))([]);
     for (const answer of [await lookup(0), await lookup(1)]) answer();
     await warm;
-    for (let turn = 0; turn < 3; turn++) await setImmediate();
+    await untilFree();
     postMany(1, init);
     await lookup(2);
     assert.equal((await post('/', init)).status, 200);
   });
 }
+
+test('a connection that plain fetch has opened is used while a lookup hangs', limit, async (t) => {
+  const { agent, lookup, post, postMany, server } = await setUp(t);
+  const plain = () => fetch(`http://leader.test:${server.port}/`, { dispatcher: agent } as never);
+  const warm = Promise.all([plain(), plain()]);
+  for (const answer of [await lookup(0), await lookup(1)]) answer();
+  await warm;
+  await untilFree();
+  await Promise.all([post('/close'), once(agent, 'disconnect')]);
+  await untilFree();
+  postMany(1);
+  await lookup(2);
+  assert.equal((await post()).status, 200);
+});
+
+test('a dispatcher that is composed for one call leaves no listener on its agent', async (t) => {
+  const { agent, lookup, postMany } = await setUp(t);
+  postMany(1, {
+    dispatcher: agent.compose((next) => (options, handler) => next(options, handler)),
+  });
+  await lookup(0);
+  assert.equal(agent.listenerCount('connect'), 0);
+});
 
 for (const path of ['/hang', '/crash']) {
   test(`requests wait for each other once the only connection has met ${path}`, async (t) => {

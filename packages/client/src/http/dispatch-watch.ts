@@ -3,9 +3,9 @@
  * looks the same before and after the request was sent. But a dispatcher has to notify the request's handler before it
  * writes, so this file intercepts that notification. If the request was aborted earlier, the handler refuses the write.
  */
-import { fieldsOf } from '../base/thrown.ts';
 import type { FetchDispatcher } from '../options/http-options.ts';
 import { ConnectQueues } from './connect-queue.ts';
+import { isUndiciDispatcher } from './idle-connections.ts';
 import { copyOf } from './response-copy.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
@@ -153,15 +153,6 @@ export class DispatchWatch {
     const status = this.#hiddenStatus;
     return status === undefined ? response : copyOf(response, { status });
   }
-}
-
-/** undici's agents and pools report a connection before they write. Mocks, interceptors and others may do so later. */
-function isUndiciDispatcher(dispatcher: FetchDispatcher): boolean {
-  // Their base class defines both `destroyed` and `dispatch`. A subclass may override the latter.
-  let base: unknown = dispatcher;
-  do base = Object.getPrototypeOf(base);
-  while (base !== null && !Object.hasOwn(base as object, 'destroyed'));
-  return dispatcher.dispatch === fieldsOf(base)['dispatch'];
 }
 
 function abortWith(handle: AbortHandle | undefined, reason: unknown): void {
