@@ -9,7 +9,9 @@ import type { Etcd } from './etcd.ts';
 
 /** The pause between two requests (P6.1), and the time limit of each. */
 const askEveryMs = 10_000;
-const text = 'etcd is full (alarm NOSPACE), so jobs stop, and a restarted elector cannot rejoin';
+/** `herald status` shows this in place of a failed write, so it has etcd's words, which scripts may look for. */
+const text =
+  'etcd is full (alarm NOSPACE, etcdserver: mvcc: database space exceeded), so jobs stop, and a restarted elector cannot rejoin';
 
 interface SpaceContext {
   readonly clock: Clock;
