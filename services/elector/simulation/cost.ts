@@ -34,6 +34,7 @@ export async function checkCostOfSlowEtcd(t: TestContext, count: number): Promis
   ];
   t.diagnostic(JSON.stringify({ rest, onset, lasting }));
   assert.ok(onset.perSecond <= 6 * rest.perSecond && onset.dials <= 2 * count);
-  assert.ok(lasting.perSecond <= 2 * rest.perSecond);
+  // Each elector asks once in the last 2 s whether etcd is full (P6.1), and none does in the second at rest.
+  assert.ok(lasting.perSecond - count / 2 <= 2 * rest.perSecond);
   assert.deepEqual([lasting.dials, lasting.open], [0, count]);
 }
