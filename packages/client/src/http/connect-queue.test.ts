@@ -1,18 +1,23 @@
 /** Calls to a leader whose host name does not resolve yet. The sockets are real, and the test answers the lookups. */
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import dns from 'node:dns';
+import dns, { type LookupAddress, type LookupAllOptions } from 'node:dns';
 import { test, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { eventually, patienceMs } from '@herald/testbed';
 import { createTestTier, VirtualClock } from '../memory/index.ts';
 import { failureOf } from '../test-support/fixture.ts';
 import { startServer } from '../test-support/http-leaders.ts';
+import { isPlainAgent } from './plain-agent.ts';
 import type { LeaderRequestInit } from './request.ts';
 
 // Make Node create its default dispatcher first, or undici would install its own for all tests in this process.
 new Headers();
-const { Agent } = await import('undici');
+const { Agent, getGlobalDispatcher, Pool } = await import('undici');
+
+type Found = (error: Error | null, addresses: LookupAddress[]) => void;
 
 const limit = { timeout: patienceMs };
 const timeoutMs = 5_000;
@@ -28,18 +33,19 @@ async function setUp(t: TestContext, host = 'leader.test') {
   t.mock.method(dns.promises, 'lookup', (name: string) =>
     name === 'localhost' ? new Promise((resolve) => probes.push(resolve)) : Promise.resolve([]),
   );
-  const agent = new Agent({
-    connect: {
-      lookup: (_host, _options, found) => {
-        lookups.push((error) => found(error ?? null, [{ address: '127.0.0.1', family: 4 }]));
-      },
-    },
+  const { lookup: realLookup } = dns;
+  t.mock.method(dns, 'lookup', (name: string, options: LookupAllOptions, found: Found) => {
+    if (name !== 'leader.test') realLookup(name, options, found);
+    else lookups.push((error) => found(error ?? null, [{ address: '127.0.0.1', family: 4 }]));
   });
+  const agent = new Agent();
   const clock = new VirtualClock();
   const tier = createTestTier({ election: 'payments', clock });
   tier.elect({ address: `${host}:${server.port}` });
   const client = tier.createClient({ timeoutMs, http: { dispatcher: agent } });
   t.after(async () => {
+    // Otherwise the agent could reconnect, and the next test would get its lookup.
+    void agent.destroy();
     server[Symbol.dispose]();
     await client.close();
   });
@@ -98,7 +104,7 @@ for (const isWrapped of [false, true]) {
     const { agent, lookup, post, postMany, probe } = await setUp(t);
     const init = isWrapped ? { dispatcher: { dispatch: agent.dispatch.bind(agent) } } : {};
     const warm = Promise.all([post('/close', init), post('/', init), once(agent, 'disconnect')]);
-    (await probe(0))([]);
+    if (!isWrapped) (await probe(0))([]);
     for (const answer of [await lookup(0), await lookup(1)]) answer();
     await warm;
     await untilFree();
@@ -144,20 +150,66 @@ for (const path of ['/hang', '/crash']) {
   });
 }
 
-test('requests do not wait for those of another dispatcher', async (t) => {
+test('requests do not wait for those of another agent', async (t) => {
   const { lookup, postMany } = await setUp(t);
   postMany(1);
   await lookup(0);
-  const dispatch = t.mock.fn(() => true);
-  postMany(1, { dispatcher: { dispatch } });
-  await eventually('the request', () => dispatch.mock.callCount() === 1);
+  postMany(1, { dispatcher: new Agent() });
+  await lookup(1);
 });
 
 test('requests to an IP address never wait', async (t) => {
-  const { postMany } = await setUp(t, '127.0.0.1');
-  const dispatch = t.mock.fn(() => true);
-  postMany(3, { dispatcher: { dispatch } });
-  await eventually('all requests', () => dispatch.mock.callCount() === 3);
+  const { agent, post } = await setUp(t, '127.0.0.1');
+  await Promise.all([post(), post(), post()]);
+  assert.equal(agent.listenerCount('connect'), 0, 'the agent has no queue');
+});
+
+test('an agent that closes finishes the requests that waited', limit, async (t) => {
+  const { agent, lookup, post, probe } = await setUp(t);
+  const calls = Promise.all([post(), post(), post()]);
+  await probe(0);
+  const closed = agent.close();
+  for (const index of [0, 1, 2]) (await lookup(index))();
+  await closed;
+  assert.deepEqual(
+    (await calls).map(({ status }) => status),
+    [200, 200, 200],
+  );
+});
+
+test("a request that waited is dispatched in its caller's context", async (t) => {
+  const { lookup, postMany, probe } = await setUp(t);
+  const caller = new AsyncLocalStorage<string>();
+  const seen: unknown[] = [];
+  const record = () => seen.push(caller.getStore());
+  subscribe('undici:request:create', record);
+  t.after(() => unsubscribe('undici:request:create', record));
+  for (const name of ['a', 'b', 'c']) caller.run(name, () => postMany(1));
+  await probe(0);
+  (await lookup(0))();
+  await lookup(2);
+  assert.deepEqual(seen, ['a', 'b', 'c']);
+});
+
+for (const [what, optionsWith] of Object.entries({
+  'its own lookup': (hang: () => void) => ({ connect: { lookup: hang } }),
+  'its own connector': (hang: () => void) => ({ connect: hang }),
+  'its own factory': (hang: () => void) => ({
+    factory: (origin: string | URL) => new Pool(origin, { connect: hang }),
+  }),
+})) {
+  test(`requests through an agent with ${what} do not wait for Node's threads`, async (t) => {
+    const { postMany } = await setUp(t);
+    const hang = t.mock.fn();
+    postMany(3, { dispatcher: new Agent(optionsWith(hang)) });
+    await eventually('three connections', () => hang.mock.callCount() === 3);
+  });
+}
+
+test("Node's default dispatcher and an agent with its own CA are plain agents", () => {
+  assert.ok(isPlainAgent(getGlobalDispatcher()));
+  assert.ok(isPlainAgent(new Agent({ connect: { ca: 'pem' }, keepAliveTimeout: 1_000 })));
+  assert.ok(!isPlainAgent(new Agent({ connect: { socketPath: 'proxy.sock' } })));
 });
 
 /** Replaces the global `fetch`, as libraries for timeouts and retries do. */
@@ -217,6 +269,12 @@ const possibleRuns: Record<
     OwnAgent.prototype.dispatch = dispatch;
     const dispatched = eventually('the request', () => dispatch.mock.callCount() === 1);
     return [post('/', { dispatcher: new OwnAgent() }), dispatched];
+  },
+  "is with a dispatcher from an agent's own factory": ({ post }, t) => {
+    const dispatch = t.mock.fn(() => true);
+    const factory = (origin: string | URL) => Object.assign(new Pool(origin), { dispatch });
+    const dispatched = eventually('the request', () => dispatch.mock.callCount() === 1);
+    return [post('/', { dispatcher: new Agent({ factory }) }), dispatched];
   },
   'is with an interceptor': ({ agent, lookup, post }) => {
     const dispatcher = agent.compose((next) => (options, handler) => next(options, handler));

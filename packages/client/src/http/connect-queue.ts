@@ -5,13 +5,16 @@
  * of a stopped container takes seconds to fail. So the successor's name would wait behind every call to the dead leader.
  *
  * While one request has no connection yet, the next waits here, where an abort can still remove it. It is sent as soon
- * as a connection is idle, or Node has a free thread for its lookup, which a lookup of `localhost` shows. The leader's
- * name cannot serve as that probe, because perhaps only a proxy can resolve it.
+ * as a connection is idle, or Node has a free thread for its lookup, which a lookup of `localhost` shows. A probe with
+ * the leader's name would itself be one of the slow lookups.
  */
+import { AsyncResource } from 'node:async_hooks';
 import { promises as dns } from 'node:dns';
+import type { EventEmitter } from 'node:events';
 import timers from 'node:timers';
 import { onAbort } from '../base/on-abort.ts';
 import { IdleConnections } from './idle-connections.ts';
+import { intercept } from './intercept.ts';
 
 // Read once, so that fake timers in a program's tests do not stop the queue.
 const { setImmediate } = timers;
@@ -20,48 +23,63 @@ const { setImmediate } = timers;
 interface Queue {
   /** The last request that was let through. It has no connection yet. */
   connecting: AbortSignal;
+  /** For each request that waits, the function that sends it. */
   readonly waiting: Map<AbortSignal, () => void>;
 }
 
-/** Each dispatcher has its own queues, because it has its own connections, and may resolve names in its own way. */
-const queuesByDispatcher = new WeakMap<object, ConnectQueues>();
+/** Each agent has its own queues, because it has its own connections. */
+const queuesByAgent = new WeakMap<object, ConnectQueues>();
 
 /** One queue for each origin to which a request is connecting. */
 export class ConnectQueues {
   readonly idle: IdleConnections;
   readonly #queues = new Map<string, Queue>();
 
-  private constructor(dispatcher: object) {
-    this.idle = new IdleConnections(dispatcher);
+  private constructor(agent: EventEmitter) {
+    this.idle = new IdleConnections(agent);
+    // An agent that closes finishes the requests that it has, and refuses later ones. It emits no event for that.
+    intercept(agent, 'close', () => {
+      for (const origin of [...this.#queues.keys()]) this.releaseAll(origin);
+    });
   }
 
-  static of(dispatcher: object): ConnectQueues {
-    const queues = queuesByDispatcher.get(dispatcher) ?? new ConnectQueues(dispatcher);
-    queuesByDispatcher.set(dispatcher, queues);
+  static of(agent: EventEmitter): ConnectQueues {
+    const queues = queuesByAgent.get(agent) ?? new ConnectQueues(agent);
+    queuesByAgent.set(agent, queues);
     return queues;
   }
 
-  /** Resolves when the request may be sent, and rejects if it aborts first. `undefined` if it need not wait. */
-  enter(origin: string, request: AbortSignal): Promise<void> | undefined {
+  /** Calls `send` when the request may be sent, or `fail` if it aborts first. `send` must not throw. */
+  enter(
+    origin: string,
+    request: AbortSignal,
+    send: () => void,
+    fail: (reason: unknown) => void,
+  ): void {
     const queue = this.#queues.get(origin);
     if (queue === undefined) {
       this.#queues.set(origin, { connecting: request, waiting: new Map() });
-      return undefined;
+      send();
+      return;
     }
     if (queue.waiting.size === 0) this.#probe(origin, queue.connecting);
-    return new Promise((resolve, reject) => {
-      queue.waiting.set(request, resolve);
-      onAbort(request, () => {
-        queue.waiting.delete(request);
-        reject(request.reason as Error);
-      });
+    // Tracing reads the caller's asynchronous context when the request is dispatched.
+    queue.waiting.set(request, AsyncResource.bind(send));
+    onAbort(request, () => {
+      // The call first has to see that its request is still unsent.
+      if (queue.waiting.delete(request)) setImmediate(fail, request.reason);
     });
   }
 
   /** Called when a request has got a connection. */
   releaseAll(origin: string): void {
-    for (const release of this.#queues.get(origin)?.waiting.values() ?? []) release();
+    const queue = this.#queues.get(origin);
+    if (queue === undefined) return;
     this.#queues.delete(origin);
+    for (const [request, send] of queue.waiting) {
+      queue.waiting.delete(request);
+      send();
+    }
   }
 
   /** Called when a response has ended. undici frees its connection in an immediate that runs after our first one. */
@@ -78,10 +96,10 @@ export class ConnectQueues {
       this.#queues.delete(origin);
       return;
     }
-    const [request, release] = first;
+    const [request, send] = first;
     queue.waiting.delete(request);
     queue.connecting = request;
-    release();
+    send();
     if (queue.waiting.size > 0) this.#probe(origin, request);
   }
 

@@ -5,7 +5,8 @@
  */
 import type { FetchDispatcher } from '../options/http-options.ts';
 import { ConnectQueues } from './connect-queue.ts';
-import { isUndiciDispatcher } from './idle-connections.ts';
+import { intercept } from './intercept.ts';
+import { isPlainAgent } from './plain-agent.ts';
 import { copyOf } from './response-copy.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
@@ -65,8 +66,8 @@ export class DispatchWatch {
   /** To be passed to `fetch`. */
   readonly init: { readonly dispatcher?: FetchDispatcher; readonly redirect: 'error' | 'manual' };
   #hiddenStatus: number | undefined;
-  /** The request is known to be waiting for its first connection. */
-  #isCancellable = false;
+  /** The dispatcher, while the request waits for its first connection. */
+  #connectingVia: object | undefined;
   #isCancelled = false;
   /** A weak reference, so that the caller's long-lived signal does not keep the response alive through this object. */
   #abortHandle: WeakRef<AbortHandle> | undefined;
@@ -95,8 +96,8 @@ export class DispatchWatch {
       const target =
         given ?? (supportedApis[0] && globalDispatchers[supportedApis[0].key]) ?? fallback;
       if (target === undefined) return false;
-      const isFirst = this.progress === 'unknown';
-      this.#isCancellable = isFirst && supportedApis.length > 0 && isUndiciDispatcher(target);
+      const isFirst = this.progress === 'unknown' && supportedApis.length > 0;
+      this.#connectingVia = isFirst ? target : undefined;
       // Resetting `progress` is safe: `fetch` dispatches again only after a 421, which means that the first request did
       // not run.
       this.progress = supportedApis.length === 0 ? 'sent' : 'connecting';
@@ -104,13 +105,13 @@ export class DispatchWatch {
         intercept(handler, beforeWrite, ([abortHandle]) => {
           this.progress = 'sent';
           this.wasSent = true;
-          this.#isCancellable = false;
+          this.#connectingVia = undefined;
           if (this.#isCancelled) abortWith(abortHandle as AbortHandle, new Error('cancelled'));
           if (isStreamed && abortHandle)
             this.#abortHandle = new WeakRef(abortHandle as AbortHandle);
         });
         // After a failure, a wrapper of `fetch` may send the request without this dispatcher.
-        intercept(handler, onError, () => (this.#isCancellable = false));
+        intercept(handler, onError, () => (this.#connectingVia = undefined));
         intercept(handler, onHead, (args) => {
           this.status = args[statusAt];
           if (!isHidden(this.status)) return;
@@ -119,7 +120,7 @@ export class DispatchWatch {
         });
       }
       const send = (): boolean => target.dispatch(options, handler as never);
-      const isQueued = named && isFirst && supportedApis.length > 0 && isMockActive !== true;
+      const isQueued = named && isFirst && isPlainAgent(target);
       return isQueued ? sendQueued(ConnectQueues.of(target), named, handler, send) : send();
     };
     // Forward `isMockActive`, because `fetch` checks it to pass the body in the form that undici's `MockAgent` needs.
@@ -145,7 +146,8 @@ export class DispatchWatch {
    * that, because a wrapper of `fetch` may have replaced it.
    */
   cancelIfUnsent(): boolean {
-    return (this.#isCancelled ||= this.#isCancellable);
+    this.#isCancelled ||= this.#connectingVia !== undefined && isPlainAgent(this.#connectingVia);
+    return this.#isCancelled;
   }
 
   /** The response with the status that the server sent. */
@@ -160,7 +162,10 @@ function abortWith(handle: AbortHandle | undefined, reason: unknown): void {
   else handle?.abort(reason);
 }
 
-/** Calls `send` when the queue allows it, and reports the request's progress to the queue. */
+/**
+ * Calls `send` when the queue allows it, and reports the request's progress to the queue. Other requests are released
+ * in a microtask, so that undici is not entered from one of its own callbacks.
+ */
 function sendQueued(
   queues: ConnectQueues,
   { origin, signal }: NamedRequest,
@@ -172,7 +177,7 @@ function sendQueued(
     if (handler[beforeWrite] === undefined) continue;
     intercept(handler, beforeWrite, () => {
       setBusy(true);
-      queues.releaseAll(origin);
+      void Promise.resolve().then(() => queues.releaseAll(origin));
     });
     intercept(handler, onEnd, () => {
       setBusy(false);
@@ -180,28 +185,20 @@ function sendQueued(
     });
     intercept(handler, onError, () => {
       setBusy(false);
-      queues.releaseNext(origin, signal);
+      void Promise.resolve().then(() => queues.releaseNext(origin, signal));
     });
   }
   const fail = (error: unknown): void => {
     if (handler['onError']) handler['onError'](error);
     else handler['onResponseError']?.(undefined, error);
   };
-  try {
-    const released = queues.enter(origin, signal);
-    if (released === undefined) return send();
-    released.then(send).catch(fail);
-  } catch (error) {
-    fail(error);
-  }
-  return true;
-}
-
-/** Patches `handler[name]` to call `before` first. `before` may modify the arguments. */
-function intercept(handler: Handler, name: string, before: (args: unknown[]) => void): void {
-  const method = handler[name];
-  handler[name] = (...args) => {
-    before(args);
-    return method?.apply(handler, args);
+  const sendOrFail = (): void => {
+    try {
+      send();
+    } catch (error) {
+      fail(error);
+    }
   };
+  queues.enter(origin, signal, sendOrFail, fail);
+  return true;
 }

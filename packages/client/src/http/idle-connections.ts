@@ -1,35 +1,21 @@
 /**
- * Tells whether a dispatcher may have an idle connection to an origin. A request that is connecting does not rule that
+ * Tells whether an agent may have an idle connection to an origin. A request that is connecting does not rule that
  * out, because undici replaces a closed connection before it uses the open ones.
  */
-import { EventEmitter } from 'node:events';
+import type { EventEmitter } from 'node:events';
 import { dropOldest } from '@herald/wire';
-import { fieldsOf } from '../base/thrown.ts';
-
-/** Enough for the leaders of all elections that a cluster can have. */
-const originsMax = 1_024;
-
-/** undici's agents and pools report a connection before they write. Mocks, interceptors and others may do so later. */
-export function isUndiciDispatcher(dispatcher: object): boolean {
-  // Their base class defines both `destroyed` and `dispatch`. A subclass may override the latter.
-  let base: unknown = dispatcher;
-  do base = Object.getPrototypeOf(base);
-  while (base !== null && !Object.hasOwn(base as object, 'destroyed'));
-  return fieldsOf(dispatcher)['dispatch'] === fieldsOf(base)['dispatch'];
-}
+import { clientLimits } from '../base/tuning.ts';
 
 export class IdleConnections {
   readonly #open = new Map<string, number>();
   readonly #busy = new Map<string, number>();
-  /** Origins with connections that no event announced: they are older than this object, or the dispatcher wraps another. */
+  /** Origins with connections that no event announced, because they are older than this object. */
   readonly #uncounted = new Set<string>();
 
-  constructor(dispatcher: object) {
-    // Each `agent.compose()` is a new dispatcher, but its listeners would pile up on the one agent.
-    if (!isUndiciDispatcher(dispatcher) || !(dispatcher instanceof EventEmitter)) return;
+  constructor(agent: EventEmitter) {
     const count = (change: number) => (url?: Partial<URL>) =>
       add(this.#open, url?.origin ?? '', change);
-    dispatcher.on('connect', count(1)).on('disconnect', count(-1));
+    agent.on('connect', count(1)).on('disconnect', count(-1));
   }
 
   mayExist(origin: string): boolean {
@@ -41,7 +27,8 @@ export class IdleConnections {
   track(origin: string): (isBusy: boolean) => void {
     let wasBusy = false;
     return (isBusy) => {
-      if (isBusy && !this.#open.has(origin)) dropOldest(this.#uncounted.add(origin), originsMax);
+      if (isBusy && !this.#open.has(origin))
+        dropOldest(this.#uncounted.add(origin), clientLimits.electionsMax);
       add(this.#busy, origin, Number(isBusy) - Number(wasBusy));
       wasBusy = isBusy;
     };

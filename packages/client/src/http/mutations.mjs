@@ -13,14 +13,14 @@ export const lists = [
       [
         'P5.5',
         'a request that awaits its answer is reported as not sent',
-        'this.#isCancellable = false;',
+        'this.#connectingVia = undefined;',
         '',
       ],
       [
         'P5.5',
         'a request that a wrapper repeats is reported as not sent',
-        '#isCancellable = isFirst && ',
-        '#isCancellable = ',
+        'isFirst ? target : undefined',
+        'target',
       ],
       [
         'P5.5',
@@ -31,14 +31,26 @@ export const lists = [
       [
         'P5.5',
         'a request that a wrapper sends another way is reported as not sent',
-        '(this.#isCancellable = false)',
+        '(this.#connectingVia = undefined)',
         'undefined',
       ],
       [
         'P5.5',
         'every dispatcher is trusted to report its connections',
-        'isUndiciDispatcher(target)',
+        'isPlainAgent(this.#connectingVia)',
         'true',
+      ],
+    ],
+  },
+  {
+    file: 'plain-agent.ts',
+    tests: ['./connect-queue'],
+    edits: [
+      [
+        'P5.5',
+        "the dispatchers of an agent's own factory are trusted to report their connections",
+        "factory.name !== 'defaultFactory'",
+        'false',
       ],
     ],
   },
