@@ -1,6 +1,8 @@
 /**
  * Walks all types that the libraries export, as a project with `exactOptionalPropertyTypes` sees them. A type is an
  * input if programs pass it to Herald, and an output if Herald returns it or passes it to a callback.
+ *
+ * Only parameters may gain `undefined`, through `AllowUndefined`. A named type must not, because programs also read it.
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
@@ -69,38 +71,76 @@ function acceptsUndefined(type) {
   return (type.isUnion() ? type.types : [type]).includes(checker.getUndefinedType());
 }
 
-for (const file of Object.values(libraries)) {
-  const module = checker.getSymbolAtLocation(program.getSourceFile(file));
-  for (const symbol of checker.getExportsOfModule(module)) {
-    if (symbol.declarations.some(ts.isTypeOnlyExportDeclaration)) continue;
-    visit(checker.getTypeOfSymbol(symbol), outputs, symbol.name);
-  }
+const exportsOf = (file) =>
+  checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)));
+
+for (const symbol of Object.values(libraries).flatMap(exportsOf)) {
+  if (symbol.declarations.some(ts.isTypeOnlyExportDeclaration)) continue;
+  visit(checker.getTypeOfSymbol(symbol), outputs, symbol.name);
 }
 
 const namesIn = ({ optional }, accepts) =>
   [...optional.keys()].filter((name) => optional.get(name) === accepts).sort();
 
 it('every optional input accepts undefined, unless its type is also an output', () => {
-  for (const nested of ['EtcdTls.ca', 'CallObserver.onEnd', 'LeaderRequestInit.timeoutMs'])
+  for (const nested of ['EtcdTls.ca', 'createElector.etcd.waitMs', 'LeaderRequestInit.timeoutMs'])
     assert.ok(inputs.optional.has(nested), `the walk reaches ${nested}`);
   assert.deepEqual(
     namesIn(inputs, false).filter((name) => !outputs.optional.has(name)),
-    [],
+    // Not an option, but a property of the object that `createTrustSet` returns.
+    ['RecordCheck.keyIds'],
   );
 });
 
-it('no output accepts undefined because it shares its type with an input', () => {
-  // These were released that way.
-  const known = [
-    'ElectorError.cause',
-    'OperatorTransport.stepDown.to',
-    'Transport.convergence.details',
-  ];
-  assert.deepEqual(
-    namesIn(outputs, true).filter((name) => inputs.optional.has(name)),
-    known,
-  );
-});
+/** The optional properties of an exported type that accept `undefined`, each named after the type that declares it. */
+function widePropertiesOf(symbol) {
+  const type = checker.getDeclaredTypeOfSymbol(symbol);
+  return (type.isUnion() ? type.types : [type])
+    .flatMap((each) => each.getProperties())
+    .filter((each) => each.flags & ts.SymbolFlags.Optional && isPublic(each))
+    .filter(
+      (each) => isOurs(each.declarations?.[0]) && acceptsUndefined(checker.getTypeOfSymbol(each)),
+    )
+    .map(({ declarations, name }) => [declarations[0].parent.name?.text ?? symbol.name, name]);
+}
+
+/** These properties were released with `undefined`. */
+const releasedWide = {
+  elector: {
+    CloseOptions: ['timeoutMs'],
+    EndedLeadership: ['successor'],
+    GracefulOptions: ['graceful'],
+    GuardMiddlewareOptions: ['status', 'endStreams'],
+    ProtectionOptions: ['keys', 'tls', 'trustedKeys', 'signingKey', 'insecure'],
+    ScheduleOptions: ['timezone', 'retry', 'finishTimeoutMs', 'since', 'signal'],
+    StepDownOptions: ['to'],
+    TestEtcdOptions: ['signal'],
+  },
+  client: {
+    ClientOptions: ['addressMap'],
+    ClientOverOptions: ['trustedKeys'],
+    HttpOptions: ['scheme', 'dispatcher'],
+    HttpResponseHead: ['status', 'statusCode'],
+    LeaderRequestInit: ['idempotent', 'timeoutMs', 'endWithLeader', 'dispatcher'],
+    NotLeaderDetails: ['cause'],
+    OperatorOptions: ['trustedKeys'],
+    SecurityOptions: ['keys', 'tls', 'trustedKeys', 'insecure'],
+    WorkFailure: ['epoch'],
+  },
+};
+
+for (const [library, file] of Object.entries(libraries)) {
+  it(`no type that ${library} exports has gained undefined`, () => {
+    const released = library.startsWith('@herald/client')
+      ? releasedWide.client
+      : releasedWide.elector;
+    const wide = exportsOf(file).flatMap(widePropertiesOf);
+    assert.deepEqual(
+      wide.filter(([type, name]) => !released[type]?.includes(name)),
+      [],
+    );
+  });
+}
 
 /** Every optional name of every input. Unknown options without a value are ignored, so each function can get them all. */
 const allUndefined = Object.fromEntries(

@@ -61,9 +61,6 @@ function nestedOptionsOf(symbol) {
   return membersOf(symbol)
     .map((member) => checker.getTypeOfSymbol(member))
     .flatMap((type) => (type.isUnion() ? type.types : [type]))
-    .map((type) =>
-      type.aliasSymbol?.name === 'AllowUndefined' ? type.aliasTypeArguments[0] : type,
-    )
     .filter((type) => type.isClassOrInterface() && !type.isClass() && isOurs(type.symbol))
     .map((type) => type.symbol);
 }

@@ -3,6 +3,7 @@ import type { TestEtcd, TestEtcdOptions } from '@herald/testbed/test-etcd';
 
 export { createTestElector } from '@herald/elector/memory';
 export type { TestElector, TestElectorOptions, TestRun } from '@herald/elector/memory';
+export type { AllowUndefined } from '@herald/elector';
 export type { TestEtcd, TestEtcdOptions };
 
 /**

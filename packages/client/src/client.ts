@@ -91,7 +91,7 @@ export interface ClientOverOptions extends Omit<ClientOptions, keyof SecurityOpt
  * @param onClosed Called last when the client closes, to dispose of resources that only this client uses.
  */
 export function createClientOver(
-  options: ClientOverOptions,
+  options: AllowUndefined<ClientOverOptions>,
   onClosed: () => Promise<void> = () => Promise.resolve(),
 ): Client {
   checkNames.client(options);
@@ -106,7 +106,7 @@ class HeraldClient extends FollowedElection implements Client {
   readonly #onClosed: () => Promise<void>;
   #closed: Promise<void> | undefined;
 
-  constructor(options: ClientOverOptions, onClosed: () => Promise<void>) {
+  constructor(options: AllowUndefined<ClientOverOptions>, onClosed: () => Promise<void>) {
     const closing = new AbortController();
     const parts = createParts(options, closing.signal);
     super(parseElection(options.election), parts);
@@ -128,16 +128,16 @@ class HeraldClient extends FollowedElection implements Client {
     return followed;
   }
 
-  listMembers(options: CallOptions = {}): Promise<MemberList> {
+  listMembers(options: AllowUndefined<CallOptions> = {}): Promise<MemberList> {
     return this.#list(options);
   }
 
-  survey(options: CallOptions): Promise<MemberList> {
+  survey(options: AllowUndefined<CallOptions>): Promise<MemberList> {
     // `sampleSize: 0` requests all members.
     return this.#list(options, { sampleSize: 0, withConditions: true, withElections: true });
   }
 
-  #list(options: CallOptions, sample?: MemberSample): Promise<MemberList> {
+  #list(options: AllowUndefined<CallOptions>, sample?: MemberSample): Promise<MemberList> {
     const asked = { what: 'members', about: 'the list of members' } as const;
     return this.askAnyNode(asked, checkNames.listMembers(options), (endpoint, sent) =>
       this.#parts.transport.members(endpoint, sent, sample),
@@ -178,7 +178,7 @@ function takeRecordCheck(given: RecordCheck, field: string): RecordCheck {
 }
 
 function createParts(
-  options: ClientOverOptions & CommandOptions,
+  options: AllowUndefined<ClientOverOptions> & CommandOptions,
   closing: AbortSignal,
 ): ClientParts {
   const given = checked(() => ({

@@ -1,5 +1,5 @@
 /** Creates clients and operators for Node. They use gRPC unless another transport is given. */
-import { ifAny, takeFunction, takeObject } from '@herald/core';
+import { ifAny, takeFunction, takeObject, type AllowUndefined } from '@herald/core';
 import { optionCheck, refuseMisnamed, type Credentials } from '@herald/wire';
 import { createClientOver, type Client } from './client.ts';
 import type { ClientOptions } from './options/client-options.ts';
@@ -18,7 +18,7 @@ import { securityNames } from './options/option-names.ts';
  *
  * @throws HeraldClientError `INVALID_ARGUMENT` that names the option.
  */
-export function createClient(options: ClientOptions): Client {
+export function createClient(options: AllowUndefined<ClientOptions>): Client {
   const { transport, trustedKeys } = checked(() => takeObject(options, 'options'));
   checked(() => {
     refuseMisnamed(options, 'election', 'elections');
@@ -69,7 +69,7 @@ const checkOperatorNames = optionCheck<OperatorOptions & SecurityOptions>('creat
  * @throws HeraldClientError `INVALID_ARGUMENT` if `elector` is not an address, or if none of `keys`, `tls` and
  *   `insecure` is given.
  */
-export function createOperator(options: CreateOperatorOptions): Operator {
+export function createOperator(options: AllowUndefined<CreateOperatorOptions>): Operator {
   checked(() => takeObject(options, 'options'));
   checkOperatorNames(options);
   if (hasTransport(options)) return createOperatorOver(options);
@@ -79,7 +79,9 @@ export function createOperator(options: CreateOperatorOptions): Operator {
   );
 }
 
-function hasTransport(options: CreateOperatorOptions): options is OperatorOptions {
+function hasTransport(
+  options: AllowUndefined<CreateOperatorOptions>,
+): options is AllowUndefined<OperatorOptions> {
   return (options as Partial<OperatorOptions>).transport !== undefined;
 }
 

@@ -60,7 +60,9 @@ export interface Election {
    * nodes, and lasts until the reader stops, its signal aborts, or the client is closed. While it
    * finds no leader, it calls `onTrouble` with the reason.
    */
-  watchLeader(options?: WatchLeaderOptions): AsyncIterableIterator<LeaderUpdate, undefined>;
+  watchLeader(
+    options?: AllowUndefined<WatchLeaderOptions>,
+  ): AsyncIterableIterator<LeaderUpdate, undefined>;
   /**
    * Passes the client a record that a service sent, e.g. with a NOT_LEADER refusal. If it is newer than the known one,
    * the client adopts it and all watches yield it. Records of other elections are ignored.

@@ -2,7 +2,7 @@
  * The client's error class. Programs switch on its `code`. Its message is for people: it states what was known, what
  * was tried, and what to do.
  */
-import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
+import { brandErrors, InvalidValueError, messageOf, type AllowUndefined } from '@herald/core';
 import type { Attempt } from './base/attempts.ts';
 
 /**
@@ -36,11 +36,11 @@ export type OptionNames = Readonly<Record<'allowExpired' | 'seeds' | 'trustedKey
 /** What a call did before it failed. */
 export interface FailureDetails {
   readonly cause?: unknown;
-  readonly attempts?: readonly Attempt[] | undefined;
-  readonly redirects?: number | undefined;
-  readonly retries?: number | undefined;
-  readonly mayHaveRun?: boolean | undefined;
-  readonly retryAfterMs?: number | undefined;
+  readonly attempts?: readonly Attempt[];
+  readonly redirects?: number;
+  readonly retries?: number;
+  readonly mayHaveRun?: boolean;
+  readonly retryAfterMs?: number;
 }
 
 export class HeraldClientError extends Error {
@@ -61,7 +61,11 @@ export class HeraldClientError extends Error {
   /** The delay that the server asked for before the next request, in milliseconds, or 0 if it asked for none. */
   readonly retryAfterMs: number;
 
-  constructor(code: ClientErrorCode, message: string, details: FailureDetails = {}) {
+  constructor(
+    code: ClientErrorCode,
+    message: string,
+    details: AllowUndefined<FailureDetails> = {},
+  ) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.name = 'HeraldClientError';
     this.code = code;

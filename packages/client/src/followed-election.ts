@@ -8,6 +8,7 @@ import {
   type Address,
   type ElectionName,
   type Version,
+  type AllowUndefined,
 } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { atLeader, failedCall } from './work/at-leader.ts';
@@ -143,7 +144,7 @@ export class FollowedElection implements Election {
     return { waiting, openWatches: this.#watches, watchTrouble: trouble };
   }
 
-  getLeader(given: GetLeaderOptions = noOptions): Promise<LeaderResult> {
+  getLeader(given: AllowUndefined<GetLeaderOptions> = noOptions): Promise<LeaderResult> {
     const { clock, counters } = this.#parts;
     counters.calls++;
     const options = given === noOptions ? given : checkNames.getLeader(given);
@@ -166,7 +167,7 @@ export class FollowedElection implements Election {
     return this.#runAtLeader('getLeader', options, (_call, result) => ({ kind: 'done', result }));
   }
 
-  async withLeader<T>(work: Work<T>, options: WithLeaderOptions = {}): Promise<T> {
+  async withLeader<T>(work: Work<T>, options: AllowUndefined<WithLeaderOptions> = {}): Promise<T> {
     checked(() => takeFunction(work, 'work'));
     return this.#work(work, checkNames.withLeader(options));
   }
@@ -198,7 +199,9 @@ export class FollowedElection implements Election {
     };
   }
 
-  watchLeader(given: WatchLeaderOptions = {}): AsyncIterableIterator<LeaderUpdate, undefined> {
+  watchLeader(
+    given: AllowUndefined<WatchLeaderOptions> = {},
+  ): AsyncIterableIterator<LeaderUpdate, undefined> {
     const options = checkNames.watchLeader(given);
     const includeRenewals = parseBoolean(options.includeRenewals, 'includeRenewals');
     const { signal } = parseCall(options, defaults.timeoutMs);
@@ -232,7 +235,7 @@ export class FollowedElection implements Election {
     if (!this.#isClosed) observeRefusal(this.#followed, heard, transitMs(heard.roundTripMs, 0));
   }
 
-  convergence(given: ConvergenceOptions = {}): Promise<ConvergenceAnswer> {
+  convergence(given: AllowUndefined<ConvergenceOptions> = {}): Promise<ConvergenceAnswer> {
     const options = checkNames.convergence(given);
     const { timeoutMs = convergenceTuning.timeoutMs } = options;
     const details = parseBoolean(options.details, 'details');
@@ -254,7 +257,7 @@ export class FollowedElection implements Election {
   /** Sends a request that any node can answer, to one node after another. */
   protected async askAnyNode<Answer extends object>(
     { about, what }: { readonly what: 'members' | 'convergence'; readonly about: string },
-    options: CallOptions,
+    options: AllowUndefined<CallOptions>,
     send: (endpoint: Address, sent: TransportCall) => Promise<Answer>,
     attemptTimeoutMs?: number,
   ): Promise<Answer> {
@@ -267,7 +270,11 @@ export class FollowedElection implements Election {
   }
 
   /** @param limit Replaces `timeoutMs`, for calls that share one limit. */
-  #work<T>(work: InternalWork<T>, given: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
+  #work<T>(
+    work: InternalWork<T>,
+    given: AllowUndefined<WithLeaderOptions>,
+    limit?: TimeLimit,
+  ): Promise<T> {
     const hasNoTimeout = given.timeoutMs === Infinity;
     // With `timeoutMs: Infinity`, the client's default timeout still limits the wait between runs of the work.
     const options = hasNoTimeout ? ({ ...given, timeoutMs: false } as never) : given;
@@ -289,7 +296,7 @@ export class FollowedElection implements Election {
   /** Finds the leader and runs `act` there. */
   async #runAtLeader<T>(
     what: CallStart['what'],
-    options: GetLeaderOptions,
+    options: AllowUndefined<GetLeaderOptions>,
     act: (
       call: PendingCall,
       leader: LeaderResult,
@@ -322,7 +329,7 @@ export class FollowedElection implements Election {
 
   #beginCall(
     what: CallStart['what'],
-    options: CallOptions,
+    options: AllowUndefined<CallOptions>,
     requirement: Requirement,
     limit?: TimeLimit,
   ): PendingCall {
@@ -347,7 +354,7 @@ export class FollowedElection implements Election {
    * Parses the options, and rejects invalid ones even on a cache hit. A bare `minEpoch` is tied to a lineage (a
    * generation of epochs) now, so that the call still succeeds if epochs restart while it waits.
    */
-  #requirementOf(options: GetLeaderOptions): Requirement {
+  #requirementOf(options: AllowUndefined<GetLeaderOptions>): Requirement {
     parseCall(options, defaults.timeoutMs);
     const requirement = parseRequirement(options);
     const { allowExpired, lineage, maxAgeMs, minEpoch } = requirement;

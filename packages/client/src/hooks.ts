@@ -2,7 +2,7 @@
  * The hooks through which a program observes its client, for metrics and traces. They do not affect what the client
  * does, and a hook that is not set costs nothing.
  */
-import { takeFunction, type ElectionName } from '@herald/core';
+import { takeFunction, type ElectionName, type AllowUndefined } from '@herald/core';
 import { safeHook as withReport, warnOfFailure } from '@herald/wire';
 import type { Attempt } from './base/attempts.ts';
 import { checked } from './errors.ts';
@@ -34,9 +34,9 @@ export interface CallEnd {
 /** Observes one call. */
 export interface CallObserver {
   /** Called when the call has ended. */
-  readonly onEnd?: ((end: CallEnd) => void) | undefined;
+  readonly onEnd?: (end: CallEnd) => void;
   /** Wraps each run of the work of `withLeader`, for example to run it in the context of a span. */
-  readonly aroundWork?: (<T>(leader: LeaderResult, work: () => T) => T) | undefined;
+  readonly aroundWork?: <T>(leader: LeaderResult, work: () => T) => T;
 }
 
 /**
@@ -46,11 +46,11 @@ export interface CallObserver {
  */
 export interface ClientHooks {
   /** Called when a call begins. It may return an observer for that call. */
-  readonly onCall?: ((start: CallStart) => CallObserver | undefined) | undefined;
+  readonly onCall?: (start: CallStart) => CallObserver | undefined;
   /** Called when a request or a run of the work has ended. An attempt that several calls share is reported once. */
-  readonly onAttempt?: ((attempt: Attempt) => void) | undefined;
+  readonly onAttempt?: (attempt: Attempt) => void;
   /** Called when the client learns of a new or updated leader, or that there is no leader. Not called for renewals. */
-  readonly onChange?: ((update: LeaderUpdate) => void) | undefined;
+  readonly onChange?: (update: LeaderUpdate) => void;
 }
 
 /** Wraps `hook`, so that its errors are reported and do not reach the client. */
@@ -78,7 +78,7 @@ function reportFailure(name: string, thrown: unknown): void {
 }
 
 /** Wraps each hook with `safeHook`. Hooks are still called as methods, so an instance of a class works too. */
-export function safeHooks(given: ClientHooks | null | undefined): ClientHooks {
+export function safeHooks(given: AllowUndefined<ClientHooks> | null | undefined): ClientHooks {
   const hooks = given ?? {};
   for (const name of ['onCall', 'onAttempt', 'onChange'] as const) {
     checked(() => hooks[name] && takeFunction(hooks[name], `hooks.${name}`));
@@ -94,7 +94,10 @@ export function safeHooks(given: ClientHooks | null | undefined): ClientHooks {
   };
 }
 
-function observerOf(hooks: ClientHooks, start: CallStart): CallObserver | undefined {
+function observerOf(
+  hooks: AllowUndefined<ClientHooks>,
+  start: CallStart,
+): CallObserver | undefined {
   const observer = safeHook('hooks.onCall', () => hooks.onCall?.(start))();
   if (!observer) return undefined;
   return {

@@ -50,3 +50,4 @@ export { systemClock } from './base/clock.ts';
 export type { CancelTimer, Clock } from './base/clock.ts';
 export { MemoryEndpoint, MemoryNetwork, VirtualClock } from './memory/index.ts';
 export type { MemoryBehaviour, MemoryQuestion } from './memory/index.ts';
+export type { AllowUndefined } from '@herald/core';

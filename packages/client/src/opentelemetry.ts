@@ -16,34 +16,21 @@ import {
   type Span,
   type Tracer,
 } from '@opentelemetry/api';
-import { messageOf, tryRead } from '@herald/core';
+import { messageOf, tryRead, type AllowUndefined } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type { Attempt } from './base/attempts.ts';
 import { HeraldClientError } from './errors.ts';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 import { fieldsOf } from './base/thrown.ts';
 
+export type { AllowUndefined };
+
 export interface OpenTelemetryOptions {
   /** Default: a tracer from the global provider. */
-  readonly tracer?: Tracer | undefined;
+  readonly tracer?: Tracer;
   /** Default: a meter from the global provider. */
-  readonly meter?: Meter | undefined;
+  readonly meter?: Meter;
 }
-
-/**
- * Unlike the hooks that a program passes, these are never `undefined`. Both types are aliases, because a program's
- * declaration files could not name an interface that is not exported.
- */
-type OpenTelemetryHooks = Readonly<{
-  onCall: (start: CallStart) => SpanObserver | undefined;
-  onAttempt: NonNullable<ClientHooks['onAttempt']>;
-  onChange: NonNullable<ClientHooks['onChange']>;
-}>;
-
-type SpanObserver = Readonly<{
-  onEnd?: NonNullable<CallObserver['onEnd']>;
-  aroundWork?: NonNullable<CallObserver['aroundWork']>;
-}>;
 
 const checkNames = optionCheck<OpenTelemetryOptions>('openTelemetryHooks', {
   tracer: true,
@@ -53,7 +40,9 @@ const checkNames = optionCheck<OpenTelemetryOptions>('openTelemetryHooks', {
 const scope = '@herald/client';
 
 /** Creates hooks that report spans and metrics. Pass them to `createClient({ hooks })`. */
-export function openTelemetryHooks(options: OpenTelemetryOptions = {}): OpenTelemetryHooks {
+export function openTelemetryHooks(
+  options: AllowUndefined<OpenTelemetryOptions> = {},
+): Required<ClientHooks> {
   const given = checkNames(options);
   const tracer = given.tracer ?? trace.getTracer(scope);
   const meter = given.meter ?? metrics.getMeter(scope);
@@ -87,7 +76,7 @@ function observeCall(
   tracer: Tracer,
   { election, what }: CallStart,
   record: (end: CallEnd) => void,
-): SpanObserver {
+): CallObserver {
   const attributes = { 'herald.election': election };
   const span = tracer.startSpan(`${what} ${election}`, { kind: SpanKind.CLIENT, attributes });
   const within = trace.setSpan(context.active(), span);

@@ -51,32 +51,32 @@ export interface OperatorOptions {
   readonly transport: OperatorTransport;
   /** Checks the signatures of records in the elector's answers. Default: they are not checked. */
   readonly trustedKeys?: RecordCheck | undefined;
-  readonly clock?: Clock | undefined;
+  readonly clock?: Clock;
   /** @internal Makes an error's message from a phrase such as `did not answer`. For `herald status`. */
   readonly describeProblem?: ((problem: string) => string) | undefined;
 }
 
 export interface StatusOptions extends CallOptions {
   /** Default: all elections of the elector. */
-  readonly election?: string | undefined;
+  readonly election?: string;
 }
 
 export interface StepDownOptions extends CallOptions {
   /** Name of the election. */
   readonly election: string;
   /** Shown in the elector's log. */
-  readonly reason?: string | undefined;
+  readonly reason?: string;
   /** Id of the elector to lead next. The request is refused if that elector is not on standby, or does not answer. */
-  readonly to?: string | undefined;
+  readonly to?: string;
 }
 
 export interface RaiseLineageOptions extends CallOptions {
   /** Only reports what was found and what would be done. Default: false. */
-  readonly dryRun?: boolean | undefined;
+  readonly dryRun?: boolean;
   /** The highest lineage (generation of epochs) that you know was in use. The new lineage will be higher. */
-  readonly knownLineage?: WholeNumber | undefined;
+  readonly knownLineage?: WholeNumber;
   /** Raises the lineage to at least this value, even if no raise is needed. */
-  readonly atLeast?: WholeNumber | undefined;
+  readonly atLeast?: WholeNumber;
 }
 
 export interface JobOptions extends CallOptions {
@@ -152,7 +152,7 @@ const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
 type Send<Answer> = RequestSpec<Answer>['ask'];
 
 /** `createOperator` without a default transport. */
-export function createOperatorOver(options: OperatorOptions): Operator {
+export function createOperatorOver(options: AllowUndefined<OperatorOptions>): Operator {
   const elector = checked(() => takeAddress(takeObject(options, 'options').elector, 'elector'));
   const { clock = systemClock, transport, trustedKeys } = options;
   const target = { clock, elector, describeProblem: options.describeProblem };
@@ -166,7 +166,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
    */
   const waitingForHandOver =
     <Answer>(
-      { timeoutMs }: Pick<CallOptions, 'timeoutMs'>,
+      { timeoutMs }: AllowUndefined<CallOptions>,
       election: ElectionName | undefined,
       send: (sent: TransportCall) => Promise<Answer>,
     ): Send<Answer> =>

@@ -2,7 +2,7 @@
  * `createElector`, the entry point of the library. Starts the parts of an elector in order: first the gossip member,
  * then the runtime that campaigns in etcd.
  */
-import { takeObject, tryRead, type Warn } from '@herald/core';
+import { takeObject, tryRead, type Warn, type AllowUndefined } from '@herald/core';
 import { register } from '@herald/member/metrics';
 import {
   createMember,
@@ -64,7 +64,7 @@ import { watchElector } from './watch-elector.ts';
  * @throws ElectorError `INVALID_ARGUMENT` if an option is invalid; `LISTEN_FAILED` if it cannot
  *   listen; `ETCD_UNREACHABLE` if etcd does not answer in time
  */
-export async function createElector(options: ElectorOptions): Promise<Elector> {
+export async function createElector(options: AllowUndefined<ElectorOptions>): Promise<Elector> {
   const elector = await startElector(options);
   warnOfMilliseconds(Number(options.ttlSeconds), warnerOf(options));
   return elector;

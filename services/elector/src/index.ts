@@ -25,7 +25,7 @@ export type {
   GuardMiddlewareOptions,
 } from './guard/index.ts';
 export type { MetricsRegistry } from '@herald/member/metrics';
-export type { TokenLike, WholeNumber } from '@herald/core';
+export type { AllowUndefined, TokenLike, WholeNumber } from '@herald/core';
 export {
   createRecordSigner,
   createTrustSet,

@@ -12,6 +12,7 @@ import {
   withJson,
   type ElectionName,
   type WholeNumber,
+  type AllowUndefined,
 } from '@herald/core';
 import { readNotLeaderHeaders, type CarriedRecord, type HttpHeaders } from '@herald/wire';
 import { checked, HeraldClientError } from '../errors.ts';
@@ -24,14 +25,14 @@ export interface NotLeaderDetails {
    * record, so the client next asks the nodes for this epoch. A string is accepted too, so you can
    * pass the value of a header.
    */
-  readonly epoch?: WholeNumber | null | undefined;
+  readonly epoch?: WholeNumber | null;
   /**
    * The newest leader record that the server knows. If it is newer than the client's, the work is retried there at
    * once.
    */
-  readonly known?: CarriedRecord | undefined;
+  readonly known?: CarriedRecord;
   /** The shortest delay before the next attempt, in milliseconds. Must be 0 or more. */
-  readonly retryAfterMs?: number | undefined;
+  readonly retryAfterMs?: number;
   /** Becomes the `cause` of the error. */
   readonly cause?: unknown;
 }
@@ -78,7 +79,10 @@ export class NotLeaderError extends Error {
   readonly retryAfterMs: number;
 
   /** @throws HeraldClientError `INVALID_ARGUMENT` if `epoch` or `retryAfterMs` is invalid. */
-  constructor(message = 'the server does not lead', details: NotLeaderDetails = {}) {
+  constructor(
+    message = 'the server does not lead',
+    details: AllowUndefined<NotLeaderDetails> = {},
+  ) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.name = 'NotLeaderError';
     this.epoch = checked(() => ifGiven(details.epoch, 'epoch', parseEpoch));

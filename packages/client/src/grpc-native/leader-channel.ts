@@ -8,6 +8,7 @@ import {
   type ClientOptions as GrpcClientOptions,
   type Interceptor,
 } from '@grpc/grpc-js';
+import type { AllowUndefined } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import { parseDelays, parseSeeds, parseBoolean } from '../options/client-options.ts';
 import type { Election } from '../election.ts';
@@ -36,9 +37,9 @@ import { checkNames } from '../options/option-names.ts';
 
 export interface HeraldResolverOptions {
   /** `host:port` of nodes to ask, for targets that name none: `herald:///payments`. */
-  readonly nodes?: readonly string[] | undefined;
+  readonly nodes?: readonly string[];
   /** Options of the clients that Herald creates for targets. Channels with the same nodes share one client. */
-  readonly client?: SharedClientOptions | undefined;
+  readonly client?: SharedClientOptions;
 }
 
 export interface LeaderChannelOptions {
@@ -46,14 +47,14 @@ export interface LeaderChannelOptions {
    * Calls a leader whose record has expired, instead of failing with UNAVAILABLE. Use it for services that refuse calls
    * when they do not lead. Default: false.
    */
-  readonly allowExpired?: boolean | undefined;
+  readonly allowExpired?: boolean;
   /**
    * Calls wait until their deadline if there is no leader or it cannot be reached, as with gRPC's wait-for-ready.
    * Default: false, so they fail with UNAVAILABLE.
    */
-  readonly waitForReady?: boolean | undefined;
+  readonly waitForReady?: boolean;
   /** The service config to use, e.g. with a `retryPolicy`; its load balancing is Herald's. */
-  readonly serviceConfig?: Readonly<Record<string, unknown>> | undefined;
+  readonly serviceConfig?: Readonly<Record<string, unknown>>;
 }
 
 /** Options for the constructor of a stub; more can be added by spreading them. */
@@ -97,7 +98,7 @@ let registration: Registration = { nodes: [], clientOptions: {} };
  * @throws HeraldClientError `INVALID_ARGUMENT` if a node is not `host:port`, an option is out of range, or nodes are
  *   given without `client.keys`, `client.tls` and `client.trustedKeys`, or `client.insecure`.
  */
-export function registerHeraldResolver(options: HeraldResolverOptions = {}): void {
+export function registerHeraldResolver(options: AllowUndefined<HeraldResolverOptions> = {}): void {
   const given = checkResolverNames(options);
   const nodes = given.nodes ?? [];
   // The options are checked now, because the clients are created later, in the middle of a call.
@@ -118,7 +119,7 @@ export function registerHeraldResolver(options: HeraldResolverOptions = {}): voi
  */
 export function leaderChannel(
   election: Election,
-  options: LeaderChannelOptions = {},
+  options: AllowUndefined<LeaderChannelOptions> = {},
 ): LeaderChannel {
   const target = heraldTarget(election.electionName);
   return { target, options: leaderChannelOptions(election, options) };
@@ -134,7 +135,7 @@ export function leaderChannel(
  */
 export function leaderChannelOptions(
   source: Election | string,
-  options: LeaderChannelOptions = {},
+  options: AllowUndefined<LeaderChannelOptions> = {},
 ): LeaderStubOptions {
   register();
   const given = checkChannelNames(options);

@@ -4,7 +4,7 @@
  * `leader-balancer.ts` manages the connections.
  */
 import { experimental, Metadata, status, type ChannelOptions } from '@grpc/grpc-js';
-import { formatVersion } from '@herald/core';
+import { formatVersion, type AllowUndefined } from '@herald/core';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
 import { awaitsSuccessorMs, refusalsOf } from '../followed-election.ts';
@@ -36,7 +36,7 @@ const reasonKey = 'herald-reason';
  */
 export interface Registration {
   readonly nodes: HeraldTarget['nodes'];
-  readonly clientOptions: SharedClientOptions;
+  readonly clientOptions: AllowUndefined<SharedClientOptions>;
 }
 
 /** The resolver class, which grpc-js instantiates for each channel. */

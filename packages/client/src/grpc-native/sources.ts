@@ -3,7 +3,7 @@
  * borrowed. A client for a target is created for the first channel, shared by all channels with the same nodes whatever
  * their election, and closed with the last channel.
  */
-import type { Address, ElectionName } from '@herald/core';
+import type { Address, ElectionName, AllowUndefined } from '@herald/core';
 import type { Client } from '../client.ts';
 import type { ClientOptions } from '../options/client-options.ts';
 import { createClient } from '../create-client.ts';
@@ -42,7 +42,7 @@ const shared = new Map<string, { readonly client: Client; borrowers: number }>()
  */
 export function sharedElection(
   { election, nodes }: HeraldTarget,
-  options: SharedClientOptions = {},
+  options: AllowUndefined<SharedClientOptions> = {},
 ): ElectionSource {
   if (nodes.length === 0) {
     const [bare, full] = [heraldTarget(election), heraldTarget(election, ['10.0.0.1:7400'])];

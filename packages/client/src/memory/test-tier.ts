@@ -26,20 +26,20 @@ export interface TestTierOptions {
   /** Name of the election. */
   readonly election: string;
   /** The number of nodes, at `node-1.test:7400` and so on. Default: 3. */
-  readonly nodes?: number | undefined;
+  readonly nodes?: number;
   /** Default: the system's clock. Pass a `VirtualClock` to control the time. */
-  readonly clock?: Clock | undefined;
+  readonly clock?: Clock;
 }
 
 export interface TestLeader {
   /** `host:port` of the service that leads. */
   readonly address: string;
   /** The leader's id. Default: derived from the epoch. */
-  readonly id?: string | undefined;
+  readonly id?: string;
   /** The metadata that clients receive with this leader. Default: none. */
-  readonly metadata?: Readonly<Record<string, string>> | undefined;
+  readonly metadata?: Readonly<Record<string, string>>;
   /** How long the leader's record is valid, in milliseconds. Default: one hour. */
-  readonly validityMs?: number | undefined;
+  readonly validityMs?: number;
 }
 
 const checkTierNames = optionCheck<TestTierOptions>('createTestTier', {
@@ -68,7 +68,11 @@ export class TestTier {
   #version: Version = { lineage: 0, epoch: 0n, sequence: 0n, renewal: 0 };
   #elector: Address | undefined;
 
-  constructor({ clock = systemClock, election, nodes: given = 3 }: TestTierOptions) {
+  constructor({
+    clock = systemClock,
+    election,
+    nodes: given = 3,
+  }: AllowUndefined<TestTierOptions>) {
     const nodes = takeNumber(given, 'nodes');
     if (!Number.isInteger(nodes) || nodes < 1 || nodes > nodesMax) {
       throw new RangeError(`nodes: must be 1 to ${String(nodesMax)}, got ${String(nodes)}`);
@@ -98,7 +102,7 @@ export class TestTier {
    *
    * @returns The epoch, one higher than that of the leader before.
    */
-  elect(given: TestLeader): bigint {
+  elect(given: AllowUndefined<TestLeader>): bigint {
     const epoch = this.#version.epoch + 1n;
     const address = takeText(checkLeaderNames(given).address, 'address');
     const metadata = takeTexts(given.metadata ?? {}, 'metadata');
@@ -143,6 +147,6 @@ export class TestTier {
  *
  * @throws InvalidValueError if the election's name is invalid. `elect` throws it for an invalid leader.
  */
-export function createTestTier(options: TestTierOptions): TestTier {
+export function createTestTier(options: AllowUndefined<TestTierOptions>): TestTier {
   return new TestTier(checkTierNames(options));
 }

@@ -39,37 +39,37 @@ export interface ClientOptions extends SecurityOptions {
   /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */
   readonly election: string;
   /** Default time limit of a call, in milliseconds. Default: 5000, and up to 15000 while the leader hands over. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number;
   /**
    * `getLeader` answers from its cache if a node confirmed the record within this many milliseconds; 0 sends a request
    * each time. While calls are made, a watched node confirms it every second. Default: 1500.
    */
-  readonly cacheMs?: number | undefined;
+  readonly cacheMs?: number;
   /**
    * How long one node may take to answer, in milliseconds. Default: 1000, but the client waits up
    * to 8000 for a slow node if no other node answers first.
    */
-  readonly attemptTimeoutMs?: number | undefined;
+  readonly attemptTimeoutMs?: number;
   /**
    * How long to wait for a slow node before a second one is asked, in milliseconds. Default: 50, 500 for a new
    * connection, and more while nodes are far away or slow.
    */
-  readonly hedgeDelayMs?: number | undefined;
+  readonly hedgeDelayMs?: number;
   /** First back-off between requests, in milliseconds. Default: 20. */
-  readonly backoffBaseMs?: number | undefined;
+  readonly backoffBaseMs?: number;
   /** Longest back-off, in milliseconds. Default: 500. */
-  readonly backoffCapMs?: number | undefined;
+  readonly backoffCapMs?: number;
   /**
    * How long non-idempotent work of `withLeader` waits for a replaced leader's response, in milliseconds. It also
    * applies to `fetch` if that leader had stopped renewing its record. Default: 500.
    */
-  readonly lastAnswerMs?: number | undefined;
+  readonly lastAnswerMs?: number;
   /**
    * The addresses that a leader may have: patterns of `host:port`, with `*` for any characters but a colon, or a
    * function that is given the address. Records of leaders elsewhere are ignored. Default: any address, as long as the
    * leader's elector is a member.
    */
-  readonly allowTargets?: AllowTargets | undefined;
+  readonly allowTargets?: AllowTargets;
   /**
    * For a caller outside the cluster's network. Maps each advertised `host:port` to the address to dial instead, such
    * as `{ 'elector-1:8080': '127.0.0.1:8081' }`, or the text `FROM=TO,FROM=TO`. It applies to members, and to the
@@ -78,23 +78,23 @@ export interface ClientOptions extends SecurityOptions {
    */
   readonly addressMap?: AddressMap | undefined;
   /** How `fetch` reaches the leader's service: `{ scheme, dispatcher }`. Default: plain HTTP for a path. */
-  readonly http?: HttpOptions | undefined;
+  readonly http?: HttpOptions;
   /** Callbacks for calls, attempts and changes of leader, for metrics and traces. */
-  readonly hooks?: ClientHooks | undefined;
+  readonly hooks?: ClientHooks;
   /**
    * Classifies errors of `withLeader`'s work, for protocols with their own way to report "not the leader" or "nothing
    * was sent". Default: errors of gRPC and sockets are recognised.
    */
-  readonly readFailure?: FailureReader | undefined;
+  readonly readFailure?: FailureReader;
   /**
    * A custom or shared transport, which its creator disposes of. With it, `keys`, `tls` and `insecure` are ignored.
    * Default: gRPC.
    */
-  readonly transport?: Transport | undefined;
+  readonly transport?: Transport;
   /** For tests. Default: the monotonic clock of the platform. */
-  readonly clock?: Clock | undefined;
+  readonly clock?: Clock;
   /** For tests: uniform in [0, 1). Default: `Math.random`. */
-  readonly random?: Random | undefined;
+  readonly random?: Random;
 }
 
 /** Options that only the `herald` CLI passes. They are not in the public types. */
@@ -105,11 +105,10 @@ export interface CommandOptions {
 }
 
 export interface CallOptions {
-  // Programs pass these options on to `fetch`, which refuses `undefined`. So only Herald's parameters allow it.
   /** Ends this call with `ABORTED`. */
   readonly signal?: AbortSignal;
   /** How long the call may take, in milliseconds. Default: the client's `timeoutMs`. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number;
 }
 
 export interface ConvergenceOptions extends CallOptions {
@@ -117,7 +116,7 @@ export interface ConvergenceOptions extends CallOptions {
    * Also lists each member, with the peer that told it of the latest leader change. This shows the gossip tree.
    * Default: false.
    */
-  readonly details?: boolean | undefined;
+  readonly details?: boolean;
 }
 
 export interface GetLeaderOptions extends CallOptions {
@@ -125,16 +124,16 @@ export interface GetLeaderOptions extends CallOptions {
    * Waits for a leader of this epoch or a later one. Epochs can restart after etcd loses its data, so prefer a fencing
    * token or a `version`, whose `lineage` keeps them comparable.
    */
-  readonly minEpoch?: WholeNumber | TokenLike | undefined;
+  readonly minEpoch?: WholeNumber | TokenLike;
   /**
    * Maximum age of the record, in milliseconds. Records are renewed every third of the lease time, so a lower value may
    * wait for the next renewal.
    */
-  readonly maxAgeMs?: number | undefined;
+  readonly maxAgeMs?: number;
   /** Also asks the leader's elector to confirm that it leads. This costs one more request per call. Default: false. */
-  readonly verify?: boolean | undefined;
+  readonly verify?: boolean;
   /** Also returns a leader whose record has expired, with the `status` `expired`. Default: false. */
-  readonly allowExpired?: boolean | undefined;
+  readonly allowExpired?: boolean;
 }
 
 export interface WithLeaderOptions extends GetLeaderOptions {
@@ -143,31 +142,31 @@ export interface WithLeaderOptions extends GetLeaderOptions {
    * limits only how long the leader may be missing or keep refusing the work. Running work continues while no member
    * answers. Default: the client's `timeoutMs`.
    */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number;
   /**
    * Declares that the work can run twice without harm. It is then also retried if it may have run, for example after
    * the connection was lost or the leader was replaced. Default: false.
    */
-  readonly idempotent?: boolean | undefined;
+  readonly idempotent?: boolean;
   /**
    * How long work that is not idempotent may wait for its answer after the leader was replaced, in milliseconds. Its
    * signal then aborts. Set it to the call's time limit if a slow leader must not fail the call in a deployment. If
    * the leader's health checks timed out, the wait is 500 at most. Default: the client's `lastAnswerMs`.
    */
-  readonly lastAnswerMs?: number | undefined;
+  readonly lastAnswerMs?: number;
 }
 
 export interface WatchLeaderOptions {
   /** Ends the watch. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: AbortSignal;
   /** Also yields each renewal of the same leader. Default: false. */
-  readonly includeRenewals?: boolean | undefined;
+  readonly includeRenewals?: boolean;
   /**
    * Called when the watch has had no current leader for 2 to 4 s, with the error that `getLeader` would throw. Each
    * `code` is reported once until there is a leader again, and the watch continues. Default: a process warning, if the
    * watch has no record 2 s after its start.
    */
-  readonly onTrouble?: ((error: HeraldClientError) => void) | undefined;
+  readonly onTrouble?: (error: HeraldClientError) => void;
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
@@ -226,7 +225,7 @@ export function parseCall<Default extends number | undefined>(
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
-export function parseRequirement(options: GetLeaderOptions): Requirement {
+export function parseRequirement(options: AllowUndefined<GetLeaderOptions>): Requirement {
   const { allowExpired, maxAgeMs, minEpoch } = options;
   return checked(() => ({
     maxAgeMs: takeNumber(maxAgeMs ?? Infinity, 'maxAgeMs'),

@@ -29,7 +29,7 @@ export interface SignedBatch {
 /** The check that every received record must pass. */
 export interface RecordCheck {
   /** Ids of the trusted keys, for metrics. */
-  readonly keyIds?: readonly string[] | undefined;
+  readonly keyIds?: readonly string[];
   /** Why `sealed` is not accepted; `undefined` if it is. */
   objectionTo(sealed: SealedRecord): RecordObjection | undefined;
   /**

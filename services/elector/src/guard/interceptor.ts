@@ -13,7 +13,7 @@ import {
   type ServerInterceptor,
   type ServerListener,
 } from '@grpc/grpc-js';
-import { takeFunction, takeBoolean } from '@herald/core';
+import { takeFunction, takeBoolean, type AllowUndefined } from '@herald/core';
 import { callerIn, safeHook, notLeaderStatus, type Caller, type NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
@@ -26,16 +26,16 @@ export interface GuardInterceptorOptions {
    * `/shop.Tickets/Draw`. Default: all methods except those of the standard health and reflection
    * services.
    */
-  readonly guards?: ((path: string) => boolean) | undefined;
+  readonly guards?: (path: string) => boolean;
   /** Whether response streams end when the leadership ends. Default: true. */
-  readonly endStreams?: boolean | undefined;
+  readonly endStreams?: boolean;
 }
 
 const standardServices = /^\/grpc\.(health|reflection)\./;
 
 export function guardInterceptor(
   guard: CallGuard,
-  options: GuardInterceptorOptions,
+  options: AllowUndefined<GuardInterceptorOptions>,
 ): ServerInterceptor {
   const guards = checked(() => takeFunction(options.guards ?? isGuarded, 'guards'));
   const endStreams = checked(() => takeBoolean(options.endStreams ?? true, 'endStreams'));

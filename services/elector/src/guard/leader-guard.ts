@@ -17,6 +17,7 @@ import {
   type NodeId,
   type TokenLike,
   type Version,
+  type AllowUndefined,
 } from '@herald/core';
 import { optionCheck, type NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
@@ -156,7 +157,7 @@ export class LeaderGuard {
    * Returns an interceptor that guards the methods of a grpc-js server: `new Server({ interceptors:
    * [guard.interceptor()] })`.
    */
-  interceptor(options: GuardInterceptorOptions = {}): ServerInterceptor {
+  interceptor(options: AllowUndefined<GuardInterceptorOptions> = {}): ServerInterceptor {
     return guardInterceptor(this.#callGuard, checkInterceptorNames(options));
   }
 

@@ -8,6 +8,7 @@ import {
   takeName,
   takeObject,
   type NodeId,
+  type AllowUndefined,
 } from '@herald/core';
 import { Conditions, optionCheck } from '@herald/wire';
 import type { Profile } from '../campaign/candidate.ts';
@@ -36,14 +37,14 @@ export interface TestElectorOptions extends Pick<
   'elections' | 'logger' | 'stopTimeoutMs' | 'ttlSeconds'
 > {
   /** Name of the elector. Default: `test`. */
-  readonly id?: string | undefined;
+  readonly id?: string;
   /**
    * Ids of other candidates, at `ID.test:8080`. One of them leads while this elector does not, and `stepDown` can name
    * them. Default: none.
    */
-  readonly standbys?: readonly string[] | undefined;
+  readonly standbys?: readonly string[];
   /** The time of day for jobs, until `runJob` moves it. Default: now. */
-  readonly now?: Date | undefined;
+  readonly now?: Date;
 }
 
 const checkNames = optionCheck<TestElectorOptions>('createTestElector', {
@@ -69,7 +70,7 @@ export class TestElector implements AsyncDisposable {
   readonly #elections: ReadonlyMap<string, TestElection>;
 
   /** Use `createTestElector`. */
-  constructor(given: TestElectorOptions) {
+  constructor(given: AllowUndefined<TestElectorOptions>) {
     const { elections, id: name = 'test', now, standbys: others = [] } = given;
     const { logger: log, stopTimeoutMs: stopMs, ttlSeconds: ttl } = given;
     const warn = warnerOf(given);
@@ -178,7 +179,7 @@ export class TestElector implements AsyncDisposable {
  *
  * @throws ElectorError `INVALID_ARGUMENT` if an option is invalid
  */
-export function createTestElector(options: TestElectorOptions): TestElector {
+export function createTestElector(options: AllowUndefined<TestElectorOptions>): TestElector {
   checkNames(options);
   return checked(() => new TestElector(takeObject(options, 'options')));
 }

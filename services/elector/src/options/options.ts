@@ -1,5 +1,4 @@
 /** The options of `createElector`. `settings.ts` validates them and fills in the defaults. */
-import type { AllowUndefined } from '@herald/core';
 import type { MetricsRegistry } from '@herald/member/metrics';
 import type { MemberObserver } from '@herald/member';
 import type { Logger } from '@herald/program/log';
@@ -15,9 +14,9 @@ export interface ElectionOptions {
   /**
    * The address at which others reach the service while it leads. Default: the elector's address.
    */
-  readonly address?: string | undefined;
+  readonly address?: string;
   /** Shown to clients while this elector leads, for example a zone or a version. */
-  readonly metadata?: Readonly<Record<string, string>> | undefined;
+  readonly metadata?: Readonly<Record<string, string>>;
 }
 
 export interface EtcdOptions {
@@ -27,16 +26,16 @@ export interface EtcdOptions {
    * For `https`: CA, client certificate and key as PEM text. A function is called for each new connection, and often with `lastWill`. Default: the
    * files for etcd in the folder `keys`, or else Node's built-in CAs.
    */
-  readonly tls?: EtcdTls | (() => EtcdTls) | undefined;
+  readonly tls?: EtcdTls | (() => EtcdTls);
   /** User and password, if etcd requires them. A function is called for each login. */
-  readonly user?: EtcdUser | (() => EtcdUser) | undefined;
+  readonly user?: EtcdUser | (() => EtcdUser);
   /**
    * How long one call may take, in milliseconds. Default: 2000, or up to half of the lease while etcd is slow. A renewal
    * may take the whole lease unless this is set.
    */
-  readonly callTimeoutMs?: number | undefined;
+  readonly callTimeoutMs?: number;
   /** How long `createElector` waits for etcd, in milliseconds. Default: 10000. */
-  readonly waitMs?: number | undefined;
+  readonly waitMs?: number;
 }
 
 export interface ElectorOptions extends ProtectionOptions {
@@ -51,88 +50,88 @@ export interface ElectorOptions extends ProtectionOptions {
    * Default: the name in its certificate, or else the host name and port. With port 0, the process id
    * replaces the port, and further electors of that process are numbered.
    */
-  readonly id?: string | undefined;
+  readonly id?: string;
   /**
    * The name of the cluster. Members of other clusters are refused. Default: the cluster in the
    * elector's certificate, or `default` with `insecure`.
    */
-  readonly cluster?: string | undefined;
+  readonly cluster?: string;
   /** One or more URLs of etcd, or an object with further options. Default: `http://127.0.0.1:2379`. */
-  readonly etcd?: string | readonly string[] | EtcdOptions | undefined;
+  readonly etcd?: string | readonly string[] | EtcdOptions;
   /**
    * The `host:port` to listen on for other members and clients. Port 0 picks a free port. Default:
    * `[::]:7400` (all IPv4 and IPv6 addresses), or `127.0.0.1:7400` with `insecure`. If the default
    * port is in use and `advertise` has no port, the next free port up to 7499 is used.
    */
-  readonly listen?: string | undefined;
+  readonly listen?: string;
   /**
    * The `host` or `host:port` at which others reach this elector. The host may be `own-address`.
    * Without a port, the listening port is used. Default: `listen`. Required if `listen` is
    * `0.0.0.0` or `[::]` and other members run on other machines.
    */
-  readonly advertise?: string | undefined;
+  readonly advertise?: string;
   /** `host:port` of some members to join. Electors of one election also find each other through etcd. */
-  readonly join?: readonly string[] | undefined;
+  readonly join?: readonly string[];
   /** Prefix of the keys in etcd: `PREFIX/CLUSTER/ELECTION/`. Default: `herald`. */
-  readonly prefix?: string | undefined;
+  readonly prefix?: string;
   /** The lease time in whole seconds. A crashed leader is replaced after this time. Default: 3. */
-  readonly ttlSeconds?: number | undefined;
+  readonly ttlSeconds?: number;
   /**
    * A whole number from 0 to 100. The leader hands over to an elector with a higher priority once
    * that elector has been on standby for `preemptDelayMs`. Default: 0.
    */
-  readonly priority?: number | undefined;
+  readonly priority?: number;
   /**
    * How long an elector with a higher priority must be on standby without interruption before this one hands over to
    * it, in milliseconds. Default: 300000 (5 min).
    */
-  readonly preemptDelayMs?: number | undefined;
+  readonly preemptDelayMs?: number;
   /**
    * A health check, `({ election, address, signal }) => …`, which is called every second. It has to
    * return true, or the elector never leads. If it returns false or throws, the leadership ends at
    * once. It also ends if three checks in a row take longer than 1 s. After three good checks the
    * elector is on standby again.
    */
-  readonly health?: HealthCheck | undefined;
+  readonly health?: HealthCheck;
   /**
    * Candidates that are not Herald's, such as `etcdctl elect`, can win an election. If true, this
    * elector signs records that name them as the leader. If false, clients learn only that an
    * unknown candidate holds the election. Use the same value on all electors. Default: false, but
    * with `insecure` such candidates are always named.
    */
-  readonly allowForeign?: boolean | undefined;
+  readonly allowForeign?: boolean;
   /**
    * How long a planned change of leader waits for work in progress, in milliseconds: for the bodies of `leadership()`
    * loops, for guarded calls, and for a run that was told to stop. Default: 8000.
    */
-  readonly stopTimeoutMs?: number | undefined;
+  readonly stopTimeoutMs?: number;
   /**
    * Handles SIGTERM and SIGINT: waits for the leader's work to end and then closes the elector, so
    * that a successor leads within milliseconds. A second signal skips the wait. Afterwards the
    * signal terminates the process. If the program has its own listener for the signal, it must exit
    * by itself. A worker thread gets no signals. Default: true.
    */
-  readonly handleSignals?: boolean | undefined;
+  readonly handleSignals?: boolean;
   /**
    * Starts a small process that revokes the lease if this one crashes or is killed, so that a standby takes over
    * without waiting for `ttlSeconds`. Use it only if this process does the leader's work itself, because child
    * processes and services beside it can outlive it. Default: false.
    */
-  readonly lastWill?: boolean | undefined;
+  readonly lastWill?: boolean;
   /**
    * Folder that records etcd's latest revision, so that a restarted elector notices if etcd's data
    * was rolled back. It is created if necessary, and electors may share it. Default: none.
    */
-  readonly state?: string | undefined;
+  readonly state?: string;
   /** Aborts the start. To stop the elector later, call `close`. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: AbortSignal;
   /** A pino logger. Default: none. */
-  readonly logger?: Logger | undefined;
+  readonly logger?: Logger;
   /**
    * A registry of `@prometheus-io/client` or `prom-client`. Until `close`, it exposes the same
    * metrics as `herald elector`, with this elector's id in the label `elector`. Default: none.
    */
-  readonly metrics?: MetricsRegistry | undefined;
+  readonly metrics?: MetricsRegistry;
   /** Called when records and members change. It must return quickly and must not throw. */
-  readonly observer?: AllowUndefined<MemberObserver> | undefined;
+  readonly observer?: MemberObserver;
 }

@@ -38,6 +38,7 @@ import {
   type Random,
   type Take,
   type Warn,
+  type AllowUndefined,
 } from '@herald/core';
 import { registryMethods } from '@herald/member/metrics';
 import { defaultNodeId, processNodeId } from '@herald/member';
@@ -64,19 +65,15 @@ import type { Meter } from '../report/meter.ts';
 import { isPlainObject } from '../etcd/stored-json.ts';
 
 /** The options as programs pass them, so any field may be undefined. */
-export type GivenOptions = {
-  readonly [Field in keyof ElectorOptions]?: ElectorOptions[Field] | undefined;
-};
+export type GivenOptions = AllowUndefined<Partial<ElectorOptions>>;
 
 type Defaulted =
   'allowForeign' | 'handleSignals' | 'lastWill' | 'logger' | 'prefix' | keyof typeof ranges;
 
-type DefaultedOptions = { readonly [Field in Defaulted]: NonNullable<ElectorOptions[Field]> };
-
 /** The settings of an elector without its member, which is all that `herald once` is. */
 export interface RuntimeSettings
   extends
-    DefaultedOptions,
+    Required<Pick<ElectorOptions, Defaulted>>,
     Pick<GivenOptions, 'health' | 'metrics' | 'observer' | 'signal' | 'state'> {
   readonly id: NodeId;
   readonly cluster: ClusterName;
