@@ -25,6 +25,12 @@ export const lists = [
     edits: [
       ['K11', 'a trial spans two leaderships', ' || status.epoch !== epoch', ''],
       ['K11', 'a canary of 0.8.0 needs no pass', ' || status.idleBecause === notPassed', ''],
+      [
+        'K11',
+        'a canary that has lost its pass keeps leading',
+        'passedMs !== undefined && ',
+        'false && ',
+      ],
       ['K11', 'a canary passes while it hands over', 'status.handOver !== undefined', 'false'],
     ],
   },

@@ -63,6 +63,13 @@ describe('K11: the verdict of a trial', () => {
     assert.equal(await trialOf({ 0: ready, 1: startingIn08, 12: ready }), 'passed at 22 s');
   });
 
+  test('a canary that loses its pass is told to step down at once', async () => {
+    assert.equal(
+      await trialOf({ 0: starting, 1: ready, 3: starting }),
+      'step-down, not-ready at 3 s',
+    );
+  });
+
   test('a canary that leads again with another epoch has failed', async () => {
     assert.equal(await trialOf({ 0: ready, 9: { ...ready, epoch: 30n } }), 'ended at 14 s');
   });

@@ -3,7 +3,7 @@
  * so it ends with the command.
  *
  * Rule K11: A trial succeeds only if the canary has passed its check, and has then kept one epoch for the whole time. A
- * canary that leads without a pass is told to step down. If its version cannot report a pass, nothing is changed.
+ * canary that leads without a pass, or loses it, is told to step down. If its version cannot report a pass, nothing is changed.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatSpan } from '@herald/core/wording';
@@ -99,9 +99,12 @@ export async function runTrial(
       if (!wasHandingOver) report(`waiting for ${id} to finish a hand-over`);
       wasHandingOver = true;
     } else if (status.awaitsCheck === true || status.idleBecause === notPassed) {
-      // A command can fail again while it starts, and 0.8.0 leads for a moment before it reports a start.
+      if (passedMs !== undefined && status.awaitsCheck === true)
+        return dismiss(canary, 'it passed its check, and then failed it');
+      // 0.8.0 leads for a moment before it reports a start, which looks like a pass.
       passedMs = undefined;
-      if (isLate) return dismiss(canary, `it did not pass its check within ${start}`);
+      if (isLate)
+        return dismiss(canary, `it did not pass its check within ${start}`, ' (--trial-start)');
     } else if (passedMs === undefined) {
       passedMs = time.nowMs();
       report(`${id} is ready, and has to keep leading for ${hold}`);
@@ -122,11 +125,11 @@ function lost(status: CanaryStatus | undefined, end: LeadershipEnd | undefined):
     : result('ended', 'its leadership ended, and "herald history" may show why');
 }
 
-async function dismiss(canary: Canary, why: string): Promise<TrialResult> {
+async function dismiss(canary: Canary, why: string, flag = ''): Promise<TrialResult> {
   const outcome = (await canary.stepDown(`failed trial: ${why}`))
     ? 'so it was told to step down'
     : 'and may still lead, because it did not confirm a step-down';
-  return result('not-ready', `${why} (--trial-start), ${outcome}`);
+  return result('not-ready', `${why}${flag}, ${outcome}`);
 }
 
 /** The end of this elector's first leadership after that epoch. Epochs are comparable only within a lineage. */
