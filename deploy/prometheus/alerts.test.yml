@@ -548,3 +548,26 @@ tests:
       - { series: 'herald_leader_epoch{election="payments", instance="b"}', values: 1+1x20 }
     alert_rule_test:
       - { eval_time: 3m, alertname: HeraldEpochsDiffer, exp_alerts: [] }
+
+  - name: epochs that fall after etcd was wiped, and differ for less than a minute
+    interval: 15s
+    input_series:
+      - { series: 'herald_leader_epoch{election="payments", instance="a"}', values: 100x7 3x12 }
+      - { series: 'herald_leader_epoch{election="payments", instance="b"}', values: 100x11 3x8 }
+    alert_rule_test:
+      - { eval_time: 2m45s, alertname: HeraldEpochsDiffer, exp_alerts: [] }
+
+  - name: a member that stays behind is reported after a minute
+    interval: 15s
+    input_series:
+      - { series: 'herald_leader_epoch{election="payments", instance="a"}', values: 5x7 9x12 }
+      - { series: 'herald_leader_epoch{election="payments", instance="b"}', values: 5x20 }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HeraldEpochsDiffer
+        exp_alerts:
+          - exp_labels: { severity: warning, election: payments }
+            exp_annotations:
+              summary: Members know different leaders of payments
+              description: Run herald trace --election ELECTION to find the members that are cut off.
+              runbook: docs/TROUBLE.md#heraldepochsdiffer

@@ -111,10 +111,13 @@ groups:
 
       - alert: HeraldEpochsDiffer
         # Members are scraped at different times, so their epochs seem to differ after each change of leader.
-        # A member is behind only if it lacks an epoch that another one had two scrapes ago.
+        # A member is behind only if it lacks an epoch that another one had two scrapes ago. The epochs must have
+        # differed then too, so together with `for` they have differed for a minute.
         expr: >-
           max by (cluster, election) (herald_leader_epoch)
           - min by (cluster, election) (herald_leader_epoch) > 0
+          and max by (cluster, election) (herald_leader_epoch offset 30s)
+          > min by (cluster, election) (herald_leader_epoch offset 30s)
           and max by (cluster, election) (herald_leader_epoch offset 30s)
           > min by (cluster, election) (herald_leader_epoch)
         for: 30s
