@@ -52,7 +52,7 @@ electors:
   # its own volume and also survives the pod. Kubernetes accepts that only for a new StatefulSet, so delete the current
   # one with --cascade=orphan first.
   state: { size: '', storageClass: '' }
-  # More options, such as {name: HERALD_CHECK, value: 'http://$(POD_IP):8080/healthz'} (IPv6 pods need [$(POD_IP)]), or
+  # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}, or
   # {name: HERALD_CHECK_COMMAND, value: payments-probe}, whose program must be in the elector's image. Without one of
   # them only the port of your service is checked, so a service that hangs keeps leading. For production, also add
   # {name: HERALD_TTL, value: 5s}: the default lease of 3 s has little to spare while etcd elects a leader of its own.
