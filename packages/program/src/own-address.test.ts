@@ -80,9 +80,23 @@ test('a member follows its only address, but not onto a bridge of Docker, Podman
       closing: t.signal,
       move: () => moved.push(name),
     };
-    followOwnAddress('own-address', member, () => ({ [name]: [ofVersion4('172.17.0.1')] }));
+    let interfaces: Interfaces = { eth0: [ofVersion4('10.0.0.7')] };
+    followOwnAddress('own-address', member, () => interfaces);
+    interfaces = { [name]: [ofVersion4('172.17.0.1')] };
   }
   t.mock.timers.tick(2_000);
   assert.deepEqual(moved.sort(), others.sort());
   assert.equal(read('own-address:1', { virbr0: [ofVersion4('172.17.0.1')] }), '172.17.0.1:1');
+});
+
+test('a member that started on such a bridge follows the address of that bridge', (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const moved: string[] = [];
+  const move = (address: string) => moved.push(address);
+  let host = '10.0.0.1';
+  const member = { address: parseAddress(`${host}:7400`), closing: t.signal, move };
+  followOwnAddress('own-address', member, () => ({ virbr1: [ofVersion4(host)] }));
+  host = '10.0.0.2';
+  t.mock.timers.tick(2_000);
+  assert.deepEqual(moved, ['10.0.0.2:7400']);
 });

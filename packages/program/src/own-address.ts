@@ -10,6 +10,7 @@ import {
   InvalidValueError,
   parseAddress,
   takeAddress,
+  tryRead,
   type Address,
 } from '@herald/core';
 
@@ -41,7 +42,8 @@ export interface MovableMember {
 
 /**
  * Moves the member when the address behind `own-address` changes, because the machine has another DHCP lease or the
- * container another network. Does nothing while there is not exactly one address, or if that one is on a local bridge.
+ * container another network. Does nothing while there is not exactly one address. Never moves to a local bridge from
+ * another interface.
  */
 export function followOwnAddress(
   advertised: unknown,
@@ -50,16 +52,18 @@ export function followOwnAddress(
 ): void {
   if (String(advertised).trim().split(':')[0] !== ownHost) return;
   const port = member.address.slice(member.address.lastIndexOf(':') + 1);
-  const check = (): void => {
-    let address: Address;
-    try {
+  const find = (): { address: Address; name: string } | undefined =>
+    tryRead(() => {
       const { host, name } = ownAddress(interfacesNow(), 'address');
-      if (localBridge.test(name)) return;
-      address = parseAddress(`${host}:${port}`);
-    } catch {
-      return;
-    }
-    if (address !== member.address) member.move(address);
+      return { address: parseAddress(`${host}:${port}`), name };
+    });
+  let interfaceName = find()?.name;
+  const check = (): void => {
+    const found = find();
+    if (found === undefined) return;
+    if (found.name !== interfaceName && localBridge.test(found.name)) return;
+    interfaceName = found.name;
+    if (found.address !== member.address) member.move(found.address);
   };
   const timer = setInterval(check, checkEveryMs).unref();
   member.closing.addEventListener('abort', () => {
