@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator, type Client, type Operator, type OperatorTransport } from '@herald/client';
 import { parseAddress, type Address } from '@herald/core';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
-import { isElectorStarting, type StatusResponse } from '@herald/wire';
+import { isElectorStarting, type ElectionStatus, type StatusResponse } from '@herald/wire';
 import type { Connection } from './command-io.ts';
 
 /** The advertised address gets this head start, because an address in `--join` may be a balancer. */
@@ -114,15 +114,28 @@ async function askStatus(
   operator: Operator,
   { waitsForStart, ...call }: Call,
 ): Promise<StatusResponse> {
-  const untilMs = waitsForStart ? monotonicNowMs() + call.timeoutMs : -Infinity;
-  for (;;) {
-    try {
-      return await operator.status(call);
-    } catch (error) {
-      if (!isElectorStarting(error) || monotonicNowMs() + askAgainMs > untilMs) throw error;
+  const untilMs = monotonicNowMs() + call.timeoutMs;
+  try {
+    return await operator.status(call);
+  } catch (error) {
+    if (waitsForStart !== true || !isElectorStarting(error)) throw error;
+    while (monotonicNowMs() + askAgainMs < untilMs) {
+      await sleep(askAgainMs, undefined, { signal: call.signal });
+      const timeoutMs = Math.max(untilMs - monotonicNowMs(), askAgainMs);
+      const status = await operator.status({ ...call, timeoutMs }).catch(ignoreStart);
+      if (status?.elections.every(hasStarted) === true) return status;
     }
-    await sleep(askAgainMs, undefined, { signal: call.signal });
+    throw error;
   }
+}
+
+function ignoreStart(error: unknown): undefined {
+  if (!isElectorStarting(error)) throw error;
+}
+
+/** An elector answers before its first health check has a result. Until then, a broken one looks like a healthy one. */
+function hasStarted({ state, trouble }: ElectionStatus): boolean {
+  return state !== 'joining' || trouble !== '';
 }
 
 /** K3: the result keeps the one connection on which the elector has given its id. */

@@ -105,6 +105,29 @@ for (const [standby, text, failures, timeout, exit] of [
   });
 }
 
+test('K9: a standby that was starting has to join before the gate opens', async () => {
+  for (const [joiningAnswers, timeout, exit] of [
+    [2, '60s', ok],
+    [Infinity, '1s', unwell],
+  ] as const) {
+    let questions = 0;
+    const cluster = failingStandby(electorIsStarting, () => questions++ === 0);
+    const status: typeof cluster.operator.status = async (...args) => {
+      const answer = await cluster.operator.status(...args);
+      if (answer.electorId !== 'elector-b' || questions > 1 + joiningAnswers) return answer;
+      const elections = answer.elections.map((each) => ({ ...each, state: 'joining' as const }));
+      return { ...answer, elections };
+    };
+    const argv = ['status', '--gate', '--join', 'node-1:1', '--timeout', timeout];
+    const { code, stdout } = await run(
+      { ...cluster, operator: { ...cluster.operator, status } },
+      argv,
+    );
+    assert.equal(code, exit, stdout);
+    assert.doesNotMatch(stdout, /joining/);
+  }
+});
+
 test('top waits for a standby that is stuck in its start only in one update', async () => {
   let [updates, laterQuestions] = [0, 0];
   const stuck = failingStandby(electorIsStarting, () => {
