@@ -44,7 +44,7 @@ interface Call {
   readonly election?: string;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
-  /** Asks a starting elector again until `timeoutMs` has passed. With `--join`, it is a member before it has read etcd. */
+  /** Asks a starting elector until it has joined, within `timeoutMs`. With `--join`, it is a member before it has read etcd. */
   readonly waitsForStart?: boolean;
 }
 

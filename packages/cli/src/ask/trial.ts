@@ -3,7 +3,8 @@
  * so it ends with the command.
  *
  * Rule K11: A trial succeeds only if the canary has passed its check, and has then kept one epoch for the whole time. A
- * canary that leads without a pass, or loses it, is told to step down. If its version cannot report a pass, nothing is changed.
+ * canary that leads without a pass, or loses it, is told to step down. If its version cannot report a pass, nothing is
+ * changed.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatSpan } from '@herald/core/wording';
