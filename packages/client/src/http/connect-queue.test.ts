@@ -15,7 +15,7 @@ import type { LeaderRequestInit } from './request.ts';
 
 // Make Node create its default dispatcher first, or undici would install its own for all tests in this process.
 new Headers();
-const { Agent, getGlobalDispatcher, Pool } = await import('undici');
+const { Agent, Pool } = await import('undici');
 
 type Found = (error: Error | null, addresses: LookupAddress[]) => void;
 
@@ -207,7 +207,10 @@ for (const [what, optionsWith] of Object.entries({
 }
 
 test("Node's default dispatcher and an agent with its own CA are plain agents", () => {
-  assert.ok(isPlainAgent(getGlobalDispatcher()));
+  // From Node 26 on, the first key holds a wrapper for older copies of undici.
+  const at = (key: number) =>
+    Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${key}`)) as object | undefined;
+  assert.ok(isPlainAgent(at(2) ?? at(1) ?? {}));
   assert.ok(isPlainAgent(new Agent({ connect: { ca: 'pem' }, keepAliveTimeout: 1_000 })));
   assert.ok(!isPlainAgent(new Agent({ connect: { socketPath: 'proxy.sock' } })));
 });
