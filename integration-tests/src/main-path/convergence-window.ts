@@ -4,15 +4,21 @@
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { patienceMs } from '@herald/testbed';
 import { fence } from 'herald';
 import { startCluster } from './window-cluster.ts';
 
 export function testConvergenceWindow(etcd: string): void {
   it('getLeader({ minEpoch }) follows the redirect of a node that is behind', async (t) => {
-    const { attempts, changeLeader, client } = await startCluster(t, etcd);
+    const { attempts, changeLeader, client } = await startCluster(t, etcd, {
+      stopsClientClock: true,
+    });
     const { epoch } = await changeLeader();
 
-    const leader = await client.getLeader({ minEpoch: epoch });
+    const leader = await client.getLeader({
+      minEpoch: epoch,
+      signal: AbortSignal.timeout(patienceMs),
+    });
 
     assert.equal(leader.leaderId, 'successor');
     assert.equal(leader.redirects, 1);
