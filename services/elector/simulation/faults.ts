@@ -78,6 +78,7 @@ const ofEtcd = {
     world.etcd.model.changeLeader();
     machine.network.disturb(() => ({ isInMinority: true }), forMs);
   },
+  endlessLeases: (strike) => disturbSome(strike, () => ({ isEndless: true })),
   etcdRestart: ({ forMs, world }) => world.etcd.stop(forMs),
   forgottenTokens: ({ world }) => world.etcd.model.forgetTokensOf(pick(world, endpoints)),
   staleRead: ({ world }) => void (world.etcd.staleRevisions = pick(world, [1, 2, 5, 100])),

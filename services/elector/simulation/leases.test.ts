@@ -44,9 +44,8 @@ describe('a lease', () => {
   }
 
   test('P1.2: behind a proxy, a renewal counts only for the time that etcd says is left', async (t) => {
-    const world = new World();
+    const world = new World({ etcd: { isProxy: true } });
     const { model } = world.etcd;
-    t.mock.method(model, 'memberList', () => ({ header: null, members: [] }));
     const a = world.add('a');
     await untilLeads(world, a);
     const { signal } = candidacyOf(a).currentLeadership()!;

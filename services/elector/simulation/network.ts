@@ -22,6 +22,8 @@ export interface Fate {
    * not learn of it.
    */
   readonly isInMinority?: boolean;
+  /** A lease is reported to have 292 years left, and is not renewed (P1.14). Other calls are answered as usual. */
+  readonly isEndless?: boolean;
 }
 
 /** Called when a call is sent, and for each answer of a watch. */
@@ -76,7 +78,7 @@ export class Network {
   ): Promise<ResponseOf<Of>> {
     const { etcd, onCall, time } = this.#options;
     onCall();
-    const { isInMinority, replyMs, requestMs } = this.#fateOf(call);
+    const { isEndless, isInMinority, replyMs, requestMs } = this.#fateOf(call);
     return new Promise((resolve, reject) => {
       const cancelDeadline = process.after(timeoutMs, () => {
         reject(new Error('4 DEADLINE_EXCEEDED: Deadline exceeded'));
@@ -96,18 +98,25 @@ export class Network {
         try {
           const answer = isInMinority
             ? this.#answerInMinority(call, token)
-            : etcd.answer(
+            : ((isEndless ? this.#answerEndlessly(call, token) : undefined) ??
+              etcd.answer(
                 call.method,
                 call.request,
                 token,
                 () => (this.staleReadAtMs = time.nowMs),
-              );
+              ));
           if (answer !== undefined) reply(() => resolve(answer));
         } catch (error) {
           reply(() => reject(error instanceof Error ? error : new Error(String(error))));
         }
       });
     });
+  }
+
+  #answerEndlessly({ method, request }: Call, token: string): ResponseOf<Method> | undefined {
+    if (method !== 'leaseKeepAlive' && method !== 'leaseTimeToLive') return undefined;
+    const lease = this.#options.etcd.answer('leaseTimeToLive', request, token, () => undefined);
+    return { ...lease, TTL: '9223372036' };
   }
 
   /**
@@ -175,12 +184,19 @@ export class Network {
       requestMs: 0.3 + 2 * random(),
       replyMs: 0.3 + 2 * random(),
       isInMinority: false,
+      isEndless: false,
     };
     for (const disturbance of this.#disturbances) {
-      const { isInMinority = false, replyMs = 0, requestMs = 0 } = disturbance(call) ?? {};
+      const {
+        isEndless = false,
+        isInMinority = false,
+        replyMs = 0,
+        requestMs = 0,
+      } = disturbance(call) ?? {};
       fate.requestMs += requestMs;
       fate.replyMs += replyMs;
       fate.isInMinority ||= isInMinority;
+      fate.isEndless ||= isEndless;
     }
     return fate;
   }

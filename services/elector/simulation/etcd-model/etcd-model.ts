@@ -54,6 +54,8 @@ export interface EtcdModelOptions {
   readonly tokenTtlMs?: number;
   /** Whether calls about leases need a valid token, as in newer versions. Default: false. */
   readonly checksTokenOnRenewal?: boolean;
+  /** Whether `memberList` has no header, by which electors recognise `etcd grpc-proxy`. Default: false. */
+  readonly isProxy?: boolean;
   /** Whether `status` and `memberList` need a valid token, as in newer versions. Default: false. */
   readonly checksTokenOnStatus?: boolean;
   /** Whether tokens are ignored while authentication is off, as in newer versions. Default: they are refused. */
@@ -195,7 +197,8 @@ export class EtcdModel {
   memberList(_request: IMemberListRequest = {}, token = ''): IMemberListResponse {
     if (this.#options.checksTokenOnStatus) this.#auth.requireUser(this.#heeded(token));
     const member = { ID: memberId, name: 'model', peerURLs: [], clientURLs: [], isLearner: false };
-    return { header: this.#header(0), members: [member] };
+    const header = this.#options.isProxy ? null : this.#header(0);
+    return { header, members: [member] } as IMemberListResponse;
   }
 
   authenticate({ password = '' }: IAuthenticateRequest): IAuthenticateResponse {

@@ -131,7 +131,7 @@ export class Renewer {
     const limits = { timeoutMs: lease.ttlMs };
     try {
       const [{ raftTerm, ttlMs }, keys] = await Promise.all([
-        etcd.renew(lease.id, limits, this.#raftTerm),
+        etcd.renew({ leaseId: lease.id, ttlMs: lease.ttlMs }, limits, this.#raftTerm),
         this.#read(limits),
       ]);
       renewal.state = 'done';

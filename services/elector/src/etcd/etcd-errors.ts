@@ -133,9 +133,12 @@ export function isRefusedForKeys(error: unknown): boolean {
   return isPermissionDenied(error) || isTooLarge(error);
 }
 
+/** P1.14: an older etcd has reported a lease without an end, where a current one fails with "leader changed". */
+export class ImpossibleTtlError extends ElectorError {}
+
 /** Whether a Raft leader change in etcd has interrupted the call. */
 export function isLeaderChanged(error: unknown): boolean {
-  return messageOf(error).includes('leader changed');
+  return error instanceof ImpossibleTtlError || messageOf(error).includes('leader changed');
 }
 
 /** The connection was closed while the call still waited for it, so etcd has not seen the call. */

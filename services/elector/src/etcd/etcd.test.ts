@@ -181,7 +181,7 @@ describe('leases', () => {
     const shortest = await client.grant(1);
     assert.equal(shortest.ttlMs, 2_000, 'etcd grants no less than 3/2 of its election timeout');
     const { leaseId } = await client.grant(600);
-    assert.equal((await client.renew(leaseId)).ttlMs, 600_000);
+    assert.equal((await client.renew({ leaseId, ttlMs: 600_000 })).ttlMs, 600_000);
     const timeToLive = await client.timeToLive(leaseId);
     assert.ok(
       timeToLive.ttlMs === 600_000 &&
@@ -194,7 +194,7 @@ describe('leases', () => {
     await client.revoke(leaseId);
     assert.equal((await client.timeToLive(leaseId)).remainingMs, 0);
     const isLost = (error: unknown) => isElectorError(error, 'LEASE_LOST');
-    await assert.rejects(client.renew(leaseId), isLost);
+    await assert.rejects(client.renew({ leaseId, ttlMs: 600_000 }), isLost);
     await assert.rejects(client.create({ key: 'l1/a', value: '', leaseId }, noMark), isLost);
   });
 
@@ -299,7 +299,7 @@ describe('connections', () => {
     using client = open([proxy.endpoint]);
     const { leaseId } = await client.grant(60);
     proxy.set({ kind: 'hold' });
-    const renewing = client.renew(leaseId);
+    const renewing = client.renew({ leaseId, ttlMs: 60_000 });
     await eventually('a second connection', () => proxy.connections === 2);
     client[Symbol.dispose]();
     await assert.rejects(renewing, /connection dropped/);

@@ -20,7 +20,7 @@ import {
   type KeyEdit,
 } from './edits.ts';
 import { isCompacted } from './etcd-errors.ts';
-import { grantLease, renewLease } from './lease-calls.ts';
+import { grantLease, readLease, renewLease, type GrantedLease } from './lease-calls.ts';
 import { EtcdSession, type CallLimits, type EtcdSessionOptions } from './session.ts';
 import { prefixRange, watchPrefixes, type KeyChange, type KeyRange } from './watch.ts';
 
@@ -63,12 +63,6 @@ const leaseCallOptions = { subject: 'lease' } as const;
 
 /** A placeholder response header. The session skips its cluster check for cluster id 0. */
 const noHeader = { cluster_id: '0', revision: '0', raft_term: '0' };
-
-export interface GrantedLease {
-  readonly leaseId: bigint;
-  /** The TTL that etcd granted, which can be longer than the requested one. */
-  readonly ttlMs: number;
-}
 
 /** A lease's remaining and granted TTL, as reported by etcd. */
 export interface LeaseTimeToLive {
@@ -381,18 +375,21 @@ export class Etcd implements Disposable {
    * @throws ElectorError `LEASE_LOST` when etcd does not know it any more
    */
   async renew(
-    leaseId: bigint,
+    lease: GrantedLease,
     limits?: CallLimits,
     knownTerm = '0',
   ): Promise<Pick<LeaseTimeToLive, 'raftTerm' | 'ttlMs'>> {
     const response = await this.#session.call(
       'renewing a lease',
-      (connection, untilMs) => renewLease(connection, leaseId, untilMs, knownTerm),
+      (connection, untilMs) => renewLease(connection, lease, untilMs, knownTerm),
       { ...limits, ...repeatable, ...leaseCallOptions },
     );
     const ttlMs = response.TTL * 1_000;
     if (ttlMs > 0) return { raftTerm: response.header.raft_term, ttlMs };
-    throw new ElectorError('LEASE_LOST', `etcd no longer knows lease ${formatLeaseId(leaseId)}`);
+    throw new ElectorError(
+      'LEASE_LOST',
+      `etcd no longer knows lease ${formatLeaseId(lease.leaseId)}`,
+    );
   }
 
   /** The endpoint and auth token that `LastWill` needs to revoke the lease if this process dies. */
@@ -430,12 +427,11 @@ export class Etcd implements Disposable {
   async timeToLive(leaseId: bigint): Promise<LeaseTimeToLive> {
     const { header, TTL, grantedTTL } = await this.#session.call(
       'asking what is left of a lease',
-      (connection, untilMs) =>
-        connection.call('leaseTimeToLive', { ID: leaseId.toString() }, untilMs),
+      (connection, untilMs) => readLease(connection, leaseId, untilMs),
       { ...repeatable, ...leaseCallOptions },
     );
-    const remainingMs = Math.max(0, Number(TTL)) * 1_000;
-    return { raftTerm: header.raft_term, remainingMs, ttlMs: Number(grantedTTL) * 1_000 };
+    const remainingMs = Math.max(0, TTL) * 1_000;
+    return { raftTerm: header.raft_term, remainingMs, ttlMs: grantedTTL * 1_000 };
   }
 
   /** See `watchPrefixes`. */

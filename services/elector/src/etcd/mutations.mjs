@@ -112,11 +112,31 @@ export const lists = [
     edits: [
       [
         'P1.2',
-        'a renewal counts for longer than etcd granted',
-        'TTL: Number(TTL) }',
-        'TTL: Number(TTL) > 0 ? Number(TTL) + 1 : 0 }',
+        'a renewal counts for longer than etcd reports',
+        'atMostGranted(Number(TTL),',
+        'atMostGranted(Number(TTL) > 0 ? Number(TTL) + 1 : 0,',
       ],
       ['P1.2', "a proxy's answer to a renewal is trusted", 'TTL } = isProxy', 'TTL } = false'],
+    ],
+  },
+  {
+    file: 'lease-calls.ts',
+    tests: ['../../simulation/impossible-answers'],
+    edits: [
+      [
+        'P1.14',
+        'a lease without an end counts as just renewed',
+        'left <= granted + excessSecondsMax',
+        'true',
+      ],
+      ['P1.14', 'an extended lease counts as no answer', ' + excessSecondsMax', ''],
+      ['P1.14', 'an extended lease counts in full', 'Math.min(left, granted)', 'left'],
+      [
+        'P1.14',
+        "the answer about another elector's lease is trusted",
+        'atMostGranted(Number(answer.TTL), grantedTTL, connection)',
+        'Number(answer.TTL)',
+      ],
     ],
   },
 ];

@@ -62,7 +62,7 @@ describe('P6.1: gRPC streams on the etcd server', () => {
   test('a lease renewal closes its keep-alive stream on the server after the response', async () => {
     using client = open();
     const { leaseId } = await client.grant(600);
-    for (let count = 0; count < repeats; count++) await client.renew(leaseId);
+    for (let count = 0; count < repeats; count++) await client.renew({ leaseId, ttlMs: 600_000 });
     await eventually('no renewal is left', async () => {
       return (await streamsOf('LeaseKeepAlive')).open === 0;
     });

@@ -30,7 +30,7 @@ describe('a learner among the endpoints', () => {
     const calls: Readonly<Record<string, (client: Etcd) => Promise<unknown>>> = {
       Txn: (client) => client.readLineage('a'),
       LeaseGrant: (client) => client.grant(60),
-      LeaseKeepAlive: (client) => client.renew(leaseId),
+      LeaseKeepAlive: (client) => client.renew({ leaseId, ttlMs: 60_000 }),
       Watch: async (client) => {
         for await (const change of client.watch(['a'], 1n, signal)) return change;
         return undefined;

@@ -53,7 +53,10 @@ for (const isKeptAlive of [true, false]) {
       await delay(500);
     }
     await etcd.members[0]!.stop();
-    await Promise.all([client.readLineage('herald/mark'), client.renew(leaseId)]);
+    await Promise.all([
+      client.readLineage('herald/mark'),
+      client.renew({ leaseId, ttlMs: 60_000 }),
+    ]);
     assert.equal(client.leaseRoute.token === token, isKeptAlive);
   });
 }

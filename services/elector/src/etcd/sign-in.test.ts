@@ -71,7 +71,7 @@ describe('etcd authentication', () => {
     user = { ...user, password: 'second' };
     await asRoot('user', 'delete', user.username); // with all its tokens
     await addUser(user);
-    assert.equal((await client.renew(leaseId)).ttlMs, 60_000);
+    assert.equal((await client.renew({ leaseId, ttlMs: 60_000 })).ttlMs, 60_000);
     await read(client);
   });
 
@@ -123,7 +123,7 @@ describe('etcd authentication', () => {
     for (const state of ['disable', 'enable'] as const) {
       await switchAuthentication(state);
       const { leaseId } = await client.grant(60);
-      await client.renew(leaseId);
+      await client.renew({ leaseId, ttlMs: 60_000 });
       await read(client);
     }
     await switchAuthentication('disable');

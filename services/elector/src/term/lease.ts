@@ -10,7 +10,7 @@
 import { assert } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import type { GrantedLease } from '../etcd/etcd.ts';
+import type { GrantedLease } from '../etcd/lease-calls.ts';
 import type { Cause } from './cause.ts';
 import type { Ending } from './ending.ts';
 
@@ -126,6 +126,7 @@ export class Lease {
   }
 
   #extend({ sentAtMs, ttlMs }: Renewal): void {
+    assert(ttlMs <= this.ttlMs, 'P1.14: no renewal exceeds the grant');
     this.#renewedAtMs = Math.max(this.#renewedAtMs, sentAtMs);
     this.#endsAtMs = Math.max(this.#endsAtMs, sentAtMs + ttlMs);
     this.#untilMs = Math.max(this.#untilMs, sentAtMs + ttlMs - pace.marginMs(ttlMs));
