@@ -46,7 +46,7 @@ export async function checkMember(address: Address, questions: Questions): Promi
     signal.throwIfAborted();
     // A member that refuses a certificate ends the connection, and gives no reason.
     const isEnded = failure === 'ended' || (failure === 'handshake' && !isSilent);
-    if (isEnded && tls && missingUsages(tls.material.cert).includes('clientAuth'))
+    if (isEnded && tls && (await missingUsages(tls.serverContext())).includes('clientAuth'))
       return [failedMember(address, found, 'no-client-auth')];
     return [failedMember(address, found, failure)];
   }

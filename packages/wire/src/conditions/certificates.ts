@@ -10,6 +10,7 @@ import type { CertificateExpiry } from '../node-messages.ts';
 import { expiriesOf, type CertificatesInUse } from '../tls/expiries.ts';
 import type { Credentials } from '../tls/key-files.ts';
 import { missingUsages } from '../tls/key-usages.ts';
+import type { TlsKeeper } from '../tls/tls-keeper.ts';
 import { wallClock } from '../tls/tls-material.ts';
 import type { Conditions } from './conditions.ts';
 
@@ -105,26 +106,27 @@ export function watchExpiries(
 /**
  * Reports a renewal that has lost a usage. Such a renewal is still accepted, because a member that is alone opens no
  * connection. A usage that was missing at the start is not reported, because the cluster has formed without it.
+ *
+ * @returns a function to call after each renewal
  */
 export function watchUsages(
   conditions: Conditions,
-  tls: { readonly material: { readonly cert: string } },
+  tls: Pick<TlsKeeper, 'serverContext'>,
   hasPeers: () => boolean,
-): void {
-  const first = tls.material.cert;
-  let [checked, lost] = [first, ''];
+): () => Promise<void> {
+  // Tried now, because by its renewal the certificate may have expired, which hides what else it lacks.
+  const first = missingUsages(tls.serverContext());
+  let [newest, lost] = [first, ''];
   conditions.watch(() => {
-    if (tls.material.cert !== checked) {
-      checked = tls.material.cert;
-      const neverHad = missingUsages(first);
-      lost = missingUsages(checked)
-        .filter((each) => !neverHad.includes(each))
-        .join(' and ');
-    }
     const text = `its renewed certificate lacks ${lost}, so new connections between members can fail`;
     if (lost !== '' && hasPeers()) conditions.set('CERTIFICATE_LOST_USAGE', { text });
     else conditions.clear('CERTIFICATE_LOST_USAGE');
   });
+  return async () => {
+    const trial = (newest = missingUsages(tls.serverContext()));
+    const [neverHad, missing] = await Promise.all([first, trial]);
+    if (trial === newest) lost = missing.filter((each) => !neverHad.includes(each)).join(' and ');
+  };
 }
 
 /** The files write their own log and warnings, because clients read them too. */

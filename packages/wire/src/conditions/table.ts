@@ -243,9 +243,9 @@ export const conditionKinds = {
   },
   CERTIFICATE_LOST_USAGE: {
     severity: 'warning',
-    meaning: 'a renewed certificate lacks an extended key usage that the member had at its start',
+    meaning: 'a renewed certificate lacks a usage that the member had at its start',
     remedy:
-      'issue it again with extendedKeyUsage=serverAuth,clientAuth before you restart any member',
+      'issue it again with extendedKeyUsage=serverAuth,clientAuth before you restart any member. Its keyUsage, its nsCertType and its CAs must allow both too',
     section: 'keys-and-certificates',
     ends: 'the certificate has its usages again, or no other member is live',
     warnsOf: 'keys',
