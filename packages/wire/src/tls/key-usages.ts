@@ -3,28 +3,13 @@
  * key usage, key usage and Netscape type, and by its CAs (`X509_check_purpose`). So the certificate is tried in a
  * handshake with itself, in memory.
  */
-import { X509Certificate } from 'node:crypto';
 import { Duplex } from 'node:stream';
 import { connect, createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 
-const usages = [
-  ['serverAuth', '1.3.6.1.5.5.7.3.1'],
-  ['clientAuth', '1.3.6.1.5.5.7.3.2'],
-] as const;
+export type KeyUsage = 'serverAuth' | 'clientAuth';
 
-export type KeyUsage = (typeof usages)[number][0];
-
-/** Also reads the extended key usage, because a handshake in Deno does not report a wrong purpose. */
-export async function missingUsages(context: SecureContextOptions): Promise<readonly KeyUsage[]> {
-  const allowed = new X509Certificate(String(context.cert)).keyUsage as string[] | undefined;
-  const refused = await refusedInHandshake(context);
-  return usages.flatMap(([usage, id]) =>
-    refused.includes(usage) || allowed?.includes(id) === false ? usage : [],
-  );
-}
-
-/** Returns no usage if the handshake fails for another reason. */
-function refusedInHandshake(context: SecureContextOptions): Promise<readonly KeyUsage[]> {
+/** Returns no usage if the handshake fails for another reason, or in Deno, which does not report a wrong purpose. */
+export function missingUsages(context: SecureContextOptions): Promise<readonly KeyUsage[]> {
   const near: Duplex = writingTo(() => far);
   const far = writingTo(() => near);
   const options = { ...context, rejectUnauthorized: false };
