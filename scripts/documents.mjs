@@ -73,17 +73,11 @@ const STEP = new RegExp(
   'gms',
 );
 
-/** A guide for the choices that the samples of SETUP.md do not take. */
+/** A guide for the choices that the samples of KEYS-AND-ETCD.md do not take. */
 const UNPRINTED = 'scripts/pages/guides/setup-choices.md';
 
 /** RUN.md includes all blocks of these pages. It begins with the first, and the others need its cluster. */
-const INCLUDED = [
-  'docs/SETUP.md',
-  'docs/JOIN.md',
-  'docs/WORKER.md',
-  'docs/SIDECAR.md',
-  'docs/STANDBY.md',
-];
+const INCLUDED = ['docs/KEYS-AND-ETCD.md', 'docs/ROLLOUT.md', 'docs/SIDECAR.md', 'docs/STANDBY.md'];
 
 export const documents = [...pages.filter((path) => !INCLUDED.includes(path)), UNPRINTED]
   .map(readDocument)
@@ -110,7 +104,7 @@ function withIncludes(path, part) {
 }
 
 function partOf(page, name) {
-  const section = `^## ${name.replaceAll('-', ' ')}$.*?(?=^## |(?!.))`;
+  const section = `^## ${name.replaceAll('-', '[ -]')}$.*?(?=^## |(?!.))`;
   const block = `^\`\`\`\\w+ file ${name}\\b.*?^\`\`\`$`;
   return new RegExp(`${section}|${block}`, 'ims').exec(page)[0];
 }

@@ -7,7 +7,7 @@ import { describe, it } from 'node:test';
 import { conditionKinds } from '@herald/wire';
 import { temporaryFolder } from '@herald/testbed';
 import { isStatusForRootOnly, judgeVersion } from '../packages/cli/dist/doctor/etcd-versions.js';
-import { redirects, sections, slugOf, withOutsideLinks } from '../site/pages.mjs';
+import { redirects, sections, slugOf, urlOf, withOutsideLinks } from '../site/pages.mjs';
 import { referencePages } from '../site/reference-pages.mjs';
 import { pages, readDocument } from './documents.mjs';
 import { withManual } from './manual.mjs';
@@ -83,11 +83,37 @@ describe('the groups of the manual', () => {
   });
 
   it('are the same in the README and on the site', () => {
-    const rows = readFileSync('README.md', 'utf8').matchAll(/^\| \*\*(\w+)\*\* \|(.*)/gm);
-    assert.deepEqual(
-      Array.from(rows, ([, name, cell]) => [name, cell.match(/(?<=\]\()[^)]+/g)]),
-      groups.map(([name, links]) => [name, links.filter((link) => link !== 'README.md')]),
+    const forContributors = ['docs/PRIVATE-APIS.md', 'docs/RELEASING.md'];
+    for (const page of forContributors)
+      assert.ok(readFileSync('CONTRIBUTING.md', 'utf8').includes(`](${page})`), page);
+    const isInReadme = ([, page]) => page !== 'README.md' && !forContributors.includes(page);
+    const tables = readFileSync('README.md', 'utf8').matchAll(
+      /^\| (\w+) \|.*\n\| - .*((?:\n\| \[.*)+)/gm,
     );
+    const linksIn = (rows) =>
+      Array.from(rows.matchAll(/^\| \[(.+?)\]\((.+?)\) \| \w/gm), ([, ...link]) => link);
+    assert.deepEqual(
+      new Map(Array.from(tables, ([, name, rows]) => [name, linksIn(rows)])),
+      new Map(
+        Object.entries(sections).map(([name, links]) => [
+          name,
+          Object.entries(links).filter(isInReadme),
+        ]),
+      ),
+    );
+  });
+
+  it('call each page of docs/ by its heading', () => {
+    const titled = [...Object.values(sections), referencePages].flatMap(Object.entries);
+    for (const [title, page] of titled.filter(([, path]) => path.startsWith('docs/')))
+      assert.equal(anchorsIn(page)[0], slugOf(title), page);
+  });
+
+  it('are the targets of all redirects, which hide no page', () => {
+    for (const [from, page] of Object.entries(redirects)) {
+      assert.ok(pages.includes(page), page);
+      assert.ok(!pages.map(urlOf).includes(from), from);
+    }
   });
 });
 
@@ -99,7 +125,9 @@ it('keeps the pages and headings that released programs, alerts, proxy files and
   const troubles = `a-protection-is-missing a-standby-could-not-take-over an-elector-is-refused
     etcd-is-down etcd-is-full etcd-refuses-an-elector etcd-was-restored-or-wiped keys-and-certificates
     members-do-not-see-each-other nobody-can-reach-the-leader nobody-leads the-leader-does-no-work
-    two-members-have-the-same-id`.split(/\s+/);
+    two-members-have-the-same-id electors-with-different-etcds a-standby-does-not-take-over`.split(
+    /\s+/,
+  );
   const released = {
     'docs/TROUBLE.md': [...alerts.map((name) => `Herald${name}`), ...troubles],
     'docs/CERTIFICATES.md': ['A folder was lost', 'Replace files', 'Roles'],
@@ -112,7 +140,7 @@ it('keeps the pages and headings that released programs, alerts, proxy files and
     'docs/FENCING.md': [],
     'docs/HTTP.md': [],
     'docs/INSTALL.md': [],
-    'docs/OPERATIONS.md': [],
+    'docs/OPERATIONS.md': ['Remove a lost member'],
     'docs/SPEC.md': [],
   };
   for (const [page, headings] of Object.entries(released)) {
@@ -172,7 +200,7 @@ describe('samples that start etcd', () => {
 
   it('compact its history in production, as docs/ETCD.md asks', () => {
     const [flag] = /--auto-compaction-retention=\w+/.exec(readFileSync('docs/ETCD.md', 'utf8'));
-    const { blocks } = readDocument('docs/SETUP.md');
+    const { blocks } = readDocument('docs/KEYS-AND-ETCD.md');
     assert.ok(blocks.find(({ file }) => file === 'etcd.sh').text.includes(flag));
   });
 });

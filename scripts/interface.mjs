@@ -80,9 +80,9 @@ function fromReference() {
       .slice(2)
       .map((row) => row.split(/ *\| */).slice(1));
   return [
-    ...rowsOf('errors', 'Exit codes').map(([code, meaning]) => `exit ${code}: ${meaning}`),
-    ...rowsOf('limits', 'Limits').map(([what, limit]) => `limit ${what}: ${limit}`),
-    ...rowsOf('metrics', 'Metrics').map(
+    ...rowsOf('commands', 'Exit codes').map(([code, meaning]) => `exit ${code}: ${meaning}`),
+    ...rowsOf('commands', 'Limits').map(([what, limit]) => `limit ${what}: ${limit}`),
+    ...rowsOf('monitoring', 'Metrics').map(
       ([name, type, labels, who]) => `metric ${name}{${labels}} ${type}, ${who}`,
     ),
     ...rowsOf('commands', 'JSON output').flatMap(([names, fields]) =>

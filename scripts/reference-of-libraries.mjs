@@ -115,15 +115,14 @@ const isErrorCode = ({ name }) => name.endsWith('ErrorCode');
 
 /** Reads the error codes from the comments of their types, which list them as `- CODE: meaning.` */
 export function describeErrorCodes() {
-  return [libraries.herald, libraries['@herald/client']].map(exportsOf).flatMap((symbols) => {
+  return [libraries.herald, libraries['@herald/client']].map(exportsOf).map((symbols) => {
     const type = symbols.find(isErrorCode);
     const error = symbols.find(({ members }) => {
       const code = members?.get('code');
       return code !== undefined && textOf(code) === `code: ${type.name}`;
     });
-    return [...aboutOf(type).matchAll(/^- `(\w+)`: (.*?)\.?$(?=\n- |(?![^]))/gms)].map(
-      ([, code, meaning]) => [code, error.name, meaning],
-    );
+    const items = aboutOf(type).matchAll(/^- `(\w+)`: (.*?)\.?$(?=\n- |(?![^]))/gms);
+    return [error.name, Array.from(items, ([, code, meaning]) => [code, meaning])];
   });
 }
 

@@ -44,11 +44,11 @@ function tablesOf(metrics) {
     Metrics: table(['metric', 'type', 'labels', 'who', 'meaning'], rowsOf(metrics)),
     Conditions: table(['code', 'severity', 'meaning'], conditions()),
     Limits: table(['what', 'limit'], Object.entries(limitRows)),
-    'Error codes': table(
-      ['code', 'of', 'meaning'],
-      describeErrorCodes().map(([name, ...about]) => [code(name), ...about.map(inCell)]),
-    ),
   };
+  for (const [error, codes] of describeErrorCodes()) {
+    const rows = codes.map(([name, meaning]) => [code(name), inCell(meaning)]);
+    tables[`Codes of ${error}`] = table(['code', 'meaning'], rows);
+  }
   for (const [library, members] of describeLibraries()) {
     const rows = members.map(([name, about]) => [code(name), inCell(about)]);
     tables[`Library ${library}`] = table(['function or member', 'meaning'], rows);

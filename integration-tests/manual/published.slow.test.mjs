@@ -68,7 +68,7 @@ describe('the package under a scope of its own', () => {
     const page = readFileSync(join(cwd, 'node_modules', name, 'README.md'), 'utf8');
     assert.ok(page.includes(`import { createElector } from '${name}';`));
     const { homepage } = readJson('package.json');
-    const lastWill = homepage ? `${homepage}/operations.html` : 'manual/docs/OPERATIONS.md';
+    const lastWill = homepage ? `${homepage}/production.html` : 'manual/docs/PRODUCTION.md';
     assert.ok(page.includes(`${lastWill}#last-will`));
     assert.doesNotMatch(page, /\]\(\.|from 'herald/);
   });

@@ -107,7 +107,7 @@ describe('the reference', () => {
       ClientStats: Object.keys(client.stats()),
     };
     await client.close();
-    const page = ['elector-library', 'client-library', 'errors']
+    const page = ['elector-library', 'client-library']
       .map((name) => read(`docs/reference/${name}.md`))
       .join('');
     const missing = Object.entries(fields)
@@ -116,7 +116,7 @@ describe('the reference', () => {
         ([type, name]) => !new RegExp(`^\\| \`${type}(\\.\\w+, )*\\.${name}\\b`, 'm').test(page),
       );
     assert.deepEqual(missing, []);
-    assert.match(page, /`NO_LEADER` +\| HeraldClientError /);
+    assert.match(page, /Codes of HeraldClientError[^#]*\| `NO_LEADER` \|/);
     assert.doesNotMatch(page, /Candidacy\.(move|start)\(/);
   });
 

@@ -35,7 +35,7 @@ const behindCompression = `
   http.createServer = (listener) => createServer(express().use(compression(), listener));
   syncBuiltinESMExports();`;
 
-/** Serves `/leader` as DEPLOY.md asks. */
+/** Serves `/leader` as PROXIES.md asks. */
 const serveChecks = (port) => `
   (await import('node:http')).createServer((_request, response) => {
     if (guard.check() === undefined) return response.end();

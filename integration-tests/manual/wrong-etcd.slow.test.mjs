@@ -114,7 +114,7 @@ test('RUN.md: a replica with an unused prefix or an empty etcd stops no other', 
   });
 });
 
-test('PRODUCTION.md: a replica with an unused prefix or an empty etcd stops no other', async (t) => {
+test('NODE-SERVICE.md: a replica with an unused prefix or an empty etcd stops no other', async (t) => {
   const postgres = findPostgres();
   assert.ok(postgres, `PostgreSQL is missing: ${postgresAdvice}`);
   const site = await openSite(t);
@@ -124,11 +124,11 @@ test('PRODUCTION.md: a replica with an unused prefix or an empty etcd stops no o
   symlinkSync(resolve('node_modules'), join(site.cwd, 'node_modules'));
   await site.succeed(`sed 's/createElector({/& prefix: "other",/' dist/main.js > dist/other.js`);
   await withPostgres(postgres, async (url) => {
-    const variables = `${sample('PRODUCTION', 'env', 'HERALD_ETCD')}export DATABASE_URL=${url}\n`;
-    await site.succeed(variables + sample('PRODUCTION', 'run', 'ON_ERROR_STOP=1 --file'));
+    const variables = `${sample('NODE-SERVICE', 'env', 'HERALD_ETCD')}export DATABASE_URL=${url}\n`;
+    await site.succeed(variables + sample('NODE-SERVICE', 'run', 'ON_ERROR_STOP=1 --file'));
     await tryMistakes(site, {
       variables,
-      lines: linesOf(sample('PRODUCTION', 'start', 'dist/main.js')),
+      lines: linesOf(sample('NODE-SERVICE', 'start', 'dist/main.js')),
       address: '127.0.0.11:7400',
       withOtherPrefix: (line) => line.replace('main.js', 'other.js'),
     });

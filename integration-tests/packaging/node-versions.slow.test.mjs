@@ -15,7 +15,7 @@ const files = ['core', 'wire', 'member', 'client', 'program']
   .filter((path) => path.endsWith('.test.js') && !/\.(slow|timing)\./.test(path));
 
 const [undici] = /(?<=npm install )undici@\d+/.exec(
-  readFileSync('docs/reference/client.md', 'utf8'),
+  readFileSync('docs/reference/client-fetch.md', 'utf8'),
 );
 const dispatch = `
   const server = require('node:http').createServer((_, answer) => answer.end('ok'));

@@ -31,7 +31,7 @@ import { costsAtRest, electionNames, ElectionsCluster, ttlSeconds, warmUp } from
 
 const contenderCount = 3;
 const pollMs = 20;
-/** The lease that docs/PLAN.md advises for this many elections. */
+/** The lease that docs/PRODUCTION.md advises for this many elections. */
 const limitedTtlSeconds = 10;
 
 interface Contender {

@@ -40,7 +40,7 @@ electors:
   # the image.
   run: []
   # The StatefulSet's updateStrategy. With {rollingUpdate: {partition: 2}}, an upgrade replaces only the last of three pods.
-  # Use that to try a new release of `run`, whose standbys are ready even if the command is broken (docs/DEPLOY.md).
+  # Use that to try a new release of `run`, whose standbys are ready even if the command is broken (docs/ROLLOUT.md).
   updateStrategy: {}
   # An image for these pods only, if the command needs its own. If pods have only IPv6, add the address for callers to
   # env:
@@ -93,7 +93,7 @@ electors:
 # The Service NAME-leader takes callers to the leader, through HAProxy. It exists only if electors.port is set.
 leaderService:
   enabled: true
-  # tcp carries any protocol. http fails fewer calls: docs/DEPLOY.md compares them.
+  # tcp carries any protocol. http fails fewer calls: docs/PROXIES.md compares them.
   mode: tcp
   # By default each machine has a proxy. A number makes a Deployment instead. If the machine of one of its pods is lost, that
   # pod's share of all calls fails for most of a minute.

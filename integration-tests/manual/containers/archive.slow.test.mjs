@@ -135,7 +135,7 @@ describe('the archive', { skip: !hasDocker && 'NOT RUN, since no Docker engine a
         host.endsWith('1') ? /leading/ : /All is well/,
       );
     }
-    await asRoot(`VERSION=${version}\n${blockOf('INSTALL', 'herald.old')}rm -r /opt/herald.old`);
+    await asRoot(`VERSION=${version}\n${blockOf('DEPLOY', 'herald.old')}rm -r /opt/herald.old`);
     const guardian = `pid=$(cat 127.0.0.1.pid); for each in $(cat /proc/$pid/task/$pid/children); do
       if grep -qs guardian /proc/$each/cmdline; then echo $each; fi; done`;
     const former = await asUser(guardian);

@@ -1,4 +1,4 @@
-/** A real HAProxy finds the leader by its SRV record, with the lines of docs/FOLLOW.md. */
+/** A real HAProxy finds the leader by its SRV record, with the lines of docs/PROXIES.md. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -25,7 +25,7 @@ test('P9: HAProxy learns host and port of each leader from DNS', async (t) => {
   await using etcd = await startEtcd();
   const [front = 0, dns = 0, grpc = 0, ...ports] = await takeFreePorts(5);
 
-  const page = await readFile(join(deployFolder, '../docs/FOLLOW.md'), 'utf8');
+  const page = await readFile(join(deployFolder, '../docs/PROXIES.md'), 'utf8');
   const lines = /```haproxy\n(.*?)```/s.exec(page)?.[1];
   assert.ok(lines !== undefined);
   const path = join(folder.path, 'haproxy.cfg');

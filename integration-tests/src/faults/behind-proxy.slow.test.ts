@@ -3,7 +3,7 @@ import { makeRows } from './make-rows.ts';
 import { etcdRows } from './rows/etcd.ts';
 import { leaderRows } from './rows/leader.ts';
 
-// No row with a password can pass, because the proxy renews leases without the caller's token (docs/reference/etcd.md).
+// No row with a password can pass, because the proxy renews leases without the caller's token (docs/ETCD.md).
 for (const kind of ['usual', 'small-etcd'] as const) {
   const rows = [...leaderRows, ...etcdRows].filter(({ on = 'usual' }) => on === kind);
   const title = `P1, P2, P5, P6, P8: the fault matrix behind etcd grpc-proxy (${kind})`;

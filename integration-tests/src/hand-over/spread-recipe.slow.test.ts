@@ -1,11 +1,14 @@
-/** The recipe of docs/reference/elector.md, run as it stands there. */
+/** The recipe of docs/reference/elector-library.md, run as it stands there. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { createElector, type Elector } from '@herald/elector';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 
-const page = await readFile(new URL('../../../docs/reference/elector.md', import.meta.url), 'utf8');
+const page = await readFile(
+  new URL('../../../docs/reference/elector-library.md', import.meta.url),
+  'utf8',
+);
 const [, code = ''] = /^```js check spread\.mjs\n(.*?)^```/ms.exec(page) ?? [];
 const { spread } = (await import(`data:text/javascript,${encodeURIComponent(code)}`)) as {
   readonly spread: (elector: Elector, signal: AbortSignal) => Promise<void>;

@@ -15,7 +15,7 @@ const at = (port: number): object => ({
   address: { socket_address: { address: '127.0.0.1', port_value: port } },
 });
 
-/** Envoy's configuration. docs/FOLLOW.md shows the part that a user writes. */
+/** Envoy's configuration. docs/PROXIES.md shows the part that a user writes. */
 function configOf(heraldPort: number, ownPort: number): object {
   const http2 = {
     'envoy.extensions.upstreams.http.v3.HttpProtocolOptions': {

@@ -1,4 +1,4 @@
-/** One copy of the service, written as docs/PRODUCTION.md and docs/HANDOVER.md advise. */
+/** One copy of the service, written as docs/NODE-SERVICE.md and docs/HANDOVER.md advise. */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import {

@@ -1,4 +1,4 @@
-/** Follows the deployment of docs/RUN.md under traffic, with its replicas, its HAProxy and its addresses. */
+/** Follows the deployment of docs/ROLLOUT.md under traffic, with the replicas and the HAProxy of docs/RUN.md. */
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ const ready = (host: string): Promise<unknown> =>
     fetch(`http://${host}:${ports.ELECTOR_HTTP_PORT}/readyz`).then(({ ok }) => ok, note),
   );
 
-test('the deployment of docs/RUN.md tries a release on a canary', { skip }, async (t) => {
+test('the deployment of docs/ROLLOUT.md tries a release on a canary', { skip }, async (t) => {
   for (const host of [...hosts, '10.0.0.9'])
     await runTool('ip', ['addr', 'add', host, 'dev', 'lo']);
   await using folder = await temporaryFolder('herald-canary');
@@ -68,7 +68,7 @@ test('the deployment of docs/RUN.md tries a release on a canary', { skip }, asyn
     exit: number,
     variables: NodeJS.ProcessEnv,
   ): Promise<LoadResult & { readonly output: string }> => {
-    const command = withPorts(await printed('RUN', 'sh deploy.sh web')).replace('v2', release);
+    const command = withPorts(await printed('ROLLOUT', 'sh deploy.sh web')).replace('v2', release);
     let output = '';
     replaced = [];
     const load = await underLoad(callersUrl, async () => {

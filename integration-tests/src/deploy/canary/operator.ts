@@ -1,4 +1,4 @@
-/** An operator's shell, with `herald`, the scripts of docs/RUN.md, and an `ssh` that the test carries out. */
+/** An operator's shell, with `herald`, the scripts of docs/ROLLOUT.md, and an `ssh` that the test carries out. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ export async function openOperator(
   })) {
     await writeFile(join(bin, name), `#!/bin/sh\nexec ${command}\n`, { mode: 0o755 });
   }
-  await saveScripts(home, 'RUN', 'deploy.sh');
+  await saveScripts(home, 'ROLLOUT', 'deploy.sh');
   const env = { PATH: `${bin}:${process.env['PATH'] ?? ''}`, XDG_CONFIG_HOME: home };
   return {
     start: (script, variables) =>

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ownBuild } from '../earlier-build.ts';
 
-type PageName = 'RUN' | 'DEPLOY';
+type PageName = 'RUN' | 'ROLLOUT';
 
 /** The first block of shell code with these words, which may be among the marks of its first line. */
 export async function printed(page: PageName, words: string): Promise<string> {

@@ -211,8 +211,8 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
   // A canary's log is deleted in its rollback, so the changes of leader cannot be counted.
   const step = stepsOf(t, release, callFiguresOf);
   const canary = 'herald-elector-2';
-  await saveScripts(namespace.folder, 'DEPLOY', 'deploy-chart.sh');
-  const command = await printed('DEPLOY', 'sh deploy-chart.sh');
+  await saveScripts(namespace.folder, 'ROLLOUT', 'deploy-chart.sh');
+  const command = await printed('ROLLOUT', 'sh deploy-chart.sh');
   const values = JSON.parse(await namespace.shell('helm get values herald --output json')) as {
     readonly electors: object;
   };

@@ -12,10 +12,12 @@ import type { Limit, Row } from './contract.ts';
 import { etcd } from './site.ts';
 import { Stage, type Lie } from './stage.ts';
 
-const read = (page: string): Promise<string> =>
-  readFile(join(deployFolder, '../docs', page), 'utf8');
-const limits = await read('reference/proxies.md');
-const tables = `${await read('FOLLOW.md')}${limits}`.match(/^\|.*/gm)?.join('\n') ?? '';
+const page = await readFile(join(deployFolder, '../docs/PROXIES.md'), 'utf8');
+const sectionOf = (heading: string): string =>
+  page.split(/^## /m).find((section) => section.startsWith(`${heading}\n`)) ?? '';
+const limits = sectionOf('Limits of proxies');
+const tables =
+  `${sectionOf('Traefik, Caddy and nginx')}${limits}`.match(/^\|.*/gm)?.join('\n') ?? '';
 
 export async function testRows(rows: readonly Row[]): Promise<void> {
   const skips = await Promise.all(namesWithPlain.map(whyNotRun));

@@ -11,7 +11,7 @@ export interface EtcdProxy extends AsyncDisposable {
   readonly endpoint: string;
 }
 
-/** Without these, the proxy keeps sending calls to a member that hangs (docs/reference/etcd.md). etcd 3.4 lacks them. */
+/** Without these, the proxy keeps sending calls to a member that hangs (docs/ETCD.md). etcd 3.4 lacks them. */
 const keepAliveFlags = ['--dial-keepalive-time=10s', '--dial-keepalive-timeout=2s'];
 
 /** Resolves when a read passes through the proxy. */

@@ -1,5 +1,5 @@
 /**
- * The service beside each elector, as docs/DEPLOY.md asks for it. It runs in a pod as the text of `node --eval`, so it
+ * The service beside each elector, as docs/PROXIES.md asks for it. It runs in a pod as the text of `node --eval`, so it
  * imports nothing but Node.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
