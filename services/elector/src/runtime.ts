@@ -33,7 +33,7 @@ import { applyPause, leave } from './hand-over/hand-over.ts';
 import { planned, type HandOverMode } from './term/hand-over-mode.ts';
 import { shutDown, type Listener } from './hand-over/shutdown.ts';
 import { waitForEtcd } from './etcd/wait-for-etcd.ts';
-import { watchSpace } from './etcd/watch-space.ts';
+import { watchAlarms } from './etcd/watch-alarms.ts';
 
 interface RuntimeParts {
   readonly loop: Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
@@ -323,6 +323,6 @@ export async function startRuntime(
   };
   const runtime = new ElectorRuntime(parts, context);
   runtime.start();
-  if (isMember !== false) void watchSpace(sharedContext, runtime.closing);
+  if (isMember !== false) void watchAlarms(sharedContext, runtime.closing);
   return runtime;
 }

@@ -44,7 +44,8 @@ export const conditionKinds = {
   },
   ETCD_REFUSED: {
     severity: 'problem',
-    meaning: 'etcd refuses a request, for example for a missing permission',
+    meaning:
+      'etcd refuses a request, for example for a missing permission, or has the alarm CORRUPT',
     remedy: checkEtcd,
     section: 'etcd-refuses-an-elector',
   },
@@ -208,8 +209,9 @@ export const conditionKinds = {
   },
   ETCD_HIDES_STATUS: {
     severity: 'info',
-    meaning: 'etcd refuses the Status request, so a restore can go unnoticed',
-    remedy: 'always raise the lineage after a restore: see "Restore a backup" in docs/ETCD.md',
+    meaning: 'etcd refuses the Status request, so a restore or an alarm can go unnoticed',
+    remedy:
+      'always raise the lineage after a restore: see "Restore a backup" in docs/ETCD.md. Check for alarms before a deployment: etcdctl alarm list',
     section: 'a-protection-is-missing',
     begins: 'etcd refuses Status to this user, so a restore under the same flags can go unnoticed',
     ends: 'etcd answers Status again',

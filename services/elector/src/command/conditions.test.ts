@@ -191,7 +191,7 @@ const scenes: Readonly<Record<ConditionCode, readonly [text: RegExp, raise: Rais
       }),
   ],
   ETCD_HIDES_STATUS: [
-    /refuses Status/,
+    /refuses Status.*alarms go unnoticed/,
     (scene) => {
       scene.answer = ({ method, send }) => (method === 'status' ? refuse(denied) : send());
       return scene.start();

@@ -189,12 +189,11 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Whether etcd reports the alarm NOSPACE. A member answers this without a quorum, so neither its answer nor its silence
+   * etcd's alarms and errors. A member reports them without a quorum, so neither its answer nor its silence
    * may affect time limits or the choice of endpoint. The request therefore bypasses `EtcdSession.call`.
    */
-  async isFull(timeoutMs: number): Promise<boolean> {
-    const alarms = await this.#session.connect().alarms(this.#session.clock.nowMs() + timeoutMs);
-    return alarms.some((each) => each.includes('NOSPACE'));
+  async alarms(timeoutMs: number): Promise<readonly string[]> {
+    return this.#session.connect().alarms(this.#session.clock.nowMs() + timeoutMs);
   }
 
   /** Fetches etcd's Raft index and revision, bypassing the cache of `EtcdConnection.raftLog`. */

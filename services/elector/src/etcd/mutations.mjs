@@ -9,9 +9,9 @@ const etcdTests = [
 
 export const lists = [
   {
-    file: 'watch-space.ts',
-    tests: ['../../simulation/full-etcd'],
-    edits: [['K9', 'a failed question ends ETCD_FULL', '() => undefined', '() => false']],
+    file: 'watch-alarms.ts',
+    tests: ['../../simulation/alarms'],
+    edits: [['K9', 'a failed question ends ETCD_FULL', '() => undefined', '() => []']],
   },
   {
     file: 'credential-trial.ts',

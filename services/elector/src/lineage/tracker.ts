@@ -411,7 +411,8 @@ export class LineageTracker {
    */
   #noteStatus({ isStatusRefused, raftLog }: LineageRead): void {
     const { conditions } = this.#options;
-    const { begins: text, remedy } = conditionKinds.ETCD_HIDES_STATUS;
+    const { begins, remedy } = conditionKinds.ETCD_HIDES_STATUS;
+    const text = `${begins}, and etcd's alarms go unnoticed`;
     if (isStatusRefused === true)
       conditions.set('ETCD_HIDES_STATUS', {
         text,

@@ -1,4 +1,4 @@
-/** How an elector at rest learns that etcd is full, and what its question may cost. */
+/** How an elector at rest learns of etcd's alarms, and what its question may cost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { costOf } from './cost.ts';
@@ -8,6 +8,7 @@ import { candidacyOf, join } from './scene.ts';
 import { World, type WorldOptions } from './world.ts';
 
 const noSpace = 'memberID:1 alarm:NOSPACE ';
+const corrupt = 'memberID:1 alarm:CORRUPT ';
 
 async function start(options: WorldOptions = {}) {
   const world = new World(options);
@@ -34,6 +35,28 @@ test('K9: ETCD_FULL follows the alarm NOSPACE and no other error, while the lead
   etcd.errors = ['etcdserver: no leader'];
   assert.equal(await reportsFullAfter(10_100), false);
   assert.deepEqual([candidacyOf(a).isLeader(), candidacyOf(a).epoch], [true, epoch]);
+});
+
+test('K9: ETCD_REFUSED names the alarm CORRUPT while it stands, and the leader keeps leading', async () => {
+  const { a, etcd, reportsFullAfter } = await start();
+  const { conditions, epoch } = candidacyOf(a);
+  etcd.errors = [corrupt];
+  assert.equal(await reportsFullAfter(10_100), false);
+  assert.match(conditions.find('ETCD_REFUSED')?.text ?? '', /alarm CORRUPT/);
+  etcd.errors = [noSpace, 'etcdserver: no leader'];
+  assert.equal(await reportsFullAfter(1_100), true);
+  assert.equal(conditions.find('ETCD_REFUSED'), undefined);
+  assert.deepEqual([candidacyOf(a).isLeader(), candidacyOf(a).epoch], [true, epoch]);
+});
+
+test('P6.1: an elector asks every second while an alarm stands, and otherwise every 10 s', async () => {
+  const { etcd, reportsFullAfter, world } = await start();
+  await world.run(15_500);
+  assert.equal(etcd.questions, 6);
+  etcd.errors = ['etcdserver: no leader'];
+  assert.equal(await reportsFullAfter(1_000), false);
+  await world.run(20_000);
+  assert.equal(etcd.questions, 9);
 });
 
 test('K9: a lost question changes neither ETCD_FULL nor the connection', async () => {
