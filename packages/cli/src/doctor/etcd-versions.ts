@@ -104,6 +104,12 @@ export function isStatusForRootOnly(version: string): boolean {
   return statusForRootOnly.some(([from, to]) => !isBefore(version, from) && isBefore(version, to));
 }
 
+/** Whether this version refuses a renewal without an auth token (`checkLeaseRenew` in etcd). */
+export function needsTokenToRenew(version: string): boolean {
+  const since = ['3.4.42', '3.5.28'].find((each) => minorOf(each) === minorOf(version));
+  return !isBefore(version, since ?? '3.6.9');
+}
+
 /** The releases that docs/INSTALL.md recommends. They also have security fixes, whose lack is no complaint here. */
 const advised = ['3.5.33', '3.6.14', '3.7.1'];
 

@@ -13,6 +13,7 @@ import {
   takeFreePorts,
   temporaryFolder,
 } from '@herald/testbed';
+import { isStatusForRootOnly, needsTokenToRenew } from './etcd-versions.ts';
 import type { Finding } from './finding.ts';
 
 /** The findings about etcd, one a line, without those about the faults of its release. */
@@ -79,7 +80,12 @@ test('a password is checked, also behind a proxy, and is not sent where electors
     const there = ['--insecure', '--etcd', url];
     assertAccepted(await doctor(...there));
     await writeFile(file, 'right');
-    assertAccepted(await doctor(...there, ...user));
+    const found = await doctor(...there, ...user);
+    const isProxy = url === proxy.endpoint;
+    assert.equal(found.includes('grpc-proxy'), isProxy, found);
+    if (isProxy && needsTokenToRenew(etcd.version) && !isStatusForRootOnly(etcd.version))
+      assert.match(found, /^wrong \S+ is etcd grpc-proxy/m);
+    else assertAccepted(found);
     await writeFile(file, 'wrong');
     assert.match(await doctor(...there, ...user), /^wrong .* refuses the user/);
   }

@@ -54,3 +54,20 @@ test('only the member that the alarm CORRUPT names is to be replaced', () => {
   for (const stranger of ['0', '9'])
     assert.match(remedyAt('1', stranger) ?? '', /^compare the data .* before you replace any/);
 });
+
+test('a password behind grpc-proxy is a problem only if etcd is known to refuse the renewals', () => {
+  const stateAt = (version: string | undefined, hasTokenAtProxy = true): string | undefined =>
+    judgeAnswers('http://proxy:2379', {
+      readError: undefined,
+      status: version ? { version, sizeBytes: 1, errors: [] } : { error: new Error('denied') },
+      ids: undefined,
+      members: [],
+      hasTokenAtProxy,
+      metrics: { ...readMetrics(''), version: '3.7.1' },
+    }).find(({ found }) => found.includes('grpc-proxy'))?.state;
+  for (const version of ['3.4.42', '3.5.28', '3.6.9', '3.7.0'])
+    assert.equal(stateAt(version), 'wrong', version);
+  for (const version of ['3.4.41', '3.5.27', '3.6.8', undefined])
+    assert.equal(stateAt(version), 'ok', version);
+  assert.equal(stateAt('3.7.0', false), undefined);
+});

@@ -16,7 +16,7 @@ import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
 import { corruptionIn, judgeCorruption, type Corruption } from './etcd-corruption.ts';
 import { checkMembersNamed, type EtcdMemberView } from './etcd-members.ts';
 import { downloadMetrics, readMetrics, type EtcdMetrics } from './etcd-metrics.ts';
-import { isStatusForRootOnly, judgeVersion } from './etcd-versions.ts';
+import { isStatusForRootOnly, judgeVersion, needsTokenToRenew } from './etcd-versions.ts';
 import { finding, note, skipped, type Finding } from './finding.ts';
 
 interface EtcdQuestions {
@@ -75,19 +75,19 @@ const judges: readonly EtcdCheck[] = [
         ],
 ];
 
-export function judgeEtcd(url: string, facts: EtcdFacts): Finding[] {
+export function judgeEtcd(url: string, facts: EtcdFacts, others: Finding[] = []): Finding[] {
   const problems = judges.flatMap((judge) => {
     const problem = judge(facts);
     return problem === undefined ? [] : finding('etcd', url, ...problem);
   });
-  const notes = noteOnCompaction(url, facts.uncompacted);
+  const all = [...problems, ...others, ...noteOnCompaction(url, facts.uncompacted)];
   const { quotaBytes, sizeBytes, version } = facts;
   // Without its status, an alarm would go unnoticed, so it is not called healthy.
-  if (problems.length > 0 || sizeBytes === undefined) return [...problems, ...notes];
+  if (all.some(({ state }) => state === 'wrong') || sizeBytes === undefined) return all;
   const quota = quotaBytes === undefined ? '' : ` of ${megabytes(quotaBytes)}`;
   return [
     finding('etcd', url, `healthy, version ${version}, ${megabytes(sizeBytes)}${quota} in use`),
-    ...notes,
+    ...all,
   ];
 }
 
@@ -214,7 +214,17 @@ export function judgeAnswers(url: string, answers: EtcdAnswers): Finding[] {
           `refuses the user: ${reasonOf(signInError)}`,
           'correct --etcd-username, or the password in --etcd-password-file',
         );
-  return [refusedUser, judgeEtcd(url, facts), listUnchecked(url, answers, facts)].flat();
+  const proxy = answers.hasTokenAtProxy ? [judgeProxy(url, known?.version)] : [];
+  return [refusedUser, judgeEtcd(url, facts, proxy), listUnchecked(url, answers, facts)].flat();
+}
+
+/** @param version From etcd's status, because the metrics have the proxy's own version. */
+function judgeProxy(url: string, version: string | undefined): Finding {
+  const found =
+    'is etcd grpc-proxy, which cannot renew leases with a password from etcd 3.4.42, 3.5.28 and 3.6.9 on';
+  return version !== undefined && needsTokenToRenew(version)
+    ? finding('etcd', url, found, "name etcd's members in --etcd, or no leader keeps its lease")
+    : note('etcd', url, `it ${found}`);
 }
 
 function listUnchecked(url: string, answers: EtcdAnswers, facts: EtcdFacts): Finding[] {

@@ -39,6 +39,8 @@ export interface Inspection {
   readonly ids: { readonly clusterId: string; readonly memberId: string } | undefined;
   /** Undefined if it did not list them. A proxy has none, because it lists only itself. */
   readonly members: readonly EtcdMember[] | undefined;
+  /** Whether it is `etcd grpc-proxy`, and this user has signed in with a password. */
+  readonly hasTokenAtProxy?: boolean;
 }
 
 /** @throws the error of the channel if no etcd answers there, or the reason of `signal` */
@@ -92,6 +94,7 @@ async function inspect(
         : { error: status.reason },
     ids: header && { clusterId: header.cluster_id, memberId: header.member_id },
     members: isProxy ? [] : list.status === 'fulfilled' ? list.value.members : undefined,
+    hasTokenAtProxy: isProxy && connection.token !== '',
   };
 }
 
