@@ -11,6 +11,8 @@ export interface Call {
   readonly method: Method | 'watch';
   readonly request: object;
   readonly endpoint: string;
+  /** The auth token; empty if the call has none. */
+  readonly token: string;
 }
 
 /** How long a call's request and its reply are delayed. Infinity means lost. */
@@ -63,7 +65,7 @@ export class Network {
     closed.signal.addEventListener('abort', () => this.connections.open--);
     return {
       call: (method, request, timeoutMs) =>
-        this.#call(process, { endpoint, method, request }, token(), timeoutMs),
+        this.#call(process, { endpoint, method, request, token: token() }, timeoutMs),
       watch: (requests, signal) =>
         this.#watch(process, endpoint, requests, token(), [signal, closed.signal]),
       close: () => closed.abort(new Error('1 CANCELLED: Cancelled on client')),
@@ -73,10 +75,10 @@ export class Network {
   #call<Of extends Method>(
     process: VirtualProcess,
     call: Call & { readonly method: Of; readonly request: RequestOf<Of> },
-    token: string,
     timeoutMs: number,
   ): Promise<ResponseOf<Of>> {
     const { etcd, onCall, time } = this.#options;
+    const { token } = call;
     onCall();
     const { isEndless, isInMinority, replyMs, requestMs } = this.#fateOf(call);
     return new Promise((resolve, reject) => {
@@ -97,8 +99,8 @@ export class Network {
         etcd.model.answerAs(call.endpoint);
         try {
           const answer = isInMinority
-            ? this.#answerInMinority(call, token)
-            : ((isEndless ? this.#answerEndlessly(call, token) : undefined) ??
+            ? this.#answerInMinority(call)
+            : ((isEndless ? this.#answerEndlessly(call) : undefined) ??
               etcd.answer(
                 call.method,
                 call.request,
@@ -113,7 +115,7 @@ export class Network {
     });
   }
 
-  #answerEndlessly({ method, request }: Call, token: string): ResponseOf<Method> | undefined {
+  #answerEndlessly({ method, request, token }: Call): ResponseOf<Method> | undefined {
     if (method !== 'leaseKeepAlive' && method !== 'leaseTimeToLive') return undefined;
     const lease = this.#options.etcd.answer('leaseTimeToLive', request, token, () => undefined);
     return { ...lease, TTL: '9223372036' };
@@ -122,7 +124,7 @@ export class Network {
   /**
    * An etcd member without a quorum answers only the calls that need none. All other calls wait.
    */
-  #answerInMinority({ method, request }: Call, token: string): ResponseOf<Method> | undefined {
+  #answerInMinority({ method, request, token }: Call): ResponseOf<Method> | undefined {
     const { model } = this.#options.etcd;
     if (method === 'leaseKeepAlive') {
       const { grantedTTL: TTL, header, ID } = model.leaseTimeToLive(request, token);
@@ -142,7 +144,7 @@ export class Network {
     signals: readonly AbortSignal[],
   ): AsyncGenerator<IWatchResponse, void, undefined> {
     const { etcd, onCall, time } = this.#options;
-    const call: Call = { endpoint, method: 'watch', request: requests };
+    const call: Call = { endpoint, method: 'watch', request: requests, token };
     const inbox: (IWatchResponse | Error)[] = [];
     const arrivals = new Changes();
     const wake = (): void => arrivals.notify();

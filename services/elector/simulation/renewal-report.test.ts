@@ -76,3 +76,22 @@ for (const [name, [fault, log, history]] of Object.entries(cases)) {
     }
   });
 }
+
+for (const [name, isProxy, password, renewsForMs, isNamed] of [
+  ['a password behind a proxy that never renews', true, 'secret', 0, true],
+  ['an outage of an older etcd, which renews through the proxy', true, 'secret', 5_000, false],
+  ['a proxy without a password', true, undefined, 0, false],
+  ['a password without a proxy', false, 'secret', 0, false],
+] as const) {
+  test(`P15.4: the log ${isNamed ? 'names' : 'does not name'} grpc-proxy for ${name}`, async () => {
+    const lines: string[] = [];
+    const world = new World({ password, log: (_, line) => lines.push(line) });
+    if (isProxy) world.etcd.model.memberList = () => ({ header: null as never, members: [] });
+    const { network } = world.add('a');
+    await world.run(renewsForMs);
+    network.disturb(({ method }) => (method === 'leaseKeepAlive' ? lost : undefined));
+    await world.run(5_000);
+    const warning = lines.find((line) => line.includes('lease lost'));
+    assert.equal(warning?.includes('grpc-proxy'), isNamed, warning);
+  });
+}

@@ -38,6 +38,8 @@ export class RenewalReport {
   /** The send times of all renewals since the last successful renewal. */
   #sentAtMs: number[] = [];
   #error: unknown;
+  /** Older releases of etcd allow a password behind their proxy, so one renewal rules that cause out. */
+  #wasRenewed = false;
 
   constructor(lease: Lease, context: LoopContext) {
     this.#lease = lease;
@@ -111,6 +113,7 @@ export class RenewalReport {
     this.#sleeps = this.#sleeps.filter(({ wokeMs = Infinity }) => wokeMs > sentAtMs);
     this.#sentAtMs = this.#sentAtMs.filter((each) => each > sentAtMs);
     this.#error = undefined;
+    this.#wasRenewed = true;
   }
 
   lost(): void {
@@ -147,8 +150,9 @@ export class RenewalReport {
       const what = this.#isRefused ? 'refused' : 'was unreachable';
       return `etcd ${what} (${oneLineMessage(this.#error)})`;
     }
-    return isAnswered
-      ? `etcd was slow: its last answer took ${unansweredMs} ms`
+    if (isAnswered) return `etcd was slow: its last answer took ${unansweredMs} ms`;
+    return !this.#wasRenewed && this.#context.etcd.hasTokenAtProxy
+      ? `etcd grpc-proxy gave no answer for ${unansweredMs} ms: with a password, it cannot renew leases at a current etcd, so connect to etcd's members directly`
       : `etcd was slow or unreachable: no answer for ${unansweredMs} ms`;
   }
 

@@ -175,6 +175,11 @@ export class EtcdConnection {
     return this.#isProxy ?? this.detectProxy(untilMs);
   }
 
+  /** The proxy renews leases without the caller's token, and stays silent if etcd refuses that. */
+  get hasTokenAtProxy(): boolean {
+    return this.#isProxy === true && this.token !== '';
+  }
+
   /** Like `isProxy`, but always makes a call. */
   async detectProxy(untilMs: number): Promise<boolean> {
     this.#isProxy = await this.call('memberList', {}, untilMs).then(

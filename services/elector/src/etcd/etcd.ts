@@ -398,6 +398,10 @@ export class Etcd implements Disposable {
     return { addresses: addresses.byEndpoint(dial.peer), clusterId, endpoint, token };
   }
 
+  get hasTokenAtProxy(): boolean {
+    return this.#session.hasTokenAtProxy;
+  }
+
   /** Resolves the host names of unused endpoints, so that their addresses are cached if DNS fails later. */
   lookUpSpares(): Promise<void> {
     return this.#session.addresses.lookUpSpares();

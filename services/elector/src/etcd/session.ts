@@ -25,7 +25,7 @@ import {
 } from './etcd-errors.ts';
 import { openGrpcChannel } from './grpc-channel.ts';
 import { hedge } from './hedge.ts';
-import { SignIn, type Token } from './sign-in.ts';
+import { SignIn, type EtcdUser, type Token } from './sign-in.ts';
 
 /** The part of etcd's response header that matters here. */
 export interface RawHeader {
@@ -116,6 +116,8 @@ function withDnsDetail(
 export class EtcdSession implements Disposable {
   readonly clock: Clock;
   readonly addresses: EtcdAddresses;
+  /** `EtcdConnection.hasTokenAtProxy` of the connection that last answered a call about a lease. */
+  hasTokenAtProxy = false;
   readonly #options: EtcdSessionOptions;
   readonly #signIn: SignIn | undefined;
   readonly #connections: Connections;
@@ -132,6 +134,8 @@ export class EtcdSession implements Disposable {
   #isFailing = false;
   /** The current connection has failed, and no call has succeeded since. A broken watch is often the first sign. */
   #hasBroken = false;
+  /** When calls began to time out. Only `data` responses reset it, because older etcd ignores the token of a renewal. */
+  #timingOutSinceMs: number | undefined;
 
   constructor(options: EtcdSessionOptions) {
     assert(options.endpoints.length > 0, 'a session needs an endpoint');
@@ -227,6 +231,8 @@ export class EtcdSession implements Disposable {
     this.#hasBroken = false;
     this.#last[subject].latencyMs = clock.nowMs() - sentAtMs;
     if (subject === 'data') this.#connections.prefer(connection, startMs);
+    if (subject === 'data') this.#timingOutSinceMs = undefined;
+    else this.hasTokenAtProxy = connection.hasTokenAtProxy;
     if (this.#signIn && this.#connections.hasSeveralMembers && this.isOpen(connection)) {
       this.#signIn.keepAlive(connection, () => this.#connections.all());
     }
@@ -307,7 +313,27 @@ export class EtcdSession implements Disposable {
     this.#hasBroken ||= isUnreachable(error) && this.#connections.isCurrent(connection);
     if (isTimeout ? connection.isSilentSince(sentAtMs) : isEndpointFailure)
       this.#connections.drop(connection);
+    if (isTimeout) this.#signInIfDue();
     return withDnsDetail(error, what, connection);
+  }
+
+  /**
+   * Rule P15.9: After every two leases of timeouts, an elector signs in again. A restored etcd does not refuse an old token,
+   * but waits for the Raft index in it (`isValidSimpleToken` in etcd's `server/auth/simple_token.go`). A slow etcd looks the
+   * same, so calls keep the old token until there is a new one, and a failure of this sign-in is ignored.
+   */
+  #signInIfDue(): void {
+    const [clock, nowMs] = [this.clock, this.clock.nowMs()];
+    this.#timingOutSinceMs ??= nowMs;
+    if (!this.#signIn?.token?.text || nowMs - this.#timingOutSinceMs < 2 * this.#ttlMs) return;
+    this.#timingOutSinceMs = nowMs;
+    const delayMs = Math.max(this.callTimeoutMs, defaults.etcdCallTimeoutMs);
+    const routes = this.#connections.inHedgeOrder();
+    const authenticate = (user: EtcdUser): Promise<string> => {
+      const tries = routes.map((connect) => async () => connect().authenticate(user, delayMs));
+      return hedge(tries, { clock, delayMs, isFinal: (error) => refusalKindOf(error) === 'user' });
+    };
+    this.#signIn.fetch(this.#signIn.token, authenticate).catch(() => undefined);
   }
 
   /**

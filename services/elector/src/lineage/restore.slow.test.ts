@@ -8,7 +8,9 @@ import { createLogger } from '@herald/program/log';
 import { takeFreePorts } from '@herald/testbed';
 import { Conditions } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
+import type { OpenChannel } from '../etcd/channel.ts';
 import { Etcd } from '../etcd/etcd.ts';
+import { openGrpcChannel } from '../etcd/grpc-channel.ts';
 import { compareTokens, type FencingToken } from '../guard/fence.ts';
 import { order, Scene } from '../test-support/lineage-scene.ts';
 
@@ -93,6 +95,35 @@ for (const way of ['a new token', 'the same flags'] as const) {
     }
   });
 }
+
+test('P15.9: a running elector with a password leads again after the documented restore', async () => {
+  await using scene = await Scene.start();
+  const user = { username: 'herald', password: 'secret' };
+  // The auth token holds a Raft index, which the restored etcd must not reach.
+  await scene.etcd.advance(100);
+  await scene.etcd.admitOnly(user, 'herald/');
+  // At a call's deadline, etcd refuses the token. Only on loopback can that refusal overtake the caller's own timeout.
+  const openChannel: OpenChannel = (...args) => {
+    const channel = openGrpcChannel(...args);
+    const call = channel.call.bind(channel);
+    channel.call = (method, request, timeoutMs) =>
+      new Promise((resolve, reject) => {
+        setTimeout(reject, timeoutMs, new Error('4 DEADLINE_EXCEEDED: Deadline exceeded')).unref();
+        call(method, request, timeoutMs + 1_000).then(resolve, reject);
+      });
+    return channel;
+  };
+  const a = await scene.join('a', {
+    access: { user: () => user },
+    callTimeoutMs: 2_000,
+    openChannel,
+  });
+  await scene.leader();
+  await scene.etcd.restore(await scene.etcd.snapshot(), 'restored');
+  await scene.untilAllRefuse(/it belongs to cluster|marked by/);
+  await scene.raise(a);
+  assert.equal((await leadingToken(scene)).lineage, 1);
+});
 
 test('P2.4: an elector warns once about the Status RPC, and only if etcd denies it', async () => {
   await using scene = await Scene.start();
