@@ -13,7 +13,7 @@ import { certificatesMax, conditionKinds, keyFileBytesMax, trustedKeysMax } from
 import { showCluster } from '../integration-tests/dist/test-support/shown-cluster.js';
 import { createProgram } from '../packages/cli/dist/program.js';
 import { flagName, valueName } from '../packages/program/dist/command.js';
-import { peerLimits } from '../packages/member/dist/admission.js';
+import { peerLimits } from '../packages/member/dist/server/admission.js';
 import { exitCodeHelp } from '../packages/program/dist/process-error.js';
 import { referencePages } from '../site/reference-pages.mjs';
 import { optionsByCommand } from './options.mjs';

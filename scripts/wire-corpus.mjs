@@ -8,7 +8,7 @@ import { join } from 'node:path';
 
 import fc from 'fast-check';
 
-import { encodeFrame } from '../packages/wire/dist/gossip-messages.js';
+import { encodeFrame } from '../packages/wire/dist/messages/gossip-messages.js';
 import { frame } from '../packages/wire/dist/test-support/arbitraries.js';
 
 const folder = join('packages', 'wire', 'corpus');

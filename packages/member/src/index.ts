@@ -1,18 +1,18 @@
 /** The exports of @herald/member, which runs the gossip engine of @herald/core with a real clock and gRPC streams. */
-export { Acceptance } from './acceptance.ts';
+export { Acceptance } from './links/acceptance.ts';
 export { systemClock } from './clock.ts';
 export type { LeaseClock } from './clock.ts';
 export { createMember } from './create-member.ts';
 export type { MemberOptions } from './create-member.ts';
 export { defaultNodeId, processNodeId } from './default-id.ts';
 export { Member } from './member.ts';
-export type { MemberLogger, MemberObserver } from './options.ts';
+export type { MemberLogger, MemberObserver } from './base/options.ts';
 export { dropOldest } from '@herald/wire';
 export { LogThrottle } from '@herald/wire';
-export { MemberError } from './errors.ts';
-export { listenOn } from './listen.ts';
-export { stoppingError, tooManyError } from './refusals.ts';
-export type { RecordsRefused } from './record-gate.ts';
+export { MemberError } from './base/errors.ts';
+export { listenOn } from './server/listen.ts';
+export { stoppingError, tooManyError } from './base/refusals.ts';
+export type { RecordsRefused } from './links/record-gate.ts';
 export type { MemberStats } from './stats.ts';
 export { nodeServiceHandlers, nodeWatchesMax } from './node-service.ts';
 export type { AnsweringMember, NodeServiceOptions } from './node-service.ts';

@@ -14,7 +14,7 @@ import {
 } from '@herald/core';
 import { eventually, listenOnLoopback } from '@herald/testbed';
 import { GossipClient, channelOptions, type IncomingFrame, type LeaderAnswer } from '@herald/wire';
-import { MemberError } from './errors.ts';
+import { MemberError } from './base/errors.ts';
 import type { Member } from './member.ts';
 import {
   leaderRecord,

@@ -2,7 +2,7 @@
 import { onSlowLookUp, slowLookUpAdvice, slowLookUpMs } from '@herald/wire/look-up-host';
 import { LogThrottle } from '@herald/wire';
 import { nowMs } from './clock.ts';
-import type { MemberLogger } from './options.ts';
+import type { MemberLogger } from './base/options.ts';
 
 export function warnOfSlowLookUps(logger: MemberLogger, until: AbortSignal): void {
   const throttle = new LogThrottle(nowMs);

@@ -1,12 +1,12 @@
 /** The counters of a member. */
 import type { LeaderCounters, LinkView, MembershipCounters } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
-import type { Admission } from './admission.ts';
-import type { FrameCounts } from './frame-counter.ts';
-import type { LinkStreams } from './link-streams.ts';
-import type { RecordGate, RecordsRefused } from './record-gate.ts';
+import type { Admission } from './server/admission.ts';
+import type { FrameCounts } from './links/frame-counter.ts';
+import type { LinkStreams } from './links/link-streams.ts';
+import type { RecordGate, RecordsRefused } from './links/record-gate.ts';
 import { noGateRefusals, type Gatekeeper, type GateRefusals } from './tls/index.ts';
-import type { Watchers } from './watchers.ts';
+import type { Watchers } from './answers/watchers.ts';
 
 export interface MemberStats extends FrameCounts {
   readonly links: { readonly inbound: number; readonly outbound: number; readonly eager: number };

@@ -8,9 +8,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import type { Frame } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
-import { WireError } from './errors.ts';
-import { decodeFrame } from './gossip-messages.ts';
-import { decodeMessage, encodeMessage } from './link-messages.ts';
+import { WireError } from './base/errors.ts';
+import { decodeFrame } from './messages/gossip-messages.ts';
+import { decodeMessage, encodeMessage } from './link/link-messages.ts';
 
 const folder = new URL('../corpus/', import.meta.url);
 const corpus = readdirSync(folder).map((name) => ({

@@ -3,7 +3,7 @@
  * before reading or changing the state that the tasks update. Otherwise that state could show no leader although a
  * leader record has already arrived.
  */
-import { callSafely } from '../observers.ts';
+import { callSafely } from '../answers/observers.ts';
 
 /** The queue is flushed at this length, so it stays bounded even if fake timers keep `setImmediate` from firing. */
 const pendingMax = 64;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { silentLogger } from '../options.ts';
+import { silentLogger } from '../base/options.ts';
 import { Gatekeeper } from './gatekeeper.ts';
 
 test('P13.5: isClient() is true only for certificates with the client role', () => {

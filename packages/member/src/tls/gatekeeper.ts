@@ -22,9 +22,9 @@ import {
   type IdentityRefusal,
   type TlsKeeper,
 } from '@herald/wire';
-import { MemberError } from '../errors.ts';
-import type { MemberLogger, MemberSettings } from '../options.ts';
-import { unchanged } from '../unchanged-call.ts';
+import { MemberError } from '../base/errors.ts';
+import type { MemberLogger, MemberSettings } from '../base/options.ts';
+import { unchanged } from '../base/unchanged-call.ts';
 
 /**
  * Why a connection or a call was refused.

@@ -6,7 +6,7 @@
  */
 import { visibleText } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
-import type { CertificateExpiry } from '../node-messages.ts';
+import type { CertificateExpiry } from '../messages/node-messages.ts';
 import { expiriesOf, type CertificatesInUse } from '../tls/expiries.ts';
 import type { Credentials } from '../tls/key-files.ts';
 import { missingUsages } from '../tls/key-usages.ts';

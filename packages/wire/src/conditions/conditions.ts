@@ -6,8 +6,8 @@
  * simulator or in memory needs neither, so it keeps to its own clock.
  */
 import type { ElectionName, Warn } from '@herald/core';
-import { LogThrottle } from '../log-throttle.ts';
-import type { Condition } from './messages.ts';
+import { LogThrottle } from '../base/log-throttle.ts';
+import type { Condition } from '../messages/condition-messages.ts';
 import { conditionKinds, type ConditionCode, type ConditionKind } from './table.ts';
 
 /** An activity that is retried. It has one condition at a time, whose code depends on the last error. */

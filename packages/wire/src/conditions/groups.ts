@@ -1,5 +1,5 @@
 /** Merges the conditions of several members into the lines that `herald status` and the web UI show. */
-import type { Condition } from './messages.ts';
+import type { Condition } from '../messages/condition-messages.ts';
 
 export interface MemberCondition extends Condition {
   /** The id of the member that has it. */

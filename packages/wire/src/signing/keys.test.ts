@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { describe, it } from 'node:test';
-import { WireError } from '../errors.ts';
+import { WireError } from '../base/errors.ts';
 import {
   generateKeyPair,
   keyIdOf,

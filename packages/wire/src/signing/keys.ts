@@ -10,8 +10,8 @@ import {
   generateKeyPairSync,
   type KeyObject,
 } from 'node:crypto';
-import { WireError } from '../errors.ts';
-import { missingIn, pemBlocks, privateKeysIn } from '../pem.ts';
+import { WireError } from '../base/errors.ts';
+import { missingIn, pemBlocks, privateKeysIn } from './pem.ts';
 
 /** An elector's own key. */
 export interface SigningKey {

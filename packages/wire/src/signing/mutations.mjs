@@ -1,30 +1,6 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
-    file: 'batches.ts',
-    tests: ['./batches'],
-    edits: [
-      [
-        'P7.8',
-        'the root signs records that it has not verified',
-        'if (trust.objectionTo(sealed) !== undefined) continue;',
-        '',
-      ],
-      [
-        'P7.8',
-        'a batch that does not hold is passed on',
-        'if (objection === undefined) this',
-        'this',
-      ],
-      [
-        'P7.8',
-        'a member signs unverified records of others as its own',
-        'this.#own.has(sealed) && ',
-        '',
-      ],
-    ],
-  },
-  {
     file: 'signed-content.ts',
     tests: ['./trust-set'],
     edits: [
@@ -38,7 +14,7 @@ export const lists = [
   },
   {
     file: 'signed-content.ts',
-    tests: ['./batches'],
+    tests: ['../link/batches'],
     edits: [
       [
         'P7.8',
@@ -68,7 +44,7 @@ export const lists = [
   },
   {
     file: 'trust-set.ts',
-    tests: ['./batches'],
+    tests: ['../link/batches'],
     edits: [
       ['P7.8', 'a batch covers records that name another key', 'sealed.keyId !== keyId', 'false'],
       [

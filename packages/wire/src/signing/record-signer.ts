@@ -1,7 +1,7 @@
 /** Signs the records that an elector issues, with the key that was set last. */
 import { sign } from 'node:crypto';
 import { parseClusterName, takeName, type ClusterName, type SealedRecord } from '@herald/core';
-import { optionCheck } from '../option-check.ts';
+import { optionCheck } from '../base/option-check.ts';
 import { parseSigningKey, type SigningKey } from './keys.ts';
 import { SignedContent } from './signed-content.ts';
 

@@ -6,7 +6,7 @@
  * A record's age is not signed, because it changes at each hop. `verify`, guard and fence do not depend on it.
  */
 import type { ClusterName, SealedRecord } from '@herald/core';
-import { ownedCopy } from '../owned-copy.ts';
+import { ownedCopy } from '../base/owned-copy.ts';
 
 export class SignedContent {
   readonly #recordPrefix: Buffer;

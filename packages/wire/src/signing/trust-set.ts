@@ -8,7 +8,7 @@
  */
 import { verify, type KeyObject } from 'node:crypto';
 import { parseClusterName, takeName, type ClusterName, type SealedRecord } from '@herald/core';
-import { optionCheck } from '../option-check.ts';
+import { optionCheck } from '../base/option-check.ts';
 import { parseTrustedKeys } from './keys.ts';
 import { SignedContent } from './signed-content.ts';
 

@@ -1,6 +1,6 @@
 /** Asserts that a call throws a WireError with this code and field. */
 import assert from 'node:assert/strict';
-import { WireError, type WireErrorCode } from '../errors.ts';
+import { WireError, type WireErrorCode } from '../base/errors.ts';
 
 export function expectWireError(
   act: () => unknown,

@@ -5,7 +5,7 @@
  * the table is for operators, unless it belongs to a standard service, so a new one is closed until it is added here.
  */
 import type { ClusterName } from '@herald/core';
-import { discoveryPath } from '../discovery.ts';
+import { discoveryPath } from '../messages/discovery.ts';
 import { electorService, gossipService, nodeService } from '../services.ts';
 import {
   peerRoles,

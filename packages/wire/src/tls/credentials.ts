@@ -4,8 +4,8 @@
  */
 import { isUint8Array } from 'node:util/types';
 import { ifGiven, takeObject, takeText, takeBoolean } from '@herald/core';
-import { WireError, within } from '../errors.ts';
-import { textIn } from '../pem.ts';
+import { WireError, within } from '../base/errors.ts';
+import { textIn } from '../signing/pem.ts';
 import { createRecordSigner, type RecordSigner } from '../signing/record-signer.ts';
 import { createTrustSet, TrustSet, type RecordCheck } from '../signing/trust-set.ts';
 import { checkSigningKey, KeyFiles, type Credentials, type KeyFilesOptions } from './key-files.ts';

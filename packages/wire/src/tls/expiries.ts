@@ -5,7 +5,7 @@
  * its files counts only until it has expired, because an old CA that a rotation has left behind is no problem.
  */
 import type { X509Certificate } from 'node:crypto';
-import type { CertificateExpiry } from '../node-messages.ts';
+import type { CertificateExpiry } from '../messages/node-messages.ts';
 import { certificatesIn, oneLine, wallClock, type EtcdMaterial } from './tls-material.ts';
 
 /**

@@ -3,7 +3,7 @@ import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
 import { temporaryFolder } from '@herald/testbed';
-import { WireError } from '../errors.ts';
+import { WireError } from '../base/errors.ts';
 import { FileSet } from './file-set.ts';
 
 let folder: string;

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@herald/core';
-import { WireError } from '../errors.ts';
+import { WireError } from '../base/errors.ts';
 import { lateSeconds, readInBackground } from './background-read.ts';
 import { readText } from './text-file.ts';
 

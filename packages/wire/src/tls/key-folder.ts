@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryRead } from '@herald/core';
-import { WireError } from '../errors.ts';
+import { WireError } from '../base/errors.ts';
 import { readIdentity } from './peer-identity.ts';
 
 /** Names of the files. Each party has those that it needs. */

@@ -7,7 +7,7 @@ import { describe, it } from 'node:test';
 import { parseClusterName } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { electorService, gossipService, nodeService } from '../services.ts';
-import { discoveryPath } from '../discovery.ts';
+import { discoveryPath } from '../messages/discovery.ts';
 import { accessRefusal, rolesFor } from './access.ts';
 import {
   formatPeerIdentity,
@@ -17,7 +17,7 @@ import {
   memberFactsIn,
   type PeerIdentity,
 } from './peer-identity.ts';
-import { tlsFailureOf } from './tls-failure.ts';
+import { tlsFailureOf } from '../dial/tls-failure.ts';
 
 const name = fc.stringMatching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,40}$/);
 const identity: fc.Arbitrary<PeerIdentity> = fc

@@ -4,8 +4,8 @@
  */
 import { readFileSync, statSync, type Stats } from 'node:fs';
 import { messageOf } from '@herald/core';
-import { WireError } from '../errors.ts';
-import { textIn } from '../pem.ts';
+import { WireError } from '../base/errors.ts';
+import { textIn } from '../signing/pem.ts';
 
 /** About four times the size of a trust store with all public CAs. */
 export const keyFileBytesMax = 1_048_576;

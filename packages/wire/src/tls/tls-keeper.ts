@@ -7,7 +7,7 @@
 import { constants } from 'node:crypto';
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 import { ChannelCredentials } from '@grpc/grpc-js';
-import { WireError } from '../errors.ts';
+import { WireError } from '../base/errors.ts';
 import {
   formatPeerIdentity,
   readIdentity,
@@ -22,7 +22,7 @@ import {
   type TlsMaterial,
   type WallClock,
 } from './tls-material.ts';
-import { refusedPeerMark } from './tls-failure.ts';
+import { refusedPeerMark } from '../dial/tls-failure.ts';
 
 /** The intended peer of a channel: any member, or a leader's elector. */
 export type ChannelPurpose = 'member' | 'elector';

@@ -6,8 +6,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { messageOf } from '@herald/core';
-import { WireError } from '../errors.ts';
-import { blockOf, missingIn, pemBlocks, privateKeysIn, type Pem } from '../pem.ts';
+import { WireError } from '../base/errors.ts';
+import { blockOf, missingIn, pemBlocks, privateKeysIn, type Pem } from '../signing/pem.ts';
 import { readIdentity, type PeerIdentity } from './peer-identity.ts';
 
 /** The certificate, key and trusted CAs of one process, as PEM texts. */

@@ -1,0 +1,34 @@
+/** A member's conditions on the wire (`node.proto`). */
+import { limits } from '@herald/core';
+import { cappedNumber, choice, detail, electionName } from '../codec/fields.ts';
+import { converted, listOf, message, type ValueOf } from '../codec/schema.ts';
+
+const knownSeverity = choice(['problem', 'warning', 'info']);
+/** A later build may add one. As a warning it neither fails a deployment nor passes for "All is well." */
+const severity: typeof knownSeverity = {
+  ...knownSeverity,
+  read: (raw: unknown) => (raw === 'PROBLEM' ? 'problem' : raw === 'INFO' ? 'info' : 'warning'),
+};
+
+const condition = message({
+  /** Such as `ETCD_UNREACHABLE`. Later builds may add codes. */
+  code: detail,
+  severity,
+  /** Empty if it concerns the whole member. */
+  elections: listOf(electionName, limits.electionsMax),
+  text: detail,
+  remedy: detail,
+  /** How long it has lasted, in milliseconds. */
+  forMs: cappedNumber(Number.MAX_SAFE_INTEGER),
+});
+export type Condition = ValueOf<typeof condition>;
+
+/** At 1.2 kB each, they fit into an answer beside the largest status. */
+const conditionsMax = 2 * limits.electionsMax;
+
+/** The list has a message of its own, because an empty list must differ from an earlier build's answer. */
+export const conditionList = converted(
+  message({ conditions: listOf(condition, conditionsMax) }),
+  (conditions: readonly Condition[]) => ({ conditions: conditions.slice(0, conditionsMax) }),
+  ({ conditions }) => conditions,
+);
