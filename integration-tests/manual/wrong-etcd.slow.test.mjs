@@ -135,6 +135,29 @@ test('NODE-SERVICE.md: a replica with an unused prefix or an empty etcd stops no
   });
 });
 
+/** These samples name their etcd, and take their machine's only address. */
+for (const [page, file, hosts] of [
+  ['packages/cli/README.md', 'production.mjs', [11, 12, 13]],
+  ['docs/JOBS.md', 'nightly.mjs', [1, 2, 3]],
+]) {
+  test(`${page}: a replica with an unused prefix or an empty etcd stops no other`, async (t) => {
+    const site = await openSite(t);
+    symlinkSync(resolve('node_modules'), join(site.cwd, 'node_modules'));
+    const program = local(readDocument(page).blocks.find((each) => each.file === file).text)
+      .replace(/etcd: .*/, 'etcd: env.HERALD_ETCD, prefix: env.PREFIX, logger: pino(),')
+      .replace(/ id: .*/, '')
+      .replace(/advertise: .*/, 'id: env.HOST, listen: `${env.HOST}:7400`,');
+    const imports = "import { env } from 'node:process'; import pino from 'pino';";
+    writeFileSync(join(site.cwd, file), imports + program);
+    await tryMistakes(site, {
+      variables: '',
+      lines: hosts.map((host) => `HOST=127.0.0.${host} node ${file}`),
+      address: `127.0.0.${hosts[0]}:7400`,
+      withOtherPrefix: (line) => `PREFIX=other ${line}`,
+    });
+  });
+}
+
 function startElector(site, number, etcd, more = '--keys keys/elector') {
   const own = `--id app-${number} --listen 127.0.0.${number}:7400 --state state-${number}`;
   return site.start(
