@@ -95,7 +95,10 @@ if (import.meta.filename === process.argv[1] && process.argv.includes('--folder'
     const folder = await assemblePackage(source);
     const args = ['pack', folder, '--pack-destination', OUT, '--loglevel=error'];
     const file = execFileSync('npm', args, { encoding: 'utf8' }).trim();
-    console.log(`npm install ${resolve(OUT, file)}`);
+    // A project that installs the tarball from this folder cannot run `npm ci` on another machine.
+    const copy = file.replace(`-${readManifest(source).version}`, '');
+    const quoted = `'${resolve(OUT, file).replaceAll("'", String.raw`'\''`)}'`;
+    console.log(`cp ${quoted} ${copy} && npm install ./${copy}`);
   }
 }
 

@@ -1,6 +1,6 @@
 /** The two packages as a user gets them: packed, installed from their tarballs, and used as the documents say. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { runProgram, startEtcd } from '@herald/testbed';
@@ -10,13 +10,24 @@ import { assemblePackage } from '../../scripts/pack.mjs';
 
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
-let tarballs;
+let tarballs, printed;
 before(async () => {
-  await execute(process.execPath, ['scripts/pack.mjs']);
+  ({ stdout: printed } = await execute(process.execPath, ['scripts/pack.mjs']));
   const files = readdirSync('dist-packages').filter((name) => name.endsWith('.tgz'));
   assert.equal(files.length, 2);
   const [program, client] = files.map((name) => resolve('dist-packages', name));
   tarballs = { program, client };
+});
+
+it('is installed from a copy by the commands that `npm run pack` prints', async () => {
+  const cwd = join(scratch, 'as-printed');
+  mkdirSync(cwd);
+  const env = { ...process.env, npm_config_prefer_offline: 'true', npm_config_audit: 'false' };
+  await execute('sh', ['-ec', `npm init --yes\n${printed}`], { cwd, env });
+  assert.deepEqual(readJson(join(cwd, 'package.json')).dependencies, {
+    '@herald/client': 'file:herald-client.tgz',
+    herald: 'file:herald.tgz',
+  });
 });
 
 describe('a tarball that is installed alone', () => {
