@@ -27,6 +27,16 @@ const composeDown = 'docker compose down --volumes';
 /** These run until Ctrl-C. */
 const endless = /^(npm start|node |docker compose run --rm follow)/;
 
+/** A reader's own script in the root of the clone. `published.slow.test.mjs` runs the README's samples, in a project. */
+const ownScript = `
+  import { createClient } from 'herald/client';
+  const { HERALD_JOIN: seeds, HERALD_ELECTION: election, HERALD_KEYS: keys } = process.env;
+  const client = createClient({ seeds: seeds.split(','), election, keys });
+  const { leaderId, address } = await client.getLeader();
+  console.log(leaderId, 'leads at', address);
+  console.log(await (await client.fetch('/payments/1', { method: 'PUT' })).text());
+  await client.close();`;
+
 /** A shell in the clone. The variables of a line remain for the next. */
 function openTerminal(home: string, name: string): (line: string) => Program {
   const isOfTheTests = /^(HERALD_|NODE_TEST|npm_)/;
@@ -72,12 +82,10 @@ it('the README and the tour lead from a clone to a failover', async (t) => {
   const cloned = await runProgram(['git', 'clone', ownBuild.folder, join(home.path, 'herald')]);
   assert.equal(cloned.exit, 0, cloned.stderr);
   const readme = await readFile(join(home.path, 'herald/README.md'), 'utf8');
-  const [start, fastTests = '', findLeader = '', ...others] =
-    readme.match(/(?<=^```sh\n)[^`]+/gm) ?? [];
+  const [start, fastTests = '', ...others] = readme.match(/(?<=^```sh\n)[^`]+/gm) ?? [];
   assert.equal(start, 'npm start\n', 'the README uses the same cluster as the tour');
   assert.ok(readme.includes(composeDown));
-  const [sample = ''] = /(?<=^```js check leader\.mjs\n).*?(?=^```$)/ms.exec(readme) ?? [];
-  await writeFile(join(home.path, 'herald/leader.mjs'), sample);
+  await writeFile(join(home.path, 'herald/leader.mjs'), ownScript);
   const tour = await readFile(join(home.path, 'herald/docs/TOUR.md'), 'utf8');
   const [, screen = ''] = tour.split(/^## /m);
   for (const each of Object.values(instructions)) assert.ok(screen.includes(each), each);
@@ -105,7 +113,7 @@ it('the README and the tour lead from a clone to a failover', async (t) => {
       } else if (part.includes(instructions.wait)) {
         assert.ok(cluster);
         await untilPrinted(cluster, /The cluster stays up/);
-        const finder = openTerminal(home.path, 'readme')(findLeader);
+        const finder = openTerminal(home.path, 'own')('. examples/dev.sh\nnode leader.mjs');
         await succeed(finder);
         assert.match(finder.stdout, /^elector-\d leads at \S+\n\/payments\/1 taken/m);
         terminal = openTerminal(home.path, 'second');
