@@ -118,7 +118,7 @@ export interface Operator extends AsyncDisposable {
   jobs(options?: AllowUndefined<CallOptions>): Promise<JobList>;
   /**
    * Requests one run of a job, puts the job on hold, or ends the hold. The request is refused while
-   * an elector of an earlier build is a candidate.
+   * a candidate does not support such orders.
    */
   orderJob(options: AllowUndefined<JobOrderOptions>): Promise<JobInfo>;
 }
