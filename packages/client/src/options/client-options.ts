@@ -32,7 +32,7 @@ import type { FailureReader } from '../call/work-failure.ts';
 
 export interface ClientOptions extends SecurityOptions {
   /**
-   * `host:port` of some nodes, from which the client discovers the others. At the start, at least one must be reachable
+   * `host:port` of any electors or nodes, from which the client discovers the others. At the start, at least one must be reachable
    * and connected to the cluster.
    */
   readonly seeds: readonly string[];

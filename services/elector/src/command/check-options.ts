@@ -43,7 +43,7 @@ export const checkOptions = defineOptions({
     ...duration,
     default: formatDurationMs(pace.health.timeoutMs),
     description:
-      'Time limit of a health check. At least three checks in a row have to time out before the service counts as unhealthy',
+      'Time limit of a health check. A timeout makes the service unhealthy only if at least three checks in a row have failed',
   },
   checkFailures: {
     flag: '--check-failures <count>',

@@ -146,7 +146,7 @@ export const electorOptions = defineOptions({
     schema: durationMs({ minMs: 0, maxMs: electorLimits.stopDelayMsMax }),
     default: '0s',
     description:
-      'Time for the service to end its work in a planned change of leader: /leader answers 503 for this long before a ' +
+      'Time for the service to end its work in a hand-over: /leader answers 503 for this long before a ' +
       'successor leads',
     group: 'Election',
   },

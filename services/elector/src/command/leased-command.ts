@@ -13,7 +13,7 @@ import { killModes, forbiddenStopSignals } from '../last-will/index.ts';
 import { watchTerminal, type Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
 
-/** The time allowed for closing etcd and the member, after the waits of a planned change. */
+/** The time allowed for closing etcd and the member, after the waits of a hand-over. */
 const closingMs = 9_000;
 /**
  * Signals that are forwarded to the command. SIGTERM and SIGINT instead end this process, which
@@ -68,7 +68,7 @@ export const leasedOptions = defineOptions({
     schema: durationMs({ minMs: 0, maxMs: electorLimits.finishTimeoutMsMax }),
     optional: true,
     description:
-      'How long a planned change of leader waits for a running job before sending --stop-signal; default: --stop-timeout',
+      'How long a hand-over waits for a running job before sending --stop-signal; default: --stop-timeout',
     group: 'Command',
   },
   ttlMs: {

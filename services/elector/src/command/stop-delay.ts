@@ -1,5 +1,5 @@
 /**
- * `herald elector` cannot see the work of its service, so in a planned change it waits for a fixed
+ * `herald elector` cannot see the work of its service, so in a hand-over it waits for a fixed
  * time instead (P12).
  */
 import { aborted } from '@herald/program';

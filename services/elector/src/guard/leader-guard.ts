@@ -102,7 +102,7 @@ export class LeaderGuard {
 
   /**
    * Returns undefined if a call may begin now, or else the refusal. Pass that to `notLeaderStatus` for gRPC, or send it
-   * in the server's own protocol. Does not block. A planned change waits only for calls that pass `interceptor` or
+   * in the server's own protocol. Does not block. A hand-over waits only for calls that pass `interceptor` or
    * `middleware`, because only these report their end.
    *
    * @param given The newest leadership that the caller knows of. A bare token refers to this

@@ -32,7 +32,7 @@ export interface ScheduleOptions {
    */
   readonly retry?: boolean | undefined;
   /**
-   * How long a planned change of leader waits for a run to finish, in milliseconds. After that the run's signal aborts, and
+   * How long a hand-over waits for a run to finish, in milliseconds. After that the run's signal aborts, and
    * it counts as cut off. Default: the elector's `stopTimeoutMs`.
    */
   readonly finishTimeoutMs?: number | undefined;

@@ -5,7 +5,7 @@
  * Rule P11.2: The leader claims a run in etcd, then checks its own deadline (P1.1), and then
  * begins. So a due time is begun at most once, even if a process is killed or paused.
  *
- * Rule P12.1: In a planned change the leader claims no new run, but leads as usual until the
+ * Rule P12.1: In a hand-over the leader claims no new run, but leads as usual until the
  * current run's result is written, or the finish timeout has passed. A run that was told to stop is
  * recorded as cut off, whatever it returns.
  */

@@ -145,7 +145,7 @@ export class TestElector implements AsyncDisposable {
     return this.#election(election).revoke();
   }
 
-  /** Ends the leadership in a planned change. Resolves when work in progress has ended, or its time limit has passed. */
+  /** Ends the leadership in a hand-over. Resolves when work in progress has ended, or its time limit has passed. */
   async handOver(election?: string): Promise<void> {
     return this.#election(election).handOver();
   }

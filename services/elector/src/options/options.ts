@@ -101,7 +101,7 @@ export interface ElectorOptions extends ProtectionOptions {
    */
   readonly allowForeign?: boolean;
   /**
-   * How long a planned change of leader waits for work in progress, in milliseconds: for the bodies of `leadership()`
+   * How long a hand-over waits for work in progress, in milliseconds: for the bodies of `leadership()`
    * loops, for guarded calls, and for a run that was told to stop. Default: 8000.
    */
   readonly stopTimeoutMs?: number;
