@@ -86,15 +86,14 @@ function rowsOf(symbol, homes) {
   const inherited = new Map();
   for (const member of membersOf(symbol)) {
     const home = homes.get(member.declarations[0]);
-    if (home === symbol) rows.push([`${symbol.name}.${textOf(member)}`, aboutOf(member)]);
+    if (home === symbol) rows.push([textOf(member), aboutOf(member)]);
     else inherited.set(home, [...(inherited.get(home) ?? []), member.name]);
   }
-  for (const [home, names] of inherited)
-    rows.push([`${symbol.name}.${names.join(', .')}`, `See \`${home.name}\`.`]);
+  for (const [home, names] of inherited) rows.push([names.join(', '), `See \`${home.name}\`.`]);
   return rows;
 }
 
-/** For each library: functions, constants and members of types, with their comments. Each is described once. */
+/** For each library, its exports. Their `rows` are a declaration or a type's members, with comments. Each is described once. */
 export function describeLibraries() {
   const described = new Set();
   const listed = Object.entries(libraries).map(([library, file]) => {
@@ -107,7 +106,7 @@ export function describeLibraries() {
   const homes = homesIn([...described].filter(hasMembers));
   return listed.map(([library, symbols]) => [
     library,
-    symbols.flatMap((each) => rowsOf(each, homes)),
+    symbols.map((each) => ({ name: each.name, rows: rowsOf(each, homes) })),
   ]);
 }
 

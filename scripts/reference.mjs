@@ -1,5 +1,5 @@
 /**
- * `npm run reference` rewrites the tables in docs/reference/ that follow a comment `npm run reference: NAME`, using the
+ * `npm run reference` rewrites the parts in docs/reference/ that follow a comment `npm run reference: NAME`, using the
  * descriptions in the source of commands, options, metrics, limits, errors and libraries.
  */
 import assert from 'node:assert/strict';
@@ -16,10 +16,13 @@ import { flagName, valueName } from '../packages/program/dist/command.js';
 import { peerLimits } from '../packages/member/dist/server/admission.js';
 import { exitCodeHelp } from '../packages/program/dist/process-error.js';
 import { referencePages } from '../site/reference-pages.mjs';
+import { sectionsOf } from './library-sections.mjs';
 import { optionsByCommand } from './options.mjs';
 import { describeErrorCodes, describeLibraries } from './reference-of-libraries.mjs';
 
-const markedTable = /^(<!-- npm run reference: (.+) -->\n<!-- prettier-ignore -->)(?:\n\|.*)*/gm;
+/** A table ends with its last row, and a library's sections at the next heading of the page itself. */
+const generated =
+  /^(<!-- npm run reference: (.+) -->)\n(?:<!-- prettier-ignore -->(?:\n\|.*)*|[^]*?(?=\n\n## ))/gm;
 
 /** The whole text of each page, by its path. */
 export function generate(metrics) {
@@ -27,7 +30,7 @@ export function generate(metrics) {
   const placed = [];
   const pages = Object.values(referencePages).map((path) => [
     path,
-    readFileSync(path, 'utf8').replaceAll(markedTable, (_, marker, name) => {
+    readFileSync(path, 'utf8').replaceAll(generated, (_, marker, name) => {
       placed.push(name);
       return `${marker}\n${tables[name]}`;
     }),
@@ -49,17 +52,15 @@ function tablesOf(metrics) {
     const rows = codes.map(([name, meaning]) => [code(name), inCell(meaning)]);
     tables[`Codes of ${error}`] = table(['code', 'meaning'], rows);
   }
-  for (const [library, members] of describeLibraries()) {
-    const rows = members.map(([name, about]) => [code(name), inCell(about)]);
-    tables[`Library ${library}`] = table(['function or member', 'meaning'], rows);
-  }
+  for (const [library, exported] of describeLibraries())
+    tables[`Library ${library}`] = sectionsOf(exported);
   return tables;
 }
 
 /** The columns are not aligned, because that would make long tables several times as large. */
 function table(header, rows) {
   const lines = [header, header.map(() => '-'), ...rows].map((cells) => `| ${cells.join(' | ')} |`);
-  return lines.join('\n');
+  return ['<!-- prettier-ignore -->', ...lines].join('\n');
 }
 
 const inCell = (text) => text.replaceAll('|', '\\|').replaceAll(/\s+/g, ' ');

@@ -110,18 +110,19 @@ describe('the reference', () => {
     const page = ['elector-library', 'client-library']
       .map((name) => read(`docs/reference/${name}.md`))
       .join('');
+    const sectionOf = (type) => page.split(/^#+ /m).find((each) => each.startsWith(`${type}\n`));
     const missing = Object.entries(fields)
       .flatMap(([type, names]) => names.map((name) => [type, name]))
-      .filter(
-        ([type, name]) => !new RegExp(`^\\| \`${type}(\\.\\w+, )*\\.${name}\\b`, 'm').test(page),
-      );
+      .filter(([type, name]) => !new RegExp(`^- \`(\\w+, )*${name}\\b`, 'm').test(sectionOf(type)));
     assert.deepEqual(missing, []);
     assert.match(page, /Codes of HeraldClientError[^#]*\| `NO_LEADER` \|/);
-    assert.doesNotMatch(page, /Candidacy\.(move|start)\(/);
+    assert.doesNotMatch(sectionOf('Candidacy'), /`(move|start)\(/);
   });
 
   it('describes each function and member, and an inherited one only once', () => {
-    const rows = describeLibraries().flatMap(([, members]) => members);
+    const rows = describeLibraries()
+      .flatMap(([, exported]) => exported)
+      .flatMap(({ name, rows }) => rows.map(([text, about]) => [`${name}.${text}`, about]));
     assert.deepEqual(
       rows.filter(([, about]) => about === ''),
       [],
