@@ -12,7 +12,7 @@ const firstMembers = words('getLeader fetch withLeader leadership isLeader');
 
 /** Only a replacement for one of Herald's own parts needs these, so the page just names them. */
 const forAdapters =
-  words(`CallerKnowledge CallerLike GuardedCandidacy GuardedElector MetricsRegistry RecordCheck
+  words(`CallerKnowledge CallerLike GuardedCandidacy GuardedElector MetricsRegistry RecordCheck RecordObjection
   createClientOver ClientOverOptions Transport OperatorTransport TransportCall MemberSample HeardRecord
   FetchDispatcher HttpResponseHead Clock CancelTimer`);
 
