@@ -9,6 +9,7 @@ import { readableReason, tlsFailureOf } from '@herald/wire';
 import { explain } from '../packages/cli/dist/doctor/etcd.js';
 import { fromServiceError } from '../packages/client/dist/grpc/grpc-errors.js';
 import { silentLogger } from '../packages/member/dist/base/options.js';
+import { Acceptance } from '../packages/member/dist/links/acceptance.js';
 import { closeCauseOf } from '../packages/member/dist/links/dialer.js';
 import { JoinLog } from '../packages/member/dist/links/join-log.js';
 import { reasonOf } from '../services/elector/dist/etcd/etcd-errors.js';
@@ -17,17 +18,18 @@ import { reasonOf } from '../services/elector/dist/etcd/etcd-errors.js';
 function joining(text, isTls) {
   let warning;
   const logger = { ...silentLogger, warn: ({ cause }) => (warning = cause) };
-  const log = new JoinLog(logger, ['a:1'], { links: () => [] });
+  const acceptance = new Acceptance();
+  const log = new JoinLog(logger, ['a:1'], { links: () => [] }, acceptance);
   const tls = isTls ? tlsFailureOf(text) : undefined;
   const cause = tls?.isAnswered ? 'ended' : closeCauseOf(text);
   log.dialled(1, 'a:1');
   log.failed(1, tls?.explanation ?? text, cause, tls?.code);
-  return `${cause}${log.refusal === undefined ? '' : ', stays out'}: ${warning}`;
+  return `${cause}${acceptance.refusal === undefined ? '' : ', stays out'}: ${warning}`;
 }
 
 function reportsOf(text, isTls) {
   const [error, url] = [new Error(text), `${isTls ? 'https' : 'http'}://127.0.0.1:1`];
-  const { remedy, text: found } = explain(url, error);
+  const { found, remedy } = explain(url, error);
   return {
     reason: readableReason(text),
     client: fromServiceError(error).message,

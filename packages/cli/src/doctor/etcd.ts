@@ -11,7 +11,7 @@ import {
   type Inspection,
 } from '@herald/elector/inspect-etcd';
 import { timeLimit } from '@herald/program/clock';
-import { conditionKinds, readableReason } from '@herald/wire';
+import { conditionKinds, failureIn, readableReason, type ByFailure } from '@herald/wire';
 import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
 import { corruptionIn, judgeCorruption, type Corruption } from './etcd-corruption.ts';
 import { checkMembersNamed, type EtcdMemberView } from './etcd-members.ts';
@@ -158,7 +158,8 @@ async function ask(url: string, questions: EtcdQuestions): Promise<EtcdAnswers> 
     return { ...inspection.value, metrics };
   }
   // grpc-js does not tell why a connection was ended. The request for the metrics may show that.
-  if (!endedAtOnce.test(messageOf(inspection.reason))) throw inspection.reason;
+  const failure = failureIn(messageOf(inspection.reason));
+  if (failure !== 'ended' && failure !== 'reset' && failure !== 'broken') throw inspection.reason;
   throw new EndedConnection(page.status === 'fulfilled' ? undefined : messageOf(page.reason));
 }
 
@@ -170,8 +171,6 @@ class EndedConnection extends Error {
     this.speaksHttp = httpFailure === undefined;
   }
 }
-
-const endedAtOnce = /Failed to connect|ECONNRESET|EPIPE|socket hang up/;
 
 const wrongPort = [
   'answers, but not as the client port of etcd does',
@@ -252,76 +251,63 @@ function listUnchecked(url: string, answers: EtcdAnswers, facts: EtcdFacts): Fin
   return texts.map((text) => skipped('etcd', text));
 }
 
-/** Translates the connection errors of grpc-js and OpenSSL into a cause and a remedy. */
-const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = [
-  [
-    /alert (?:bad certificate|certificate required|handshake failure|unknown ca)/,
-    'requires a client certificate, but none was given or accepted',
-    'give --etcd-cert and --etcd-key, or with --keys the folder of an elector. ' +
-      "If you did, add the CA of that certificate to etcd's --trusted-ca-file, and restart etcd. " +
-      'The certificate also needs the extended key usage clientAuth',
-  ],
-  [
-    /(?:unsupported|unsuitable) certificate purpose/,
+const needsCertificate = [
+  'requires a client certificate, but none was given or accepted',
+  'give --etcd-cert and --etcd-key, or with --keys the folder of an elector. ' +
+    "If you did, add the CA of that certificate to etcd's --trusted-ca-file, and restart etcd. " +
+    'The certificate also needs the extended key usage clientAuth',
+] as const;
+const notTls = ['does not speak TLS', 'write http:// in place of https://'] as const;
+const wrongDates = [
+  'its certificate has expired, or is not valid yet',
+  "renew etcd's certificate, for example with herald certs, and copy it to etcd. If it is valid, correct the clock of this machine",
+] as const;
+
+const explanations: ByFailure<readonly [found: string, remedy: string]> = {
+  'no-certificate': needsCertificate,
+  'certificate-refused': needsCertificate,
+  'handshake-refused': needsCertificate,
+  'no-server-auth': [
     'its certificate lacks the extended key usage serverAuth',
     "issue etcd's certificate again with extendedKeyUsage=serverAuth,clientAuth",
   ],
-  [
-    /alert certificate expired/,
+  'ours-expired': [
     'refuses the client certificate, because by its clock it has expired or is not valid yet',
     'renew that certificate, or correct the clocks',
   ],
-  [
-    /self-signed|unable to (?:get|verify)/,
+  'foreign-ca': [
     'its certificate is not signed by an authority that we trust',
     'give that authority with --etcd-ca, or with --keys the folder of an elector',
   ],
-  [
-    /does not match certificate's altnames/,
+  'wrong-name': [
     'its certificate is for another name',
     'write the URL with a name that the certificate has, or issue one for this name',
   ],
-  [
-    /wrong version number|packet length too long|before secure TLS connection/,
-    'does not speak TLS',
-    'write http:// in place of https://',
-  ],
-  [
-    /Protocol error|HTTP status code|UNIMPLEMENTED|no application protocol|larger than max/,
-    ...wrongPort,
-  ],
-  [
-    /certificate has expired|certificate is not yet valid/,
-    'its certificate has expired, or is not valid yet',
-    "renew etcd's certificate, for example with herald certs, and copy it to etcd. If it is valid, correct the clock of this machine",
-  ],
-  [
-    /ECONNREFUSED/,
+  'not-tls': notTls,
+  'cut-off': notTls,
+  'wrong-port': wrongPort,
+  unimplemented: wrongPort,
+  'not-grpc': wrongPort,
+  'not-http2': wrongPort,
+  expired: wrongDates,
+  'not-yet-valid': wrongDates,
+  refused: [
     'connection refused',
     'start it, or correct the URL. If it runs, check that its --listen-client-urls cover this address',
   ],
-  [
-    /E(?:HOST|NET)UNREACH/,
+  'no-route': [
     'no way to that host',
     'correct the URL, or check the routes and firewalls between this machine and that one',
   ],
-  [
-    /ENOTFOUND|EAI_AGAIN|Name resolution failed/,
-    'its host is unknown',
-    'correct the name, or repair DNS on this machine',
-  ],
-  [
-    /DEADLINE_EXCEEDED/,
-    'did not answer in time',
-    'check whether it hangs, or a firewall drops packets to it',
-  ],
-];
+  'unknown-host': ['its host is unknown', 'correct the name, or repair DNS on this machine'],
+  timeout: ['did not answer in time', 'check whether it hangs, or a firewall drops packets to it'],
+};
 
 export function explain(url: string, error: unknown): Finding {
-  const text = messageOf(error);
-  const cause = text.includes('DEADLINE_EXCEEDED') && whyNoAddress(new URL(url).hostname);
+  const failure = failureIn(messageOf(error));
+  const cause = failure === 'timeout' && whyNoAddress(new URL(url).hostname);
   if (cause) return finding('etcd', url, cause, slowLookUpAdvice);
-  const [, found, remedy] = silences.find(([pattern]) => pattern.test(text)) ?? [];
+  const [found, remedy] = explanations[failure] ?? [];
   if (error instanceof EndedConnection) {
     if (error.speaksHttp) return finding('etcd', url, ...wrongPort);
     if (found === undefined && url.startsWith('http:'))

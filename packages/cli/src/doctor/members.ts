@@ -9,7 +9,7 @@ import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { CommandIo, Connection } from '../ask/command-io.ts';
 import type { StalledStage } from '../ask/stalled-stage.ts';
 import { finding, type Finding } from './finding.ts';
-import { failedMember } from './member-failures.ts';
+import { failedMember, isExplained } from './member-failures.ts';
 
 export interface Questions extends Pick<Connection, 'tls' | 'transport'> {
   readonly findStalledStage: CommandIo['findStalledStage'];
@@ -42,7 +42,8 @@ export async function checkMember(address: Address, questions: Questions): Promi
     const reason = messageOf(error);
     const isSilent = limit.signal.aborted;
     const found = isSilent ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
-    const failure = connectionFailureOf(error) ?? (await probe.stage()) ?? 'connection';
+    const code = connectionFailureOf(error);
+    const failure = isExplained(code) ? code : ((await probe.stage()) ?? 'connection');
     signal.throwIfAborted();
     // A member that refuses a certificate ends the connection, and gives no reason.
     const isEnded = failure === 'ended' || (failure === 'handshake' && !isSilent);

@@ -4,8 +4,9 @@
  * to do.
  */
 import { ageMs, hostOf, type ElectionName } from '@herald/core';
-import { concernsCertificates, namesLocalFailure } from '@herald/wire';
+import { concernsCertificates } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
+import { connectionFailures } from './question.ts';
 import { unmetRequirement, type KnownRecord } from '../leader/leader-cache.ts';
 import { explainLeaderless, withRefusal, type RecordRefusal } from '../leader/record-refusal.ts';
 import { unansweredCheckDetail, type Attempt } from '../base/attempts.ts';
@@ -182,9 +183,9 @@ function describeNoAnswer({ call, optionNames, question }: FailureContext): Erro
     const message = `no node could be reached ${within} to ask for ${question} (asked ${asked})`;
     // If this machine itself failed (it ran out of file descriptors, for example), no seed can be
     // reached. So only that failure is reported.
-    const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
+    const local = attempts.findLast((each) => connectionFailures.get(each) === 'local');
     if (local !== undefined) return ['UNREACHABLE', `${message}${detailSuffix(local)}`];
-    const isTlsError = concernsCertificates(unreachable.detail ?? '');
+    const isTlsError = concernsCertificates(connectionFailures.get(unreachable) ?? 'other');
     const advice = isTlsError ? 'check the keys of this client and of the nodes' : `check ${seeds}`;
     return ['UNREACHABLE', `${message}${detailSuffix(unreachable)}; ${advice}`];
   }

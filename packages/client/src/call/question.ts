@@ -1,4 +1,5 @@
 /** Sends one request to one endpoint with a time-out, and logs whether it was answered, failed or timed out. */
+import { connectionFailureOf, type ConnectionFailure } from '@herald/wire';
 import type { Attempt, AttemptLog, AttemptOutcome } from '../base/attempts.ts';
 import { startStallTolerantTimer, type Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
@@ -33,6 +34,9 @@ const outcomes: Readonly<Record<string, AttemptOutcome>> = {
   UNTRUSTED: 'untrusted',
 };
 
+/** Why each failed attempt failed. The code is no field of `Attempt`, because programs read and log those. */
+export const connectionFailures = new WeakMap<Attempt, ConnectionFailure>();
+
 /** Sends the request and logs its outcome. Never rejects. */
 export async function ask<Answer>(request: RequestSpec<Answer>): Promise<RequestResult<Answer>> {
   const { clock, endpoint, log, signal, what, outcomeOnAbort = 'pending' } = request;
@@ -43,9 +47,11 @@ export async function ask<Answer>(request: RequestSpec<Answer>): Promise<Request
   };
   const pending = (): Attempt => attempt('pending');
   /** Logs only the first outcome, because an abandoned request may still be answered. */
-  const logOutcome = (outcome: AttemptOutcome, detail?: string): void => {
+  const logOutcome = (outcome: AttemptOutcome, error?: Error): void => {
     if (!log.open.delete(pending)) return;
-    log.add(detail === undefined ? attempt(outcome) : { ...attempt(outcome), detail });
+    const logged = { ...attempt(outcome), ...(error && { detail: error.message }) };
+    if (error) connectionFailures.set(logged, connectionFailureOf(error));
+    log.add(logged);
   };
   let abortOutcome: AttemptOutcome | undefined;
   const endWith = (outcome: AttemptOutcome) => () => {
@@ -70,7 +76,7 @@ export async function ask<Answer>(request: RequestSpec<Answer>): Promise<Request
   } catch (thrown) {
     const error = HeraldClientError.from(thrown);
     const outcome = abortOutcome ?? outcomes[error.code] ?? 'unreachable';
-    logOutcome(outcome, error.message);
+    logOutcome(outcome, error);
     return { kind: 'failed', outcome, error };
   } finally {
     cancelTimeout();

@@ -2,10 +2,10 @@
 import { status, type Metadata } from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
 import {
+  failureIn,
   readableReason,
   refusedPeerMark,
   tlsFailureOf,
-  wrongPort,
   wrongPortAdvice,
 } from '@herald/wire';
 import { HeraldClientError } from '../errors.ts';
@@ -81,7 +81,7 @@ const refusedPeerPattern = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resoluti
 
 /** Rewrites wrong-port and TLS errors in plain words. The original message remains in the error's `cause`. */
 function explainReason(reason: string): string {
-  if (wrongPort.test(reason)) return wrongPortAdvice;
+  if (failureIn(reason) === 'wrong-port') return wrongPortAdvice;
   const tlsFailure = tlsFailureOf(reason);
   if (tlsFailure === undefined) return readableReason(reason);
   const peerRefusalMatch = refusedPeerPattern.exec(reason);

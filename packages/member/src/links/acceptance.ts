@@ -5,11 +5,30 @@
  */
 import { limits, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';
+import { nowMs } from '../clock.ts';
+
+/** How long a refusal is remembered if its peer stops answering. That peer may only be restarting. */
+const refusalRetentionMs = 120_000;
+
+interface Refusal {
+  readonly cause: string;
+  readonly refusedAtMs: number;
+  /** True if the peer closed the connection without a reply, so it may not be a Herald member at all. */
+  readonly mayNotBeMember: boolean;
+}
 
 export class Acceptance {
   readonly #rejectionsByAddress = new Map<Address, string>();
   readonly #listeners = new Set<() => void>();
   #isAccepted = false;
+  readonly #refusalsBySeed = new Map<Address, Refusal>();
+  #isAdmitted = false;
+
+  /** Why the configured seeds refuse this member. Undefined if any peer would admit it, or none has replied yet. */
+  get refusal(): string | undefined {
+    const [first] = this.#isAdmitted ? [] : this.#refusalsBySeed;
+    return first && `${first[0]}: ${first[1].cause}`;
+  }
 
   /** Whether this member has been in a cluster with another member at any time since it started. */
   get isAccepted(): boolean {
@@ -37,6 +56,23 @@ export class Acceptance {
     this.#rejectionsByAddress.set(address, cause);
     dropOldest(this.#rejectionsByAddress, limits.addressesMax);
     this.#notify();
+  }
+
+  /** Records that a peer's reply allows this member in the cluster, even if no link came of it. */
+  admitted(): void {
+    this.#isAdmitted = true;
+  }
+
+  refused(seed: Address, cause: string, mayNotBeMember = false): void {
+    this.#refusalsBySeed.set(seed, { cause, refusedAtMs: nowMs(), mayNotBeMember });
+    dropOldest(this.#refusalsBySeed, limits.addressesMax);
+  }
+
+  /** Records that a dial has reached no member at this address. */
+  unanswered(address: Address): void {
+    const { refusedAtMs = 0, mayNotBeMember = false } = this.#refusalsBySeed.get(address) ?? {};
+    if (mayNotBeMember || nowMs() - refusedAtMs > refusalRetentionMs)
+      this.#refusalsBySeed.delete(address);
   }
 
   /** Forgets the rejections recorded for these addresses, because new processes may reuse the addresses. */

@@ -21,7 +21,7 @@ import {
   memberFactsIn,
   type ReceivedMessage,
   type SentMessage,
-  type TlsFailureCode,
+  type ConnectionFailure,
   dropOldest,
 } from '@herald/wire';
 import { lookUpWithoutTimeout, socketLookup, whyNoAddress } from '@herald/wire/look-up-host';
@@ -31,7 +31,7 @@ import type { FrameCounter } from './frame-counter.ts';
 import type { Gatekeeper } from '../tls/index.ts';
 
 /** Classifies the dial failures that Herald diagnoses itself: TLS errors and slow DNS lookups. */
-export type DialFailure = TlsFailureCode | 'slow-name';
+export type DialFailure = ConnectionFailure | 'slow-name';
 
 interface DialerListener {
   /** @param certified With TLS: the identity in the peer's certificate. */

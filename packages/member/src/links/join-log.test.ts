@@ -7,6 +7,7 @@ import { it } from 'node:test';
 import { parseAddress, parseClusterName, type LinkId } from '@herald/core';
 import { eventually, portOf } from '@herald/testbed';
 import { tlsFailureOf } from '@herald/wire';
+import { Acceptance } from './acceptance.ts';
 import { JoinLog } from './join-log.ts';
 import { silentLogger } from '../base/options.ts';
 import { startMember } from '../test-support/members.ts';
@@ -87,10 +88,11 @@ it('P1.13: a TLS error marks the peer as outside the cluster only for a wrong CA
     ['Last error: read ECONNRESET', 0],
     ['Last error: Error: Socket closed', 0],
   ] as const) {
-    const log = new JoinLog(silentLogger, [], engine, new AbortController().signal);
+    const acceptance = new Acceptance();
+    const log = new JoinLog(silentLogger, [], engine, acceptance, new AbortController().signal);
     log.dialled(link, parseAddress('127.0.0.1:1'));
     log.failed(link, 'any words', 'ended', tlsFailureOf(error)?.code ?? assert.fail(error));
-    assert.equal(log.acceptance.strangers.size, count, error);
+    assert.equal(acceptance.strangers.size, count, error);
   }
 });
 
@@ -98,9 +100,16 @@ it('the "node id is taken" message of earlier releases is not reported as a refu
   const engine = { links: () => [], memberCounts: { live: 1, unreachable: 0, left: 0 } };
   const refusalAfter = (detail: string): string | undefined => {
     const address = parseAddress('a:1');
-    const log = new JoinLog(silentLogger, [address], engine, new AbortController().signal);
+    const acceptance = new Acceptance();
+    const log = new JoinLog(
+      silentLogger,
+      [address],
+      engine,
+      acceptance,
+      new AbortController().signal,
+    );
     log.refused({ kind: 'refused', address, reason: 'invalid', detail });
-    return log.refusal;
+    return acceptance.refusal;
   };
   assert.equal(refusalAfter('node id "a" is taken by a:1'), undefined);
   assert.equal(refusalAfter('another cause'), 'a:1: refused (invalid): another cause');

@@ -1,11 +1,10 @@
 /**
  * Logs failed attempts to join a peer, with the address, cause and remedy. Repeated failures at one address are logged
- * again only if the cause has changed, or a connection has succeeded in between.
+ * again only if the cause has changed, or a connection has succeeded in between. Each outcome also goes to `Acceptance`.
  */
 import {
   idTakenWording,
   limits,
-  noGreeting,
   type Address,
   type CloseCause,
   type Effect,
@@ -16,21 +15,17 @@ import type { Engine } from '@herald/core/engine';
 import {
   dropOldest,
   readableReason,
-  unansweredDial,
-  wrongPort,
+  failureIn,
   wrongPortAdvice,
+  type ByFailure,
 } from '@herald/wire';
 import { slowLookUpAdvice } from '@herald/wire/look-up-host';
-import { Acceptance } from './acceptance.ts';
-import { nowMs } from '../clock.ts';
+import type { Acceptance } from './acceptance.ts';
 import { localFailure, type DialFailure } from './dialer.ts';
 import type { MemberLogger } from '../base/options.ts';
 
 /** Delays the "joined the cluster" log line until the new member has received the member list and can count it. */
 const joinLogDelayMs = 1000;
-
-/** Matches errors that mean that no process listens at the dialled address, or none does yet. */
-const notListeningPattern = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
 
 const slowDnsExplanation = `the name server is slow: ${slowLookUpAdvice}`;
 
@@ -45,41 +40,31 @@ const immediateCloseExplanation =
 const abruptStopExplanation =
   'connection refused: that member has stopped without leaving the cluster';
 
-/**
- * How long to remember that a peer refused this member, even if the peer stops answering. It may only be restarting.
- */
-const refusalRetentionMs = 120_000;
-
-/** Translates errors of grpc-js, the system and the core into explanations for an operator. */
-const explanations: readonly (readonly [RegExp, string])[] = [
-  [/ECONNREFUSED/, 'connection refused: start that member, or correct the address'],
-  [/Name resolution failed|ENOTFOUND|EAI_AGAIN/, 'host not found: correct the address'],
-  [
-    new RegExp(`${noGreeting}|${unansweredDial}`),
+const explanations: ByFailure<string> = {
+  refused: 'connection refused: start that member, or correct the address',
+  'unknown-host': 'host not found: correct the address',
+  unanswered:
     'timed out: that machine is gone, a firewall drops what we send, or it is not a Herald port',
-  ],
-  [wrongPort, wrongPortAdvice],
-  [/UNIMPLEMENTED|without gRPC status/, wrongPortAdvice],
-  [
-    localFailure,
+  'wrong-port': wrongPortAdvice,
+  unimplemented: wrongPortAdvice,
+  local:
     'this machine cannot open a connection: it lacks descriptors (ulimit -n), ports, memory or the permission',
-  ],
-  [
-    // This pattern is needed only without TLS. With TLS, the dialer reports the exact cause.
-    /Last error: (?:Failed to connect|.*ECONNRESET|.*socket hang up)/,
-    immediateCloseExplanation,
-  ],
+  ended: immediateCloseExplanation,
+  reset: immediateCloseExplanation,
+};
+
+const reachesNoMember: readonly DialFailure[] = [
+  'refused',
+  'unknown-host',
+  'slow-name',
+  'unanswered',
+  'wrong-port',
+  'unimplemented',
+  'local',
 ];
 
-interface JoinRefusal {
-  readonly cause: string;
-  readonly refusedAtMs: number;
-  /** True if the peer closed the connection without a reply, so it may not be a Herald member at all. */
-  readonly mayNotBeMember: boolean;
-}
-
 export class JoinLog {
-  readonly acceptance = new Acceptance();
+  readonly #acceptance: Acceptance;
   readonly #logger: MemberLogger;
   /** The addresses to join through: configured ones, and those found in etcd. */
   readonly #joinAddresses: Set<Address>;
@@ -95,31 +80,20 @@ export class JoinLog {
   readonly #engine: Pick<Engine, 'links' | 'memberCounts'>;
   readonly #closing: AbortSignal;
   #hasJoined = false;
-  /** The last refusal from each configured address. */
-  readonly #refusals = new Map<Address, JoinRefusal>();
-  /** Whether any peer's reply has shown that this member is allowed in the cluster. */
-  #isAccepted = false;
 
   constructor(
     logger: MemberLogger,
     joins: readonly Address[],
     engine: Pick<Engine, 'links' | 'memberCounts'>,
+    acceptance: Acceptance,
     closing: AbortSignal,
   ) {
+    this.#acceptance = acceptance;
     this.#logger = logger;
     this.#joinAddresses = new Set(joins);
     this.#configuredAddresses = new Set(joins);
     this.#engine = engine;
     this.#closing = closing;
-  }
-
-  /**
-   * Why the cluster refuses this member. Undefined if this member has a link, if any peer would accept it, or if no
-   * peer has replied yet.
-   */
-  get refusal(): string | undefined {
-    const [first] = this.#isAccepted || this.#isLinked ? [] : this.#refusals;
-    return first && `${first[0]}: ${first[1].cause}`;
   }
 
   /** Whether all other members have left gracefully, and no seed address was configured. */
@@ -156,7 +130,7 @@ export class JoinLog {
 
   memberChanged({ reachability, self, state: { contact, status } }: MemberView): void {
     const { address } = contact;
-    if (!self && status === 'up' && reachability === 'reachable') this.acceptance.met(address);
+    if (!self && status === 'up' && reachability === 'reachable') this.#acceptance.met(address);
     if (status === 'left' && !this.#configuredAddresses.has(address)) {
       this.#vacatedAddresses.add(address);
       dropOldest(this.#vacatedAddresses, limits.addressesMax);
@@ -171,7 +145,7 @@ export class JoinLog {
   welcomed(link: LinkId): void {
     const address = this.#pendingDials.get(link);
     this.#pendingDials.delete(link);
-    this.#isAccepted = true;
+    this.#acceptance.admitted();
     if (address === undefined) return;
     const hadFailed = this.#loggedCauses.delete(address);
     if (this.#hasJoined) {
@@ -187,7 +161,7 @@ export class JoinLog {
     for (const [link, dialled] of this.#pendingDials)
       if (dialled === address) this.#pendingDials.delete(link);
     if (['full', 'duplicate', 'self', 'superseded'].includes(reason)) {
-      this.#isAccepted ||= reason !== 'self';
+      if (reason !== 'self') this.#acceptance.admitted();
       this.#logger.debug({ address, reason, detail }, 'refused by a member');
       return;
     }
@@ -195,10 +169,10 @@ export class JoinLog {
       reason === 'cluster-mismatch'
         ? `wrong cluster: ${detail}; correct its name (--cluster, cluster), or the address`
         : `refused (${reason}): ${detail}`;
-    if (reason === 'cluster-mismatch') this.acceptance.rejected(address, cause);
+    if (reason === 'cluster-mismatch') this.#acceptance.rejected(address, cause);
     // A node id conflict still counts as accepted, because the peer would admit this member under another id.
-    if (detail.includes(idTakenWording)) this.#isAccepted = true;
-    else this.#addRefusal(address, cause);
+    if (detail.includes(idTakenWording)) this.#acceptance.admitted();
+    else if (this.#configuredAddresses.has(address)) this.#acceptance.refused(address, cause);
     this.#logCause(address, cause);
   }
 
@@ -212,27 +186,28 @@ export class JoinLog {
     this.#pendingDials.delete(link);
     // An expired certificate is not recorded as a rejection, because its owner may belong to this cluster.
     if (failure === 'foreign-ca' || failure === 'wrong-identity')
-      this.acceptance.rejected(address, reason);
-    const explanation =
+      this.#acceptance.rejected(address, reason);
+    // If the dialer has diagnosed the failure, `reason` is its explanation.
+    const found = failure ? 'other' : localFailure.test(reason) ? 'local' : failureIn(reason);
+    const text =
       failure === 'slow-name'
         ? slowDnsExplanation
-        : explanations.find(([pattern]) => pattern.test(reason))?.[1];
-    const hasPeerReplied = cause === 'ended' && explanation === undefined;
-    const text = explanation ?? readableReason(reason);
-    if (hasPeerReplied || explanation === immediateCloseExplanation)
-      this.#addRefusal(
-        address,
-        text,
-        failure === 'ended' || explanation === immediateCloseExplanation,
-      );
-    else this.#expireRefusal(address);
+        : (explanations[found] ?? readableReason(reason));
+    // A write that fails does not show that the peer has seen our request, so it keeps no elector out.
+    const isClosedAtOnce = (found === 'ended' || found === 'reset') && !reason.includes('EPIPE');
+    const hasPeerReplied =
+      cause === 'ended' && !isClosedAtOnce && !reachesNoMember.includes(failure ?? found);
+    if (!hasPeerReplied && !isClosedAtOnce) this.#acceptance.unanswered(address);
+    else if (this.#configuredAddresses.has(address))
+      this.#acceptance.refused(address, text, isClosedAtOnce || failure === 'ended');
     const isMemberExpected =
       this.#joinAddresses.has(address) && !this.#vacatedAddresses.has(address);
     if (hasPeerReplied || (!this.#isLinked && isMemberExpected)) {
-      const mayBeFirstMember = !this.#hasJoined && notListeningPattern.test(reason);
+      const mayBeFirstMember =
+        !this.#hasJoined && (found === 'refused' || found === 'unknown-host');
       const note = mayBeFirstMember ? '; normal for the first member of a cluster' : '';
       const isLostPeer = this.#hasJoined && !this.#configuredAddresses.has(address);
-      const hasStopped = isLostPeer && reason.includes('ECONNREFUSED');
+      const hasStopped = isLostPeer && found === 'refused';
       this.#logCause(address, hasStopped ? abruptStopExplanation : text + note);
     } else {
       this.#logger.debug({ address, reason }, 'cannot join');
@@ -241,18 +216,6 @@ export class JoinLog {
 
   get #isLinked(): boolean {
     return this.#engine.links().length > 0;
-  }
-
-  #addRefusal(address: Address, cause: string, mayNotBeMember = false): void {
-    if (!this.#configuredAddresses.has(address)) return;
-    this.#refusals.set(address, { cause, refusedAtMs: nowMs(), mayNotBeMember });
-    dropOldest(this.#refusals, limits.addressesMax);
-  }
-
-  #expireRefusal(address: Address): void {
-    const { refusedAtMs = 0, mayNotBeMember = false } = this.#refusals.get(address) ?? {};
-    if (mayNotBeMember || nowMs() - refusedAtMs > refusalRetentionMs)
-      this.#refusals.delete(address);
   }
 
   #logFirstJoin(address: Address): void {

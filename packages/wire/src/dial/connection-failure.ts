@@ -2,32 +2,57 @@
  * Gives a failed call a code to decide on. grpc-js and OpenSSL report most causes only as text. That text is read from the
  * innermost cause, so Herald's own messages around it can be reworded freely.
  */
-import { messageOf } from '@herald/core';
-import { localFailures, systemErrorIn, wrongPort } from './plain-reason.ts';
-import { tlsFailureOf, type TlsFailureCode } from './tls-failure.ts';
+import { messageOf, noGreeting } from '@herald/core';
+import { localFailures, systemErrorIn, unansweredDial } from './plain-reason.ts';
 
-/** `local` is a fault of this machine. With `certificate-refused`, the other end has sent an alert about ours. */
-export type ConnectionFailure =
-  | 'local'
-  | 'unknown-host'
-  | 'refused'
-  | 'no-route'
-  | 'wrong-port'
-  | 'certificate-refused'
-  | 'no-server-auth'
-  | TlsFailureCode;
+/** Begins the message if our own check rejects a peer, because grpc-js passes on only the text of that error. */
+export const refusedPeerMark = 'whoever answered: ';
 
-const patterns: readonly (readonly [ConnectionFailure, RegExp])[] = [
+/** The first match counts. */
+const patterns = [
   ['unknown-host', /Name resolution failed|ENOTFOUND|EAI_AGAIN/],
   ['refused', /ECONNREFUSED/],
   ['no-route', /E(?:HOST|NET)UNREACH/],
-  ['wrong-port', wrongPort],
-  ['no-server-auth', /(?:unsupported|unsuitable) certificate purpose/],
+  ['unanswered', new RegExp(`${noGreeting}|${unansweredDial}`)],
+  // The port speaks another protocol, or lacks methods that every member of every release has.
+  ['wrong-port', /Protocol error|HTTP status code 404|unknown service herald\./],
   [
-    'certificate-refused',
-    /alert (?:certificate required|unknown ca|certificate expired|bad certificate)/,
+    'wrong-port',
+    /the method \/herald\.v1\.(?:Gossip\/|Node\/(?:GetLeader|WatchLeader|ListMembers))/,
   ],
-];
+  ['unimplemented', /UNIMPLEMENTED|without gRPC status/],
+  ['not-grpc', /HTTP status code|larger than max/],
+  ['not-http2', /no application protocol/],
+  ['not-tls', /wrong version number|packet length too long/i],
+  ['old-tls', /unsupported protocol|alert protocol version/i],
+  // We refuse the other end's certificate.
+  ['foreign-ca', /self-signed certificate|certificate signature failure/i],
+  ['foreign-ca', /unable to (?:get|verify)[\w ]* (?:certificate|issuer|signature)/i],
+  ['expired', /certificate has expired/i],
+  ['not-yet-valid', /certificate is not yet valid/i],
+  ['no-server-auth', /(?:unsupported|unsuitable) certificate purpose/],
+  ['wrong-name', /does not match certificate's altnames/],
+  ['wrong-identity', new RegExp(refusedPeerMark)],
+  // The other end refuses ours.
+  ['no-certificate', /alert certificate required/i],
+  ['ours-expired', /alert certificate expired/],
+  ['certificate-refused', /alert (?:unknown ca|bad certificate)/],
+  ['handshake-refused', /alert handshake failure/],
+  // `ended` comes after any TLS handshake. grpc-js reports earlier failures as `Last error: Error: …`.
+  ['ended', /Last error: (?:Failed to connect|read ECONNRESET|write EPIPE|socket hang up)/],
+  ['cut-off', /before secure TLS connection/],
+  ['reset', /Last error: .*(?:ECONNRESET|socket hang up)/],
+  ['closed', /Last error: Error: Socket closed/],
+  ['broken', /Failed to connect|ECONNRESET|EPIPE|socket hang up/],
+  ['timeout', /DEADLINE_EXCEEDED/],
+  ['other-certificate', /certificate/],
+] as const;
+
+/** `local` is a fault of this machine. `other` includes most errors that the other end has sent as its answer. */
+export type ConnectionFailure = (typeof patterns)[number][0] | 'local' | 'other';
+
+/** A table of texts or remedies, for the failures that its reader can explain. */
+export type ByFailure<Value> = Readonly<Partial<Record<ConnectionFailure, Value>>>;
 
 const causesMax = 8;
 
@@ -36,11 +61,14 @@ function originalText(error: unknown, depth = 0): string {
   return cause === undefined ? messageOf(error) : originalText(cause, depth + 1);
 }
 
-/** Undefined for a time-out, and for an error that the other end has sent as its answer. */
-export function connectionFailureOf(error: unknown): ConnectionFailure | undefined {
+/** Classifies the text alone, so it never returns `local`. */
+export function failureIn(text: string): ConnectionFailure {
+  return patterns.find(([, pattern]) => pattern.test(text))?.[0] ?? 'other';
+}
+
+export function connectionFailureOf(error: unknown): ConnectionFailure {
   const text = originalText(error);
-  if ((systemErrorIn(text) ?? '') in localFailures) return 'local';
-  return patterns.find(([, pattern]) => pattern.test(text))?.[0] ?? tlsFailureOf(text)?.code;
+  return (systemErrorIn(text) ?? '') in localFailures ? 'local' : failureIn(text);
 }
 
 /** Whether the other end lacks the method. */

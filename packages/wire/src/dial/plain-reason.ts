@@ -22,11 +22,6 @@ export const localFailures = {
   EPERM: 'this machine forbids the connection (EPERM): check its firewall and security policy',
 } as const;
 
-/** Whether `text` contains one of the messages in `localFailures`. */
-export function namesLocalFailure(text: string): boolean {
-  return Object.values(localFailures).some((words) => text.includes(words));
-}
-
 /**
  * Finds the code of the system error behind `reason`. grpc-js drops the code of a failed DNS
  * lookup, so running out of file descriptors would look like an unknown host. To tell the two
@@ -43,13 +38,6 @@ export function systemErrorIn(reason: string): string | undefined {
     return code === 'EMFILE' || code === 'ENFILE' ? code : undefined;
   }
 }
-
-/**
- * Matches the errors of a port that is not a member's gRPC port: it speaks another protocol, or lacks methods that every
- * member of every release has.
- */
-export const wrongPort =
-  /Protocol error|HTTP status code 404|unknown service herald\.|not implement the method \/herald\.v1\.(?:Gossip\/|Node\/(?:GetLeader|WatchLeader|ListMembers))/;
 
 export const wrongPortAdvice =
   'that is not the gRPC port of a member: use the port of its --listen (by default 7400 for electors, 7410 for nodes)';

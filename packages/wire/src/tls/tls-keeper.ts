@@ -22,7 +22,7 @@ import {
   type TlsMaterial,
   type WallClock,
 } from './tls-material.ts';
-import { refusedPeerMark } from '../dial/tls-failure.ts';
+import { refusedPeerMark } from '../dial/connection-failure.ts';
 
 /** The intended peer of a channel: any member, or a leader's elector. */
 export type ChannelPurpose = 'member' | 'elector';

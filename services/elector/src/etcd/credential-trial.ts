@@ -7,7 +7,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
-import { connectionFailureOf, type Conditions } from '@herald/wire';
+import { connectionFailureOf, refusesOurCertificate, type Conditions } from '@herald/wire';
 import { oneLineMessage, isElectorError } from '../errors.ts';
 import type { EtcdTls } from './channel.ts';
 import { Etcd } from './etcd.ts';
@@ -92,10 +92,7 @@ export class CredentialTrial {
    * certificate. Such an error counts only if the old certificates then succeed and the new ones fail again.
    */
   async #isRefusal(error: Error, endpoint: string, tried: EtcdCredentials): Promise<boolean> {
-    if (
-      isElectorError(error, 'ETCD_REFUSED') ||
-      connectionFailureOf(error) === 'certificate-refused'
-    )
+    if (isElectorError(error, 'ETCD_REFUSED') || refusesOurCertificate(connectionFailureOf(error)))
       return true;
     if (!isElectorError(error, 'ETCD_UNREACHABLE')) return false;
     if (isDeepStrictEqual(tried.tls, this.#accepted.tls)) return false;

@@ -8,7 +8,7 @@
  */
 import { ClientClosedError } from 'etcd3';
 import { messageOf } from '@herald/core';
-import { connectionFailureOf, readableReason } from '@herald/wire';
+import { failureIn, readableReason, refusesOurCertificate, type ByFailure } from '@herald/wire';
 import { ElectorError, isElectorError, type ElectorErrorCode } from '../errors.ts';
 
 /**
@@ -201,34 +201,25 @@ export function peerPortHint(endpoint: string, error: unknown): string {
     : '';
 }
 
-/**
- * Remedies for grpc-js's TLS errors, and for etcd's errors when it requires a user. Each entry has
- * a pattern for the URL's scheme, a pattern for the error, and the remedy.
- */
-const remedies: readonly (readonly [RegExp, RegExp, string])[] = [
-  [
-    /^http:/,
-    /Last error: (?:Failed to connect|read ECONNRESET|write EPIPE|socket hang up)/,
-    'it ended the connection, as an etcd with TLS does: write https:// in place of http://',
-  ],
-  [
-    /^https:/,
-    /before secure TLS connection|wrong version number/,
-    'it does not speak TLS: write http:// in place of https://',
-  ],
-  [
-    /^https:/,
-    /self-signed certificate|unable to (?:get|verify)/i,
+const wrongPort =
+  'that is not the client port of etcd: use the port of its --listen-client-urls (2379 by default)';
+const notTls = 'it does not speak TLS: write http:// in place of https://';
+
+const plainRemedies: ByFailure<string> = {
+  ended: 'it ended the connection, as an etcd with TLS does: write https:// in place of http://',
+};
+const tlsRemedies: ByFailure<string> = {
+  'cut-off': notTls,
+  'not-tls': notTls,
+  'foreign-ca':
     'its certificate is not signed by an authority that we trust (etcd.tls.ca, --etcd-ca, or the keys of an elector)',
-  ],
+};
+
+/** Remedies for answers that only an etcd, or a server in its place, can send. */
+const remediesOfAnswers: readonly (readonly [RegExp, string])[] = [
+  [/not implement the method \/etcdserverpb/, wrongPort],
+  [kine.refusal, `it ${kine.cause}: ${kine.remedy}`],
   [
-    /^/,
-    /Protocol error|no application protocol|not implement the method \/etcdserverpb/,
-    'that is not the client port of etcd: use the port of its --listen-client-urls (2379 by default)',
-  ],
-  [/^/, kine.refusal, `it ${kine.cause}: ${kine.remedy}`],
-  [
-    /^/,
     /user name is empty/,
     'it asks for a user (etcd.user, --etcd-username and --etcd-password-file)',
   ],
@@ -239,9 +230,15 @@ export function reasonOf(thrown: unknown, endpoint: string): string {
   if (refusalKindOf(thrown) === 'edited') return editedReason;
   if (isUnsent(thrown)) return 'no answer to the attempt to connect';
   const message = messageOf(thrown);
-  const remedy = remedies.find(([scheme, text]) => scheme.test(endpoint) && text.test(message));
-  const reason = remedy?.[2] ?? readableReason(message);
-  const options =
-    connectionFailureOf(thrown) === 'certificate-refused' ? ' (etcd.tls.cert, --etcd-cert)' : '';
-  return `${reason}${options}${peerPortHint(endpoint, thrown)}`;
+  const failure = failureIn(message);
+  // A proxy's status 404 keeps its text, which `refusalKindOf` looks for.
+  const isWrongPort =
+    (failure === 'wrong-port' || failure === 'not-http2') && !refusalKindOf(thrown);
+  let reason =
+    (endpoint.startsWith('https:') ? tlsRemedies : plainRemedies)[failure] ??
+    remediesOfAnswers.find(([pattern]) => pattern.test(message))?.[1] ??
+    (isWrongPort ? wrongPort : readableReason(message));
+  if (refusesOurCertificate(failure)) reason += ' (etcd.tls.cert, --etcd-cert)';
+  if (failure === 'wrong-name') reason += '; write the URL with a name that the certificate has';
+  return reason + peerPortHint(endpoint, thrown);
 }
