@@ -73,7 +73,7 @@ function isKnownEpoch({ leader }: Election, { epoch, lineage }: Version): boolea
  * is extended during a hand-over. If the client's `timeoutMs` is set, the user wants a fixed limit,
  * so the call gets `defaults.timeoutMs` without an extension.
  */
-function limitWithoutDeadline(election: Election): number | undefined {
+function fallbackTimeoutMs(election: Election): number | undefined {
   return setsTimeout(election) ? defaults.timeoutMs : undefined;
 }
 
@@ -252,7 +252,7 @@ export class StubCall implements LowerCall {
   ): Promise<void> {
     const leftMs = timeLeftMs(this.#options);
     const hasDeadline = leftMs <= clientLimits.durationMsMax;
-    const timeoutMs = hasDeadline ? Math.max(1, leftMs) : limitWithoutDeadline(election);
+    const timeoutMs = hasDeadline ? Math.max(1, leftMs) : fallbackTimeoutMs(election);
     const work: Work<void> = async ({ address }, { attempt, signal }) => {
       if (attempt === 1 && address === peer) throw refusal;
       // Wait one event loop iteration, so that all channels have switched to this leader.

@@ -42,7 +42,7 @@ export class Campaign {
   readonly twins = new TwinDetector();
   readonly #changes = new Changes();
   readonly #closing = new AbortController();
-  #resumed = new AbortController();
+  #resumeController = new AbortController();
   #isStopped = false;
   #isHealthy: boolean;
   #isHanging = false;
@@ -159,13 +159,13 @@ export class Campaign {
 
   /** Aborts at the next `resume`. */
   get resumed(): AbortSignal {
-    return this.#resumed.signal;
+    return this.#resumeController.signal;
   }
 
   /** Cancels the hand-overs that were requested by a pause. */
   resume(): void {
-    this.#resumed.abort();
-    this.#resumed = new AbortController();
+    this.#resumeController.abort();
+    this.#resumeController = new AbortController();
   }
 
   /** Resolves at the next change of the state. */

@@ -47,7 +47,7 @@ export function listenersOf(stream: Partial<EventEmitter>, event: string): reado
 }
 
 /** Whether the first argument of `write` or `end` has any bytes. */
-export function isData(given: unknown): boolean {
+export function hasBytes(given: unknown): boolean {
   return ArrayBuffer.isView(given)
     ? given.byteLength > 0
     : typeof given === 'string' && given !== '';
@@ -96,7 +96,7 @@ function contentTypeIn(headers: unknown): unknown {
  * Responses that Node does not notify when their connection closes: queued pipelined responses, and
  * responses to an upgrade.
  */
-const untoldBySocket = new WeakMap<Socket, Set<() => void>>();
+const closeListenersBySocket = new WeakMap<Socket, Set<() => void>>();
 
 /** Calls `then` once, when the response has been handed to the system or its connection is gone. */
 export function onClose(request: AnyRequest, response: ServerResponse, then: () => void): void {
@@ -105,27 +105,27 @@ export function onClose(request: AnyRequest, response: ServerResponse, then: () 
     then();
     return;
   }
-  const isTold = response.socket !== null && !isDetached(request);
-  const untold = isTold || socket === null ? undefined : untoldOn(socket);
+  const emitsClose = response.socket !== null && !isDetached(request);
+  const listeners = emitsClose || socket === null ? undefined : closeListenersOf(socket);
   const closed = (): void => {
     response.off('close', closed).off('finish', closed);
-    untold?.delete(closed);
+    listeners?.delete(closed);
     then();
   };
   response.on('close', closed);
   if (isDetached(request)) response.on('finish', closed);
-  untold?.add(closed);
+  listeners?.add(closed);
 }
 
-function untoldOn(socket: Socket): Set<() => void> {
-  const known = untoldBySocket.get(socket);
+function closeListenersOf(socket: Socket): Set<() => void> {
+  const known = closeListenersBySocket.get(socket);
   if (known !== undefined) return known;
-  const untold = new Set<() => void>();
-  untoldBySocket.set(socket, untold);
+  const listeners = new Set<() => void>();
+  closeListenersBySocket.set(socket, listeners);
   socket.once('close', () => {
-    for (const closed of untold) closed();
+    for (const closed of listeners) closed();
   });
-  return untold;
+  return listeners;
 }
 
 /** A response without a connection emits no event when its handler ends it. */

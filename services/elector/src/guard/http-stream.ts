@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import { isArriving, isData, listenersOf, socketOf } from './http-exchange.ts';
+import { isArriving, hasBytes, listenersOf, socketOf } from './http-exchange.ts';
 import { guardLateOutput, type Connection } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
 import { afterRealMs } from '../time/real-timers.ts';
@@ -70,7 +70,7 @@ function cutAtBareEnd(
     return write(...args);
   };
   response.end = (...args: unknown[]) => {
-    if (owesGoodbye && !hasEnded && !isData(args[0])) cut();
+    if (owesGoodbye && !hasEnded && !hasBytes(args[0])) cut();
     hasEnded = true;
     return end(...args);
   };

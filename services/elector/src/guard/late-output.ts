@@ -9,7 +9,7 @@
  */
 import type { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers';
-import { isData, listenersOf } from './http-exchange.ts';
+import { hasBytes, listenersOf } from './http-exchange.ts';
 
 /** A goodbye that goes on for ever is left waiting after this many waits, or it would occupy a core. */
 const waitsMax = 10_000;
@@ -51,7 +51,7 @@ export function guardLateOutput(
   const afterClose = (then: () => void): void => void closed.then(() => setImmediate(then));
   const isOver = (): boolean =>
     (isMuted && stream.writableEnded) || (isCut && ending !== undefined);
-  const drops = (data: unknown): boolean => isData(data) && (isCut || isOver()) && !isGoodbye;
+  const drops = (data: unknown): boolean => hasBytes(data) && (isCut || isOver()) && !isGoodbye;
   // A healthy connection too holds a few bytes until the next turn. A wrapper such as Express's `compression` ends the
   // response only after it has passed its data on.
   const isQueueing = (): boolean =>
@@ -108,7 +108,7 @@ export function guardLateOutput(
     return false;
   };
   stream.end = (...args: unknown[]) => {
-    ending ??= isData(args[0]) ? 'with-data' : 'bare';
+    ending ??= hasBytes(args[0]) ? 'with-data' : 'bare';
     // A write that follows this call fails by itself, and does not make the call fail.
     const isIncomplete = (hasDroppedWrite ||= drops(args[0]));
     const hasFailed = (): boolean => isIncomplete || backlog === 'dropped';

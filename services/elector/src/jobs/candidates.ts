@@ -4,9 +4,9 @@ import { candidatesPrefix, readProposal, type Proposal } from '../campaign/candi
 import { CandidateValues } from '../campaign/candidate-values.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import { markKey } from '../lineage/index.ts';
-import type { AskedJob } from './asked-job.ts';
+import type { JobRef } from './etcd-job-store.ts';
 
-export async function readCandidates({ clusterPath, election, etcd }: AskedJob): Promise<{
+export async function readCandidates({ clusterPath, election, etcd }: JobRef): Promise<{
   readonly proposals: readonly Proposal[];
   readonly mark: EtcdKey | undefined;
 }> {

@@ -7,7 +7,7 @@ import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
 import type { Campaign } from '../campaign/campaign.ts';
 import { ElectorError } from '../errors.ts';
 import type { LineageTracker } from '../lineage/index.ts';
-import type { AskedJob } from './asked-job.ts';
+import type { JobRef } from './etcd-job-store.ts';
 import { ElectionJob } from './election-job.ts';
 import { forgetRuns, giveOrder } from './give-order.ts';
 import { JobCalls } from './job-calls.ts';
@@ -16,7 +16,7 @@ import { listJobs, readJobInfo } from './job-info.ts';
 import { OrderWatch } from './order-watch.ts';
 
 export interface ElectorJobsOptions
-  extends Omit<AskedJob, 'election'>, Pick<JobDependencies, 'clock' | 'logger'> {
+  extends Omit<JobRef, 'election'>, Pick<JobDependencies, 'clock' | 'logger'> {
   readonly lineageTracker: Pick<LineageTracker, 'refusal'>;
 }
 

@@ -16,6 +16,13 @@ import type { LineageTracker } from '../lineage/index.ts';
 import { formatOrders, noOrders, ordersKey, readOrders, type Orders } from './orders.ts';
 import { formatJob, jobKey, readJob, type JobRecord } from './record.ts';
 
+export interface JobRef {
+  /** The prefix of all of the cluster's keys in etcd. */
+  readonly clusterPath: string;
+  readonly election: ElectionName;
+  readonly etcd: Pick<Etcd, 'getAll' | 'putIf' | 'readKeys' | 'readValues'>;
+}
+
 /** What etcd holds of a job, at one moment. */
 export interface HeldJob {
   readonly record: JobRecord | undefined;

@@ -9,9 +9,8 @@ import { ElectorError } from '../errors.ts';
 import type { Compare, EtcdKey } from '../etcd/etcd.ts';
 import { markKey, readMark } from '../lineage/index.ts';
 import { findOlder, isElector, readCandidates } from './candidates.ts';
-import { readHeldJob } from './etcd-job-store.ts';
+import { readHeldJob, type JobRef } from './etcd-job-store.ts';
 import { noJob, readJobInfo } from './job-info.ts';
-import type { AskedJob } from './asked-job.ts';
 import {
   describeHold,
   formatOrders,
@@ -34,17 +33,17 @@ const clockLeadMsMax = 60_000;
  *   were changed meanwhile
  */
 export async function giveOrder(
-  asked: AskedJob,
+  where: JobRef,
   kind: JobOrderRequest['order'],
   { atMs, by }: Order,
 ): Promise<JobInfo> {
-  const { clusterPath, election, etcd } = asked;
+  const { clusterPath, election, etcd } = where;
   const held = await readHeldJob(etcd, clusterPath, election);
-  const { proposals, mark } = await readCandidates(asked);
+  const { proposals, mark } = await readCandidates(where);
   if (held.record === undefined || mark === undefined) return noJob;
-  refuseOlder(asked, proposals);
+  refuseOlder(where, proposals);
   if (kind === 'run') {
-    refuseHeld(asked, held.orders);
+    refuseHeld(where, held.orders);
     if (!proposals.some(isElector)) {
       const message =
         `no elector is a candidate for ${election}. If a crontab has the job, run its line with --now: ` +
@@ -57,13 +56,13 @@ export async function giveOrder(
   const orders = withOrder(before, kind, order);
   const key = ordersKey(clusterPath, election);
   if (orders !== before) {
-    await replace(asked, { key, modRevision: held.ordersRevision }, formatOrders(orders), mark);
+    await replace(where, { key, modRevision: held.ordersRevision }, formatOrders(orders), mark);
   }
-  return readJobInfo(asked);
+  return readJobInfo(where);
 }
 
 /** @throws ElectorError `JOB_REFUSED` */
-export function refuseHeld({ election }: Pick<AskedJob, 'election'>, { hold }: Orders): void {
+export function refuseHeld({ election }: Pick<JobRef, 'election'>, { hold }: Orders): void {
   if (hold === undefined) return;
   const message = `${election} is ${describeHold(hold)}. Release it first: herald runs ${election} --release`;
   throw new ElectorError('JOB_REFUSED', message);
@@ -75,8 +74,8 @@ export function refuseHeld({ election }: Pick<AskedJob, 'election'>, { hold }: O
  *
  * @throws ElectorError `FENCED` when the record was changed meanwhile
  */
-export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInfo> {
-  const { clusterPath, election, etcd } = asked;
+export async function forgetRuns(where: JobRef, nowMs: number): Promise<JobInfo> {
+  const { clusterPath, election, etcd } = where;
   const [mark, held, given] = await etcd.getAll([
     markKey(clusterPath),
     jobKey(clusterPath, election),
@@ -98,18 +97,18 @@ export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInf
       hasBegun: true,
       runs: [],
     } as const;
-    await replace(asked, held, formatJob(record), mark);
+    await replace(where, held, formatJob(record), mark);
   }
   if (given !== undefined) {
     const orders = { lineage, hold: readOrders(given.value)?.hold, runs: [] };
-    await replace(asked, given, formatOrders(orders), mark);
+    await replace(where, given, formatOrders(orders), mark);
   }
-  return readJobInfo(asked);
+  return readJobInfo(where);
 }
 
 /** @throws ElectorError `JOB_REFUSED` */
 export function refuseOlder(
-  { election }: Pick<AskedJob, 'election'>,
+  { election }: Pick<JobRef, 'election'>,
   proposals: readonly Proposal[],
 ): void {
   const older = findOlder(proposals);
@@ -119,7 +118,7 @@ export function refuseOlder(
 }
 
 async function replace(
-  { election, etcd }: AskedJob,
+  { election, etcd }: JobRef,
   { key, modRevision }: Pick<EtcdKey, 'key' | 'modRevision'>,
   value: string,
   mark: EtcdKey,

@@ -10,7 +10,6 @@ export type { DueRun, JobProgress } from './job.ts';
 export { readHeldJob } from './etcd-job-store.ts';
 export { forgetRuns, giveOrder, refuseHeld, refuseOlder } from './give-order.ts';
 export { listJobs, readJobInfo } from './job-info.ts';
-export type { AskedJob } from './asked-job.ts';
 export type { HeldJob } from './etcd-job-store.ts';
 export { describeHold, ordersKey, orderToRun, readOrders } from './orders.ts';
 export type { Order, Orders } from './orders.ts';

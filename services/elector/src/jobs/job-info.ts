@@ -7,10 +7,9 @@ import { wireBounds, type JobInfo, type ListedJob } from '@herald/wire';
 import { candidatesPrefix, directlyBelow } from '../campaign/candidate.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { markKey } from '../lineage/index.ts';
-import type { AskedJob } from './asked-job.ts';
 import { findOlder, readCandidates } from './candidates.ts';
 import { startOf } from './decide-run.ts';
-import { keysOfJob, readHeldJob, toHeldJob, type HeldJob } from './etcd-job-store.ts';
+import { keysOfJob, readHeldJob, toHeldJob, type HeldJob, type JobRef } from './etcd-job-store.ts';
 import { nextDueMs } from './next-due.ts';
 import { ordersIn, type Orders } from './orders.ts';
 import { jobsPrefix, type JobRecord, type Run } from './record.ts';
@@ -34,8 +33,8 @@ export const noJob: JobInfo = {
 const jobsPerReadMax = 25;
 
 /** @throws ElectorError when etcd cannot be reached, or its record cannot be read */
-export async function readJobInfo(asked: AskedJob): Promise<JobInfo> {
-  return infoOf(asked, await readHeldJob(asked.etcd, asked.clusterPath, asked.election));
+export async function readJobInfo(where: JobRef): Promise<JobInfo> {
+  return infoOf(where, await readHeldJob(where.etcd, where.clusterPath, where.election));
 }
 
 /**
@@ -43,8 +42,8 @@ export async function readJobInfo(asked: AskedJob): Promise<JobInfo> {
  *
  * @throws ElectorError when etcd cannot be reached
  */
-export async function listJobs(asked: Omit<AskedJob, 'election'>): Promise<readonly ListedJob[]> {
-  const { clusterPath, etcd } = asked;
+export async function listJobs(where: Omit<JobRef, 'election'>): Promise<readonly ListedJob[]> {
+  const { clusterPath, etcd } = where;
   const prefix = jobsPrefix(clusterPath);
   const { keys } = await etcd.readKeys(markKey(clusterPath), [prefix]);
   const elections = keys.flatMap(({ key }) => electionOf(key.slice(prefix.length))).sort();
@@ -59,7 +58,7 @@ export async function listJobs(asked: Omit<AskedJob, 'election'>): Promise<reado
     for (const [index, election] of some.entries()) {
       try {
         const held = toHeldJob(election, found.slice(2 * index, 2 * index + 2));
-        const job = await infoOf({ ...asked, election }, held);
+        const job = await infoOf({ ...where, election }, held);
         listed.push({ election, job: { ...job, runs: job.runs.slice(-1) }, trouble: '' });
       } catch (error) {
         if (!isElectorError(error, 'JOB_REFUSED')) throw error;
@@ -102,16 +101,16 @@ export function toJobInfo(
   };
 }
 
-async function infoOf(asked: AskedJob, { orders, record }: HeldJob): Promise<JobInfo> {
+async function infoOf(where: JobRef, { orders, record }: HeldJob): Promise<JobInfo> {
   if (record === undefined) return noJob;
   const isOpen = [...record.runs, ...orders.runs].some(({ result }) => result === undefined);
-  const epochs = isOpen ? await readEpochs(asked) : [];
+  const epochs = isOpen ? await readEpochs(where) : [];
   const info = toJobInfo(record, orders, (epoch) => epochs.includes(epoch));
-  const holdIgnoredBy = info.hold && findOlder((await readCandidates(asked)).proposals);
+  const holdIgnoredBy = info.hold && findOlder((await readCandidates(where)).proposals);
   return { ...info, holdIgnoredBy, startedMs: startOf(record, orders) };
 }
 
-async function readEpochs({ clusterPath, election, etcd }: AskedJob): Promise<readonly bigint[]> {
+async function readEpochs({ clusterPath, election, etcd }: JobRef): Promise<readonly bigint[]> {
   const prefix = candidatesPrefix(clusterPath, election);
   const { keys } = await etcd.readKeys(markKey(clusterPath), [prefix]);
   return directlyBelow(prefix, keys).map(({ createRevision }) => createRevision);

@@ -111,7 +111,7 @@ export const lists = [
   {
     file: 'give-order.ts',
     tests: ['./jobs'],
-    edits: [['P11.6', 'an older elector is not noticed', '  refuseOlder(asked, proposals);', '']],
+    edits: [['P11.6', 'an older elector is not noticed', '  refuseOlder(where, proposals);', '']],
   },
   {
     file: 'give-order.ts',

@@ -74,7 +74,7 @@ export class TestElection {
       const { term } = this.campaign;
       // A test should not have to wait in real time for the cut of a stream.
       term?.open.signal.addEventListener('abort', () => {
-        void Promise.resolve().then(() => term.streams.skipRounds());
+        void Promise.resolve().then(() => term.streams.abortAndCut());
       });
       this.#pass();
     }

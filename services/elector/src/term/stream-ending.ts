@@ -122,7 +122,7 @@ export class Streams {
   }
 
   /** Force-closes all streams now. A pending abort of `Term.held.signal` happens first, so that its listeners run. */
-  skipRounds(): void {
+  abortAndCut(): void {
     this.#abortLastSignal();
     this.cut();
   }
