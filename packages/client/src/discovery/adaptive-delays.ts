@@ -1,9 +1,9 @@
 /**
- * Decides how long a client waits for members, for all of its elections.
+ * Adapts a client's timeouts and delays to how fast members answer. All of its elections share them.
  *
- * Rule P13.3: A client still uses a slow answer, and gives each further request more time, because a late answer is
- * cheaper than another connection. A stall of the client's own process does not count against a node. Delays that the
- * user has set are never adapted.
+ * Rule P13.3: If a member answers slowly, the client uses the answer and gives later requests more time, because waiting
+ * is cheaper than another connection. A stall of the client's own process does not count against a node. Delays that
+ * the user has set are never adapted.
  */
 import { Backoff, TokenBucket, type Random, type AllowUndefined } from '@herald/core';
 import type { AttemptLog } from '../base/attempts.ts';

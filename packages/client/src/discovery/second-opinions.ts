@@ -101,7 +101,7 @@ export class SecondOpinions {
 
   /**
    * Called when a call to the leader has failed. Queries a member other than the watched one, at most once per
-   * `pauseMinMs`.
+   * `pauseMinMs`. Skips an election that `needsSecondOpinion`, because the regular rounds already query for it.
    */
   leaderFailed(election: WatchedElection): void {
     if (this.#parts.clock.nowMs() - this.#askedAtMs < tuning.pauseMinMs) return;

@@ -69,9 +69,8 @@ function isKnownEpoch({ leader }: Election, { epoch, lineage }: Version): boolea
 }
 
 /**
- * The time limit for a call without a gRPC deadline. `undefined` selects the default limit, which
- * is extended during a hand-over. If the client's `timeoutMs` is set, the user wants a fixed limit,
- * so the call gets `defaults.timeoutMs` without an extension.
+ * The time limit for a call without a gRPC deadline. It is `defaults.timeoutMs`, whatever the client's `timeoutMs` is.
+ * If that option is unset, this returns `undefined`, which lets a hand-over extend the limit.
  */
 function fallbackTimeoutMs(election: Election): number | undefined {
   return setsTimeout(election) ? defaults.timeoutMs : undefined;

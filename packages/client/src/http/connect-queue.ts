@@ -1,12 +1,12 @@
 /**
- * Keeps requests to a host name from piling up DNS lookups.
+ * Queues the requests to a host, so that DNS lookups of a dead leader do not delay the lookup of its successor.
  *
- * Each new connection of `fetch` looks its host up. Node runs two lookups at a time and cannot cancel one, and the name
- * of a stopped container takes seconds to fail. So the successor's name would wait behind every call to the dead leader.
+ * `fetch` does a lookup for each new connection. Node runs two lookups at a time and cannot cancel them, and the lookup
+ * of a stopped container takes seconds to fail.
  *
- * While one request has no connection yet, the next waits here, where an abort can still remove it. It is sent as soon
- * as a connection is idle, or Node has a free thread for its lookup, which a lookup of `localhost` shows. A probe with
- * the leader's name would itself be one of the slow lookups.
+ * So while one request is connecting, the next waits here, where it can still be aborted. It is sent when a connection
+ * is idle, or when Node has a free thread for lookups. The queue detects a free thread by looking up `localhost`,
+ * because a lookup of the leader's name could be slow itself.
  */
 import { AsyncResource } from 'node:async_hooks';
 import { promises as dns } from 'node:dns';

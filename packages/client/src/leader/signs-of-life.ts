@@ -47,11 +47,9 @@ export interface Replacement {
 }
 
 /**
- * Rule P5.8: After the leader is replaced, non-idempotent work waits `lastAnswerMs` for its response. A request that
- * `client.fetch` has already sent waits until the call's deadline if the old leader is alive. It counts as alive if
- * it was replaced, or retracted its record, before that record expired. If its health checks timed out, no work waits
- * for more than 500 ms. The elector does not report other health check failures, because a draining service still
- * responds.
+ * Rule P5.8: After the leader is replaced, non-idempotent work waits `lastAnswerMs` for its response, except that:
+ * - no work waits for more than 500 ms if the old leader's health checks timed out;
+ * - otherwise, a request that `client.fetch` has sent waits until the call's deadline if the old leader is alive.
  *
  * @param isSent Whether a request of `client.fetch` may have reached the leader. Undefined for other work.
  */
@@ -60,9 +58,11 @@ export function gracePeriodMs(
   isSent: boolean | undefined,
   lastAnswerMs: number,
 ): number {
+  // The elector reports only checks that time out, because a draining service fails its check but still responds.
   // A request that was not sent is repeated at the successor, so it has nothing to wait for.
   if (signs.hasFailedCheck === true || isSent === false)
     return Math.min(lastAnswerMs, defaults.lastAnswerMs);
+  // The leader counts as alive if it was replaced, or retracted its record, before that record expired.
   // Without a healthy watch, assume that the leader is alive. The client may just have missed the renewals, for example
   // because a deployment restarted the watched member.
   const isAlive = signs.retractedAtMs !== undefined || atMs < signs.validUntilMs || !seesRenewals;

@@ -102,8 +102,8 @@ export class RenewalBatcher {
   }
 
   /**
-   * Sends a renewal to all children in the tree. Even the child that sent us the renewal gets a copy, because only a
-   * complete batch saves signature checks.
+   * Pushes a renewal to all links of the tree. The parent is skipped if it is known to have the renewal. A child gets a
+   * copy even then, because only a complete batch saves signature checks.
    */
   #sendDown(election: ElectionName, nowMs: number): void {
     const parentLink = this.#linkToRoot;

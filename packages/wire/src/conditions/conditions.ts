@@ -5,7 +5,7 @@
  * Its timer keeps no process alive, and starts only for `watch` or for a warning that has to wait. An elector in the
  * simulator or in memory needs neither, so it keeps to its own clock.
  */
-import type { ElectionName, Warn } from '@herald/core';
+import type { AllowUndefined, ElectionName, Warn } from '@herald/core';
 import { LogThrottle } from '../base/log-throttle.ts';
 import type { Condition } from '../messages/condition-messages.ts';
 import { conditionKinds, type ConditionCode, type ConditionKind } from './table.ts';
@@ -13,24 +13,26 @@ import { conditionKinds, type ConditionCode, type ConditionKind } from './table.
 /** An activity that is retried. It has one condition at a time, whose code depends on the last error. */
 export type Activity = 'campaigning' | 'checking health' | 'running a job';
 
-/** What a part of the member has found. */
-export interface ConditionReport {
-  /** Leave the election's name out, so that elections with the same trouble share a line. */
-  readonly text: string;
+/** The fields that tell conditions of the same code apart. */
+interface ConditionScope {
   readonly election?: ElectionName | undefined;
   /** If set, `clear` and `find` take this in place of the code. */
   readonly activity?: Activity | undefined;
   /** Each topic of a code is logged and warned of by itself, and is one item of `list` even if its texts differ. */
   readonly topic?: string | undefined;
+}
+
+type TableOverrides = AllowUndefined<Partial<Pick<ConditionKind, 'patienceMs' | 'remedy'>>>;
+
+export interface ConditionReport extends ConditionScope, TableOverrides {
+  /** Leave the election's name out, so that elections with the same trouble share a line. */
+  readonly text: string;
   /** The bare cause, for the fields of `Status` that earlier builds read. */
   readonly reason?: string | undefined;
   /** Further fields of the line in the log. */
   readonly fields?: object | undefined;
   /** The text of the warning, or false if this finding deserves none. Default: `text`. */
   readonly warning?: string | false | undefined;
-  /** These two replace the values of the table. */
-  readonly remedy?: string | undefined;
-  readonly patienceMs?: number | undefined;
   /** While this returns true, `list` and `find` leave the condition out. */
   readonly isExcused?: (() => boolean) | undefined;
 }
@@ -71,9 +73,9 @@ export class Conditions implements Disposable {
   }
 
   /**
-   * Begins a condition, or updates it. One that comes and goes is logged at a limited rate.
+   * Begins or updates a condition, and logs it at a limited rate if its row in the table has `begins` or `ends`.
    *
-   * @returns whether its line in the log is due, for a caller that writes the line itself
+   * @returns whether a line is due. For any other row, the caller may then write one with its own logger and level.
    */
   set(code: ConditionCode, finding: ConditionReport): boolean {
     const { activity = code, election } = finding;

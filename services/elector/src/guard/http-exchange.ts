@@ -1,7 +1,7 @@
 /**
- * Facts about an HTTP request and its response that the guard needs and Node does not expose. Tests
- * inject requests that only resemble Node's, as `fastify.inject()` and `injectWS()` do, so fields
- * may be missing.
+ * Inspects, watches and ends HTTP exchanges for the guard. Where Node emits no event, this patches
+ * the response's `writeHead` or `end`. Fields may be missing, because `fastify.inject()` and
+ * `injectWS()` make requests that only resemble Node's.
  */
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -93,8 +93,8 @@ function contentTypeIn(headers: unknown): unknown {
 }
 
 /**
- * Responses that Node does not notify when their connection closes: queued pipelined responses, and
- * responses to an upgrade.
+ * Listeners for the responses that emit no `close` when their connection closes: queued pipelined
+ * responses, and responses to an upgrade.
  */
 const closeListenersBySocket = new WeakMap<Socket, Set<() => void>>();
 
