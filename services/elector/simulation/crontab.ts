@@ -125,7 +125,7 @@ export class Crontab {
     const { exit } = seen;
     if (exit === 'begun') throw new BrokenPromise('P11', `${id} succeeds after half a run`);
     log?.(`${id}: exits  ${String(exit)}`);
-    await checks.during('none', () => runtime.close());
+    await checks.during('cleanup', () => runtime.close());
     this.exits.push(exit);
     life.process.kill();
   }

@@ -169,7 +169,7 @@ const ofApplications = {
     });
   },
   secondSignal: ({ application, machine }) => {
-    application.giveUp('none', async (runtime) => {
+    application.giveUp('cleanup', async (runtime) => {
       runtime.hurry();
       await machine.life.process.sleep(defaults.closeTimeoutMs + 1);
     });
@@ -201,7 +201,7 @@ export function needsEtcd(name: FaultName): boolean {
 }
 
 function pickMode({ random }: World): HandOverMode {
-  return { waitsFor: random() < 0.7 ? 'all' : 'none' };
+  return { waitsFor: random() < 0.7 ? 'all' : 'cleanup' };
 }
 
 function disturbSome({ forMs, machine, world }: MachineStrike, fate: () => Fate): void {

@@ -77,7 +77,7 @@ export class HandOverChecks {
   }
 
   #checkWait({ open }: Term, sinceMs: number, did: string, counts: (work: Noted) => boolean): void {
-    if ([...this.#calls].some(({ waitsFor }) => waitsFor === 'none')) return;
+    if ([...this.#calls].some(({ waitsFor }) => waitsFor === 'cleanup')) return;
     const waitedMs = Math.max(0, this.#clock.nowMs() - sinceMs);
     const cut = this.#work.find(
       (work) => work.signal === open.signal && counts(work) && !work.hasEnded(),

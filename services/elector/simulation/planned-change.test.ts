@@ -13,7 +13,7 @@ import { jobKey, readJob, type DueRun, type ScheduleOptions } from '#src/jobs/in
 import type { ElectorRuntime } from '#src/runtime';
 import type { GivenOptions } from '#src/options/settings';
 
-const own = { waitsFor: 'none', isOwn: true } as const;
+const own = { waitsFor: 'cleanup', isOwn: true } as const;
 const graceful = { waitsFor: 'all', isOwn: true } as const;
 
 /** `a` leads, and `b` is next. */

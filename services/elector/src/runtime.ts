@@ -143,14 +143,14 @@ export class ElectorRuntime implements AsyncDisposable {
   hurry(): void {
     this.#stopWaiting.abort();
     for (const { term } of this.#campaigns) {
-      if (term?.isPlanned === true) void term.handOver({ ending: 'closing', waitsFor: 'none' });
+      if (term?.isPlanned === true) void term.handOver({ ending: 'closing', waitsFor: 'cleanup' });
     }
   }
 
   /** See `shutDown`. */
   close(
     timeoutMs: number = defaults.closeTimeoutMs,
-    mode: HandOverMode = { waitsFor: 'none' },
+    mode: HandOverMode = { waitsFor: 'cleanup' },
     listener?: Listener,
   ): Promise<void> {
     this.#closing.abort();

@@ -200,7 +200,7 @@ describe('P12.7: server-sent events', () => {
     const { first, handOver, read, response, runtime } = await newEventStream();
     first.held = () => {
       setTimeout(() => response.end('bye '), 40);
-      void runtime.leave({ waitsFor: 'none' });
+      void runtime.leave({ waitsFor: 'cleanup' });
     };
     const all = read();
     await handOver();

@@ -344,7 +344,7 @@ export class Job {
     const reason = await this.#workCheck.reasonToLeave(run, term.ticket.ledForMs(), over);
     if (reason === undefined) return;
     this.#plan.logger.warn({ reason }, 'the run is left to a standby');
-    void term.handOver({ ending: 'stepped-down', reason, waitsFor: 'none' });
+    void term.handOver({ ending: 'stepped-down', reason, waitsFor: 'cleanup' });
   }
 
   async #begin(run: Run, term: Term): Promise<void> {

@@ -245,7 +245,7 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     test(`with the kill mode "mixed", the children of ${isJob ? "a job's" : 'a'} command get SIGTERM after it has ended`, async (t) => {
       const { candidacy, ended, events, release, start } = await newLeader(t);
       await start(pool, { isJob, killMode: 'mixed' });
-      void candidacy.handOver('test', { waitsFor: 'work' });
+      void candidacy.handOver('test', { waitsFor: 'all-but-runs' });
       await eventually('SIGTERM', () => events().includes('main asked'));
       release();
       await ended();

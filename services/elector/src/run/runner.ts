@@ -327,7 +327,7 @@ async function stepDownInTime(
   while (!over.aborted && leftMs() > 0) await processClock.sleep(leftMs(), over);
   if (over.aborted || !leadership.isLeader()) return;
   await candidacy.handOver('the lease is not renewed', {
-    waitsFor: 'work',
+    waitsFor: 'all-but-runs',
     cause: ticket.lease.whyLate(),
   });
 }

@@ -3,18 +3,14 @@ import type { Cause } from './cause.ts';
 
 /**
  * - `all`: all work in progress, as in a planned change.
- * - `work`: like `all`, but a job's run gets no time to finish, because the lease is running out.
- * - `none`: only the write of a finished run's result, and the end of work that the hand-over
- *   kills.
+ * - `all-but-runs`: a job's run gets no time to finish, because the lease is running out.
+ * - `cleanup`: only the write of a finished run's result, and the end of work that is killed.
  */
-export type AwaitedWork = 'all' | 'work' | 'none';
+export type AwaitedWork = 'all' | 'all-but-runs' | 'cleanup';
 
 export interface HandOverMode {
   readonly waitsFor: AwaitedWork;
-  /**
-   * How long to wait for etcd to store the result of a job's run. It applies only if `waitsFor`
-   * is `none`, which does not wait for the run itself.
-   */
+  /** With `cleanup`: how long to wait for etcd to store the result of a job's run. */
   readonly resultMs?: number | undefined;
   /** Whether the application itself requested the hand-over. The caller may then be part of the awaited work. */
   readonly isOwn?: boolean;
@@ -27,10 +23,10 @@ export const planned: HandOverMode = { waitsFor: 'all' };
 
 /** The mode of a hand-over that the application requests by calling `stepDown`, `pause` or `close`. */
 export function ownMode(isGraceful: boolean): HandOverMode {
-  return { waitsFor: isGraceful ? 'all' : 'none', isOwn: true };
+  return { waitsFor: isGraceful ? 'all' : 'cleanup', isOwn: true };
 }
 
 /** Whether the hand-over waits for work in progress. */
 export function isPlanned({ waitsFor }: HandOverMode): boolean {
-  return waitsFor !== 'none';
+  return waitsFor !== 'cleanup';
 }

@@ -42,11 +42,11 @@ test("P12.3: a hand-over waits for the kinds of work that waitsFor selects, up t
     [planned, 'run', 9_000, [1_000, 2_000], 2],
     [planned, 'call', 300, [0, 300], 0],
     [planned, 'call', 9_000, [0, 1_000], 1],
-    [{ waitsFor: 'work' }, 'run', 300, [0, 300], 0],
-    [{ waitsFor: 'none' }, 'run', 300, [0, 0], 0],
-    [{ waitsFor: 'none' }, 'call', 300, [0, 0], 0],
-    [{ waitsFor: 'none' }, 'result', 1_300, [0, 1_300], 0],
-    [{ waitsFor: 'none', resultMs: 200 }, 'result', 300, [0, 200], 1],
+    [{ waitsFor: 'all-but-runs' }, 'run', 300, [0, 300], 0],
+    [{ waitsFor: 'cleanup' }, 'run', 300, [0, 0], 0],
+    [{ waitsFor: 'cleanup' }, 'call', 300, [0, 0], 0],
+    [{ waitsFor: 'cleanup' }, 'result', 1_300, [0, 1_300], 0],
+    [{ waitsFor: 'cleanup', resultMs: 200 }, 'result', 300, [0, 200], 1],
   ] as const) {
     const { begin, clock, handOver, timesMs, warnings } = lead();
     begin(kind, lastsMs);
@@ -140,7 +140,7 @@ test('the leadership continues if a hand-over is aborted or its prepare() reject
 
 test('the shortest of several concurrent hand-overs ends the leadership, unless it uses join()', async () => {
   const { begin, clock, handOver, term, timesMs } = lead();
-  const hurried = { waitsFor: 'none', resultMs: 200 } as const;
+  const hurried = { waitsFor: 'cleanup', resultMs: 200 } as const;
   begin('result', 9_000);
   assert.deepEqual(term.join(hurried), hurried);
   const handing = Promise.all([handOver(), handOver(hurried)]).then(() => undefined);
