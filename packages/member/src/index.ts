@@ -7,8 +7,6 @@ export type { MemberOptions } from './create-member.ts';
 export { defaultNodeId, processNodeId } from './default-id.ts';
 export { Member } from './member.ts';
 export type { MemberLogger, MemberObserver } from './base/options.ts';
-export { dropOldest } from '@herald/wire';
-export { LogThrottle } from '@herald/wire';
 export { MemberError } from './base/errors.ts';
 export { listenOn } from './server/listen.ts';
 export { stoppingError, tooManyError } from './base/refusals.ts';

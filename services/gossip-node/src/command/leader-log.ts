@@ -1,7 +1,7 @@
 /** Logs each change of leader, after the node has passed it on. Renewals are not logged. */
 import { limits, type ElectionName, type HeldRecord, type LeaderRecord } from '@herald/core';
-import { dropOldest } from '@herald/member';
 import type { Logger } from '@herald/program/log';
+import { dropOldest } from '@herald/wire';
 
 /** Returns a function that has to be called with each record that the node applies. */
 export function createLeaderLog(logger: Logger): (held: HeldRecord, isChange: boolean) => void {

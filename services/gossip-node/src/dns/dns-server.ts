@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { joinAddress, TokenBucket } from '@herald/core';
-import { dropOldest, systemClock, type LeaseClock } from '@herald/member';
+import { systemClock, type LeaseClock } from '@herald/member';
 import {
   addressesFor,
   listenError,
@@ -13,6 +13,7 @@ import {
 } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import { lookUpIPv4First } from '@herald/wire/look-up-host';
+import { dropOldest } from '@herald/wire';
 import { answerQuestion, zoneOf, type DnsSource, type ResolveHost } from './answer.ts';
 import { readQuery, writeReply } from './message.ts';
 import { openUdpPort, type Receive } from './udp-port.ts';

@@ -4,8 +4,7 @@
  */
 import { status } from '@grpc/grpc-js';
 import { limits, Semaphore, TokenBucket, type Address, type ElectionName } from '@herald/core';
-import { dropOldest } from '@herald/member';
-import { readableReason, type ListedLeadership } from '@herald/wire';
+import { dropOldest, readableReason, type ListedLeadership } from '@herald/wire';
 import type { AskElector } from './ask-elector.ts';
 
 /** A dashboard may read all elections at once, and again every 30 s. An elector allows as much (P6.1). */

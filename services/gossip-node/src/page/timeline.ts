@@ -10,8 +10,8 @@ import {
   type MemberView,
   type Version,
 } from '@herald/core';
-import { dropOldest } from '@herald/member';
 import { DeferredWork, LeaderSilence } from '@herald/member/metrics';
+import { dropOldest } from '@herald/wire';
 import type { PastEvent } from '@herald/page/contract';
 
 const entriesMax = 200;
