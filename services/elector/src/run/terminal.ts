@@ -42,40 +42,47 @@ export function watchTerminal({ onAbandoned, onOtherHangUp }: TerminalListeners)
   // A script's `&` leaves its job in the script's process group, and only replaces its input.
   const isLeftByScript =
     first.group !== process.pid && fstatSync(0).rdev === statSync('/dev/null').rdev;
-  let { isForeground } = first;
-  let waitingSignals = 0;
-  let lostMs: number | undefined;
-  let echoUntilMs = 0;
+  const attached = { isForeground: first.isForeground, waitingSignals: 0 };
+  let loss: { readonly echoUntilMs: number } | undefined;
 
-  const look = (): void => {
-    const nowMs = performance.now();
-    if (lostMs === undefined) {
-      const self = readProcess('self');
-      if (self?.terminal !== 0) {
-        // A shell that has passed SIGHUP on takes the foreground back before it ends.
-        if (self !== undefined && waitingSignals === 0) ({ isForeground } = self);
-        return;
-      }
-      lostMs = nowMs;
-      if (isForeground && isOnTerminal && !isLeftByScript) onAbandoned();
+  const checkForLoss = (): void => {
+    const self = readProcess('self');
+    if (self?.terminal === 0) {
+      clearInterval(poll);
+      loss = watchShell(session);
+      if (attached.isForeground && isOnTerminal && !isLeftByScript) onAbandoned();
+    } else if (self !== undefined && attached.waitingSignals === 0) {
+      // A shell that has passed SIGHUP on takes the foreground back before it ends.
+      attached.isForeground = self.isForeground;
     }
-    echoUntilMs = nowMs + echoMs;
-    if (nowMs > lostMs + shellMsMax || !mayStillHangUp(session)) clearInterval(poll);
   };
-  const poll = setInterval(look, pollMs).unref();
+  const poll = setInterval(checkForLoss, pollMs).unref();
 
   process.on('SIGHUP', () => {
-    if (lostMs !== undefined) {
-      if (performance.now() > echoUntilMs) onOtherHangUp();
+    if (loss !== undefined) {
+      if (performance.now() > loss.echoUntilMs) onOtherHangUp();
       return;
     }
-    waitingSignals++;
+    attached.waitingSignals++;
     setTimeout(() => {
-      if (lostMs === undefined) look();
-      waitingSignals--;
-      if (lostMs === undefined) onOtherHangUp();
+      if (loss === undefined) checkForLoss();
+      attached.waitingSignals--;
+      if (loss === undefined) onOtherHangUp();
     }, closingMs).unref();
   });
+}
+
+/** After the loss, keeps extending the time in which a SIGHUP belongs to it, until the shell is gone. */
+function watchShell(session: number): { readonly echoUntilMs: number } {
+  const lostMs = performance.now();
+  const loss = { echoUntilMs: 0 };
+  const extend = (): void => {
+    const nowMs = performance.now();
+    loss.echoUntilMs = nowMs + echoMs;
+    if (nowMs <= lostMs + shellMsMax && mayStillHangUp(session)) setTimeout(extend, pollMs).unref();
+  };
+  extend();
+  return loss;
 }
 
 /** Whether the session's leader may yet pass SIGHUP on, or cause one by ending. */
