@@ -5,6 +5,7 @@
 import { hostOf, type Leader, type Warn } from '@herald/core';
 import { isLoopback } from '@herald/program/embedding';
 import {
+  notReady,
   conditionKinds,
   type ConditionCode,
   type Conditions,
@@ -13,7 +14,6 @@ import {
 import type { Candidacy } from './candidacy.ts';
 import type { Elector } from './elector.ts';
 import { remedyOfRefusal } from './etcd/etcd-errors.ts';
-import { notStarted } from './term/term.ts';
 
 interface WatchOptions {
   /** Whether the health check only tests that the service's port is open. See `ElectorExtras`. */
@@ -69,7 +69,7 @@ export function watchElector(
       setOrClear(
         'LEADER_IDLE',
         idleBecause && `it leads, but might not be working: ${idleBecause}`,
-        idleBecause === notStarted ? { election, remedy: slowStartRemedy } : scope,
+        idleBecause === notReady ? { election, remedy: slowStartRemedy } : scope,
       );
       // If no service address was configured, `address` defaults to the elector's address, and no port is checked.
       const isPortOnly = options.checksPortOnly && profile.address !== profile.electorAddress;

@@ -9,13 +9,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs } from '@herald/program/clock';
-import type { ElectionStatus, LeadershipEnd, ListedLeadership } from '@herald/wire';
+import {
+  notReady,
+  type ElectionStatus,
+  type LeadershipEnd,
+  type ListedLeadership,
+} from '@herald/wire';
 
 const askEveryMs = 250;
 /** How long the canary may be silent, and how long the history may take to show a cause. */
 export const patienceMs = 5_000;
-/** 0.8.0 has no `awaitsCheck`, and that field also turns false if the check cannot be started. This text covers both. */
-const notPassed = 'its command has not passed its --check yet';
 /** A leader's key is deleted before its cause is written. Meanwhile, the history shows one of these. */
 const provisionalCauses = ['unknown', 'vanished'];
 
@@ -60,57 +63,68 @@ const processTime = {
 /** Rejects only if the trial's signal aborts. */
 export async function runTrial(
   canary: Canary,
-  { formerEpoch, holdMs, report, signal, startMs }: Trial,
+  trial: Trial,
   time = processTime,
 ): Promise<TrialResult> {
   const { id } = canary;
+  const { holdMs, report, startMs } = trial;
   const [start, hold] = [formatSpan(startMs), formatSpan(holdMs)];
   const startByMs = time.nowMs() + startMs;
-  // Not the canary's epoch as a standby, because it can get a new key during a long hand-over.
-  let epoch: bigint | undefined;
   let passedMs: number | undefined;
-  let missedMs: number | undefined;
   let wasHandingOver = false;
 
   report(`waiting up to ${start} for ${id} to lead and pass its check`);
-  for (let waitMs = 0; ; waitMs = askEveryMs) {
-    await time.sleep(waitMs, signal);
-    const askedMs = time.nowMs();
-    const status = await canary.status();
-    const isLate = askedMs >= startByMs;
-    if (status?.state === 'leading') epoch ??= status.epoch;
-
-    if (status?.state !== 'leading' || status.epoch !== epoch) {
-      const end = firstEndOf(id, formerEpoch, await canary.history());
-      signal.throwIfAborted();
-      if (end === undefined && epoch === undefined && status !== undefined) {
-        if (isLate) return result('not-leading', `it did not lead within ${start}`);
-        missedMs = undefined;
-        continue;
-      }
-      missedMs ??= askedMs;
-      const isRecorded = end !== undefined && !provisionalCauses.includes(end.cause);
-      if (isRecorded || time.nowMs() - missedMs >= patienceMs) return lost(status, end);
-      continue;
-    }
-
-    missedMs = undefined;
+  // Any epoch will do at first, because a standby can get a new key during a long hand-over.
+  let seen = await pollUntilLeading(canary, { ...trial, startByMs }, time);
+  while ('status' in seen) {
+    const { askedMs, status } = seen;
     if (status.handOver !== undefined) {
       // The cause is recorded when the hand-over ends, for which the canary has its own time limit.
       if (!wasHandingOver) report(`waiting for ${id} to finish a hand-over`);
       wasHandingOver = true;
-    } else if (status.awaitsCheck === true || status.idleBecause === notPassed) {
+    } else if (status.awaitsCheck === true || status.idleBecause === notReady) {
       if (passedMs !== undefined && status.awaitsCheck === true)
         return dismiss(canary, 'it passed its check, and then failed it');
       // 0.8.0 leads for a moment before it reports a start, which looks like a pass.
       passedMs = undefined;
-      if (isLate)
+      if (askedMs >= startByMs)
         return dismiss(canary, `it did not pass its check within ${start}`, ' (--trial-start)');
     } else if (passedMs === undefined) {
       passedMs = time.nowMs();
       report(`${id} is ready, and has to keep leading for ${hold}`);
     } else if (askedMs - passedMs >= holdMs) {
       return result('passed', `it was ready, and then kept epoch ${status.epoch} for ${hold}`);
+    }
+    seen = await pollUntilLeading(canary, { ...trial, startByMs }, time, status.epoch);
+  }
+  return seen;
+}
+
+/** Resolves with the next status in which the canary leads, in `epoch` if given, or with the trial's failure. */
+async function pollUntilLeading(
+  canary: Canary,
+  { formerEpoch, signal, startByMs, startMs }: Trial & { readonly startByMs: number },
+  time: typeof processTime,
+  epoch?: bigint,
+): Promise<TrialResult | { readonly status: CanaryStatus; readonly askedMs: number }> {
+  let missedMs: number | undefined;
+  for (let waitMs = epoch === undefined ? 0 : askEveryMs; ; waitMs = askEveryMs) {
+    await time.sleep(waitMs, signal);
+    const askedMs = time.nowMs();
+    const status = await canary.status();
+    if (status?.state === 'leading' && (epoch === undefined || status.epoch === epoch))
+      return { status, askedMs };
+
+    const end = firstEndOf(canary.id, formerEpoch, await canary.history());
+    signal.throwIfAborted();
+    if (end === undefined && epoch === undefined && status !== undefined) {
+      if (askedMs >= startByMs)
+        return result('not-leading', `it did not lead within ${formatSpan(startMs)}`);
+      missedMs = undefined;
+    } else {
+      missedMs ??= askedMs;
+      const isRecorded = end !== undefined && !provisionalCauses.includes(end.cause);
+      if (isRecorded || time.nowMs() - missedMs >= patienceMs) return lost(status, end);
     }
   }
 }

@@ -160,6 +160,12 @@ const handOver = message({
 });
 export type HandOver = ValueOf<typeof handOver>;
 
+/**
+ * The `idleBecause` of a leader whose command is starting. Do not reword it: `herald step-down --trial` compares it,
+ * because 0.8.0 has no `awaitsCheck`, and that field also turns false if the check cannot be started.
+ */
+export const notReady = 'its command has not passed its --check yet';
+
 const electionStatus = sparse(
   message({
     election: electionName,

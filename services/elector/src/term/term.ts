@@ -32,12 +32,6 @@ import {
   type WorkOptions,
 } from './work.ts';
 
-/**
- * The value that `herald run` gives `Term.idleBecause` while its command is starting. Do not reword it, because
- * `herald step-down --trial` compares it.
- */
-export const notStarted = 'its command has not passed its --check yet';
-
 export interface HandOverRequest extends HandOverMode {
   readonly ending: Ending;
   readonly reason?: string;
