@@ -1,29 +1,29 @@
 /**
- * Tests the corpus in `corpus/`, which `scripts/wire-corpus.mjs` generates. It has every kind of
- * frame in valid, truncated and mutated form, and some hand-written cases. Each file, and each
- * fuzzed combination of two files, must decode to a frame or a WireError.
+ * `corpus.json` has a valid message of every kind, and handwritten bytes that no encoder produces.
+ * For a new kind, add the result of `encodeMessage` in hexadecimal. `fuzz.test.ts` damages messages.
  */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import type { Frame } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { WireError } from './base/errors.ts';
-import { decodeFrame } from './messages/gossip-messages.ts';
-import { decodeMessage, encodeMessage } from './link/link-messages.ts';
+import { decodeMessage, encodeMessage, type SentMessage } from './link/link-messages.ts';
 
-const folder = new URL('../corpus/', import.meta.url);
-const corpus = readdirSync(folder).map((name) => ({
+const { handwritten, valid } = JSON.parse(
+  readFileSync(new URL('../corpus.json', import.meta.url), 'utf8'),
+) as Record<'handwritten' | 'valid', Record<string, string>>;
+const corpus = Object.entries({ ...valid, ...handwritten }).map(([name, hex]) => ({
   name,
-  bytes: Buffer.from(readFileSync(new URL(name, folder), 'utf8').replaceAll('\n', ''), 'hex'),
+  bytes: Buffer.from(hex, 'hex'),
 }));
 
 /** A record of all kinds, so that the compiler reports a new kind that is missing here. */
-const kinds: Readonly<Record<Frame['kind'], true>> = {
+const kinds: Readonly<Record<SentMessage['kind'], true>> = {
   hello: true,
   welcome: true,
   refuse: true,
   push: true,
+  pushes: true,
   prune: true,
   graft: true,
   round: true,
@@ -56,9 +56,9 @@ function decodesOrRefuses(bytes: Buffer): 'frame' | 'refused' {
 
 describe('the corpus of the wire', () => {
   it('has every kind of frame', () => {
-    const whole = corpus.filter(({ name }) => name.endsWith('.valid.hex'));
+    const whole = corpus.filter(({ name }) => name in valid);
     assert.deepEqual(
-      whole.map(({ bytes }) => decodeFrame(bytes).kind).sort(),
+      whole.map(({ bytes }) => decodeMessage(bytes).kind).sort(),
       Object.keys(kinds).sort(),
     );
   });
@@ -66,15 +66,15 @@ describe('the corpus of the wire', () => {
   for (const { name, bytes } of corpus) {
     it(`${name} decodes to a frame or is rejected`, () => {
       const outcome = decodesOrRefuses(bytes);
-      if (name.endsWith('.valid.hex')) assert.equal(outcome, 'frame');
+      if (name in valid) assert.equal(outcome, 'frame');
     });
   }
 
-  it('any combination of two files decodes to a frame or is rejected', () => {
-    const file = fc.constantFrom(...corpus).map(({ bytes }) => bytes);
+  it('any combination of two cases decodes to a frame or is rejected', () => {
+    const sample = fc.constantFrom(...corpus).map(({ bytes }) => bytes);
     const share = fc.double({ min: 0, max: 1, noNaN: true });
     fc.assert(
-      fc.property(file, file, share, share, (a, b, cutA, cutB) => {
+      fc.property(sample, sample, share, share, (a, b, cutA, cutB) => {
         const head = a.subarray(0, Math.floor(a.length * cutA));
         decodesOrRefuses(Buffer.concat([head, b.subarray(Math.floor(b.length * cutB))]));
       }),

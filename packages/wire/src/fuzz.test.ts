@@ -8,6 +8,7 @@ import type { Frame, LeaderRecord } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { WireError } from './base/errors.ts';
 import { decodeFrame, encodeFrame, type UnknownFrame } from './messages/gossip-messages.ts';
+import { decodeMessage, encodeMessage, type SentMessage } from './link/link-messages.ts';
 import type { Codec } from './codec/proto.ts';
 import { decodeRecord, encodeRecord } from './messages/record-messages.ts';
 import { electorService, nodeService } from './services.ts';
@@ -33,6 +34,17 @@ function subject<Value>(
 const frameCodec: Codec<Frame | UnknownFrame> = {
   encode: (frame) => (frame.kind === 'unknown' ? Buffer.alloc(0) : encodeFrame(frame)),
   decode: decodeFrame,
+};
+
+const messageCodec: Codec<SentMessage | UnknownFrame> = {
+  encode: (message) => (message.kind === 'unknown' ? Buffer.alloc(0) : encodeMessage(message)),
+  decode: (bytes) => {
+    // A link delivers a malformed message as a value.
+    assert.doesNotThrow(() => decodeMessage(bytes));
+    const message = decodeMessage(bytes);
+    if (message.kind === 'malformed') throw message.error;
+    return message;
+  },
 };
 
 const recordCodec: Codec<LeaderRecord> = {
@@ -78,6 +90,7 @@ const node = nodeService;
 const elector = electorService;
 const subjects = [
   subject('frame', arbitrary.frame, frameCodec, 500),
+  subject('message on a link', fc.oneof(arbitrary.pushes, arbitrary.frame), messageCodec, 500),
   subject('leader record', arbitrary.leaderRecord, recordCodec, 250),
   ...method(node.getLeader, arbitrary.getLeaderRequest, arbitrary.leaderAnswer),
   ...method(node.watchLeader, arbitrary.watchLeaderRequest, arbitrary.leaderAnswer),

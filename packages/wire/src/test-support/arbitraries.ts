@@ -20,8 +20,10 @@ import {
   type MemberStatus,
   type SealedRecord,
   type Version,
+  type PushFrame,
 } from '@herald/core';
 import { anyCharacter, fc } from '@herald/testbed/properties';
+import type { PushesFrame } from '../link/link-messages.ts';
 import {
   encodeRecord,
   type CarriedRecord,
@@ -228,6 +230,23 @@ function frameOf<Kind extends Frame['kind']>(
   return plain({ kind: fc.constant(kind), ...fields }) as unknown as fc.Arbitrary<Frame>;
 }
 
+const push = frameOf('push', {
+  mode: fc.constantFrom('eager', 'lazy', 'repair'),
+  sealed: sealing(leaderRecord),
+  ...carriedFields,
+  sentAtMs: int32,
+}) as fc.Arbitrary<PushFrame>;
+
+const unsignedPushes = {
+  kind: fc.constant('pushes' as const),
+  pushes: fc.array(push, { maxLength: 3 }),
+};
+const signature = fc.uint8Array({ minLength: 1, maxLength: 64 }).map((bytes) => Buffer.from(bytes));
+export const pushes: fc.Arbitrary<PushesFrame> = fc.oneof(
+  plain(unsignedPushes),
+  plain({ ...unsignedPushes, signature }),
+);
+
 /** Frames of every kind. */
 export const frame: fc.Arbitrary<Frame> = fc.oneof(
   fc
@@ -255,12 +274,7 @@ export const frame: fc.Arbitrary<Frame> = fc.oneof(
     detail: printable(limits.detailBytesMax),
     contacts,
   }),
-  frameOf('push', {
-    mode: fc.constantFrom('eager', 'lazy', 'repair'),
-    sealed: sealing(leaderRecord),
-    ...carriedFields,
-    sentAtMs: int32,
-  }),
+  push,
   frameOf('prune', {}),
   frameOf('graft', {}),
   frameOf('round', {
