@@ -3,6 +3,9 @@
 exec </dev/null
 work=$(mktemp -d)
 times=()
+# Brings up a Docker engine, builds base images where none can be pulled, and prints the variables that name them.
+# shellcheck disable=SC2034
+engine=${CI_DOCKER_SCRIPT:-../shared/docker/engine}
 
 minutes() { printf '%3d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
