@@ -10,7 +10,5 @@ export type { MemberLogger, MemberObserver } from './base/options.ts';
 export { MemberError } from './base/errors.ts';
 export { listenOn } from './server/listen.ts';
 export { stoppingError, tooManyError } from './base/refusals.ts';
-export type { RecordsRefused } from './links/record-gate.ts';
-export type { MemberStats } from './stats.ts';
 export { nodeServiceHandlers, nodeWatchesMax } from './node-service.ts';
 export type { AnsweringMember, NodeServiceOptions } from './node-service.ts';

@@ -153,9 +153,7 @@ export class Conditions implements Disposable {
 
   #keepChecking(): void {
     if (this.#isClosed) return;
-    this.#timer ??= setInterval(() => {
-      this.#check();
-    }, checkEveryMs).unref();
+    this.#timer ??= setInterval(() => this.#check(), checkEveryMs).unref();
   }
 
   #check(): void {
@@ -203,9 +201,7 @@ export class Conditions implements Disposable {
   }
 }
 
-function kindOf(code: ConditionCode): ConditionKind {
-  return conditionKinds[code];
-}
+const kindOf = (code: ConditionCode): ConditionKind => conditionKinds[code];
 
 /** Undefined if the caller of `set` writes the log. */
 function messageOf({ code, text }: Entry): string | undefined {

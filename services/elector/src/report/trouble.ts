@@ -4,18 +4,14 @@ import type { Activity, ConditionCode, Conditions, ConditionReport } from '@hera
 import { oneLineMessage, isElectorError } from '../errors.ts';
 import { isOutOfSpace, remedyOfRefusal } from '../etcd/etcd-errors.ts';
 
+type About = Pick<ConditionReport, 'election' | 'isExcused'> & { readonly activity: Activity };
+
 export class Trouble {
-  readonly #about: Pick<ConditionReport, 'election' | 'isExcused'> & {
-    readonly activity: Activity;
-  };
+  readonly #about: About;
   readonly #conditions: Conditions;
   readonly #logger: Logger;
 
-  constructor(
-    about: Pick<ConditionReport, 'election' | 'isExcused'> & { readonly activity: Activity },
-    conditions: Conditions,
-    logger: Logger,
-  ) {
+  constructor(about: About, conditions: Conditions, logger: Logger) {
     this.#about = about;
     this.#conditions = conditions;
     this.#logger = logger;

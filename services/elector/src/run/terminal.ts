@@ -30,7 +30,10 @@ interface TerminalListeners {
 export function watchTerminal({ onAbandoned, onOtherHangUp }: TerminalListeners): void {
   const first = readProcess('self');
   const terminals = first === undefined ? [] : [0, 1, 2].filter((stream) => isatty(stream));
-  process.once('exit', () => closeLost(terminals));
+  // At its exit, Node restores the settings of each open terminal, and crashes if one is lost.
+  process.once('exit', () => {
+    for (const stream of terminals) if (!isatty(stream)) closeSync(stream);
+  });
   if (first === undefined || first.terminal === 0) {
     process.on('SIGHUP', onOtherHangUp);
     return;
@@ -90,11 +93,6 @@ function mayStillHangUp(leader: number): boolean {
   return (
     leader !== process.pid && readProcess(leader)?.runs === true && hasHandler(leader, 'SIGHUP')
   );
-}
-
-/** At its exit, Node restores the settings of each open terminal, and crashes if one is lost. */
-function closeLost(streams: readonly number[]): void {
-  for (const stream of streams) if (!isatty(stream)) closeSync(stream);
 }
 
 interface ProcessFacts {
