@@ -104,7 +104,7 @@ function widePropertiesOf(symbol) {
     .map(({ declarations, name }) => [declarations[0].parent.name?.text ?? symbol.name, name]);
 }
 
-/** These properties were released with `undefined`. */
+/** These properties have had `undefined` since they were added. */
 const releasedWide = {
   elector: {
     CloseOptions: ['timeoutMs'],
@@ -119,9 +119,9 @@ const releasedWide = {
   client: {
     ClientOptions: ['addressMap'],
     ClientOverOptions: ['trustedKeys'],
-    HttpOptions: ['scheme', 'dispatcher'],
+    HttpOptions: ['scheme', 'dispatcher', 'verify'],
     HttpResponseHead: ['status', 'statusCode'],
-    LeaderRequestInit: ['idempotent', 'timeoutMs', 'endWithLeader', 'dispatcher'],
+    LeaderRequestInit: ['idempotent', 'timeoutMs', 'endWithLeader', 'dispatcher', 'verify'],
     NotLeaderDetails: ['cause'],
     OperatorOptions: ['trustedKeys'],
     SecurityOptions: ['keys', 'tls', 'trustedKeys', 'insecure'],

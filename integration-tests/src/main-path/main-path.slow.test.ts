@@ -6,8 +6,16 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { after, before, describe, it, type TestContext } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { createClient, type Client, type LeaderResult } from '@herald/client';
-import { eventually, patienceMs, startHerald, takeFreePorts, type Program } from '@herald/testbed';
+import {
+  eventually,
+  patienceMs,
+  startHerald,
+  startProgram,
+  takeFreePorts,
+  type Program,
+} from '@herald/testbed';
 import { Etcd3 } from 'etcd3';
 import { createElector, leaderGuard, type Elector } from 'herald';
 import { startChosenEtcd } from './chosen-etcd.ts';
@@ -156,6 +164,31 @@ describe(`the main path, on ${etcd.description}`, () => {
     const next = await agreedLeader(former).finally(() => frozen.resume());
     assert.notEqual(next.leaderId, former.leaderId);
     await frozen.logged('leadership ended', ({ epoch }) => String(epoch) === String(former.epoch));
+  });
+
+  it('a verified POST passes over a frozen leader, and runs once at the successor', async () => {
+    const main = fileURLToPath(new URL('replica-main.js', import.meta.url));
+    const start = (id: string): Program =>
+      startProgram([process.execPath, main, id, etcd.endpoint, ...nodeIds.map(addressOf)]);
+    await using one = start('invoices-1');
+    await using two = start('invoices-2');
+    await Promise.all([one.logged('ready'), two.logged('ready')]);
+    const invoices = client.election('invoices');
+    const post = async (path: string): Promise<string> =>
+      (await invoices.fetch(path, { method: 'POST', verify: true })).text();
+    const former = await post('/before');
+    const { address } = await invoices.getLeader();
+    const [frozen, successor] = former === 'invoices-1' ? [one, two] : [two, one];
+
+    frozen.pause();
+    assert.notEqual(await post('/during').finally(() => frozen.resume()), former);
+
+    // A request that had waited at the frozen leader would arrive before this one.
+    await fetch(`http://${address}/after`);
+    await frozen.logged('arrived', ({ path }) => path === '/after');
+    await successor.logged('arrived');
+    const pathsAt = (replica: Program) => replica.loggedSoFar('arrived').map(({ path }) => path);
+    assert.deepEqual([pathsAt(frozen), pathsAt(successor)], [['/before', '/after'], ['/during']]);
   });
 
   it('a planned change of leader fails no call', async (t) => {

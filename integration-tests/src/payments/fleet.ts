@@ -130,6 +130,7 @@ export function pay(
   return client.fetch('/payments', {
     ...limit,
     method: 'POST',
+    verify: true,
     headers,
     body: JSON.stringify({ id, cents: 100 }),
   });

@@ -8,9 +8,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import type { ClientOverOptions } from '../client.ts';
 import { createTestTier } from '../memory/test-tier.ts';
+import { VirtualClock } from '../memory/virtual-clock.ts';
 import { refuse, serve, type Handler } from '../test-support/http-service.ts';
 import { clientLimits } from '../base/tuning.ts';
 import type { FetchDispatcher } from '../options/http-options.ts';
@@ -401,4 +402,52 @@ test('invalid arguments are rejected with an error that names the field', async 
   assert.throws(() => tier.createClient({ http: { scheme: 'ftp' as never } }), /http\.scheme/);
   await client.getLeader({ minEpoch: tier.elect({ address: '127.0.0.1:1/path' }) });
   await assert.rejects(fetch('/'), { code: 'REJECTED', mayHaveRun: false });
+});
+
+for (const [where, http, init] of [
+  ['a call', {}, { ...post, verify: true }],
+  ['the client', { verify: true }, post],
+] as const) {
+  test(`with verify of ${where}, a POST passes over a leader whose elector hangs`, async (t) => {
+    const { client, fetch, tier, seen, failOver } = await setUp(
+      t,
+      (_, response) => response.end(),
+      { http },
+    );
+    tier.network.at((await client.getLeader()).electorAddress!).behaviour = 'hangs';
+    const answer = fetch('/', init);
+    await eventually('a request', () => client.stats().confirms + seen.length > 0);
+    failOver();
+    assert.equal(await (await answer).text(), 'order');
+    assert.deepEqual(seen, ['second POST /']);
+  });
+}
+
+test('a call that ends while it verifies has not run, and names the elector', async (t) => {
+  const clock = new VirtualClock();
+  const tier = createTestTier({ election: 'payments', clock });
+  tier.elect({ address: '127.0.0.1:8080' });
+  await using client = tier.createClient();
+  const sent = t.mock.method(globalThis, 'fetch', () => Promise.resolve(new Response()));
+  const { electorAddress } = await client.getLeader();
+  tier.network.at(electorAddress!).behaviour = 'hangs';
+  const failed = assert.rejects(client.fetch('/', { ...post, verify: true }), {
+    code: 'DEADLINE_EXCEEDED',
+    mayHaveRun: false,
+    message: new RegExp(`the elector at ${electorAddress} did not answer`),
+  });
+  await clock.advance(5_000);
+  await failed;
+  assert.equal(sent.mock.callCount(), 0);
+});
+
+test('verify applies again after a redirect, and a call can switch it off', async (t) => {
+  const redirect: Handler = ({ url }, response) =>
+    response.writeHead(url === '/' ? 303 : 200, { location: '/receipt' }).end();
+  const { client, fetch } = await setUp(t, redirect, { http: { verify: true } });
+  assert.ok((await fetch('/', post)).redirected);
+  assert.equal(client.stats().confirms, 2);
+  await fetch('/', { ...post, verify: false });
+  assert.equal(client.stats().confirms, 2);
+  await assert.rejects(fetch('/', { verify: 'yes' as never }), { code: 'INVALID_ARGUMENT' });
 });

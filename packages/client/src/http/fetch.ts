@@ -136,7 +136,7 @@ function sendToLeader(
   request: LeaderRequest,
   call: FetchCall,
 ): Promise<Response> {
-  const { body, idempotent, signal } = request;
+  const { body, idempotent, signal, verify } = request;
   const work: InternalWork<Response> = async (leader, context) => {
     const { address } = leader;
     const isSameLeader = context.attempt > 1 && call.tries?.leader.address === address;
@@ -147,7 +147,7 @@ function sendToLeader(
       throw body instanceof ReplayBody ? handleFailedUpload(body, address, error) : error;
     }
   };
-  return withLeader(work, { idempotent, ...(signal && { signal }) }, call.limit);
+  return withLeader(work, { idempotent, verify, ...(signal && { signal }) }, call.limit);
 }
 
 async function attemptAtLeader(

@@ -24,6 +24,11 @@ export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
    * Default: false.
    */
   readonly endWithLeader?: boolean | undefined;
+  /**
+   * Sends the request only after the leader's elector has confirmed that it leads, so that none is left in doubt at a
+   * frozen leader. This costs a round trip for each attempt. Default: `http.verify` of the client.
+   */
+  readonly verify?: boolean | undefined;
   /** Default: `http.dispatcher` of the client. */
   readonly dispatcher?: FetchDispatcher | undefined;
 }
@@ -44,6 +49,7 @@ export interface LeaderRequest {
   readonly redirect: 'follow' | 'manual' | 'error';
   readonly idempotent: boolean;
   readonly endWithLeader: boolean;
+  readonly verify: boolean;
   /** `undefined` if neither the call nor the client sets it. */
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
@@ -81,6 +87,7 @@ export function parseRequest(
       redirect,
       signal,
       timeoutMs,
+      verify,
       ...rest
     } = takeObject(init, 'init');
     const verb = takeText(method ?? source?.method ?? 'GET', 'method');
@@ -98,6 +105,7 @@ export function parseRequest(
       redirect: takeOneOf(redirect ?? source?.redirect ?? 'follow', 'redirect', redirectModes),
       idempotent: parseBoolean(idempotent ?? idempotentMethod.test(verb), 'idempotent'),
       endWithLeader: parseBoolean(endWithLeader, 'endWithLeader'),
+      verify: parseBoolean(verify ?? http.verify, 'verify'),
       ...parseCall(call as Parameters<typeof parseCall>[0], givenTimeoutMs),
       dispatcher: ifAny(dispatcher, 'dispatcher', takeDispatcher) ?? http.dispatcher,
       rest: Object.assign(rest, source && optionsOf(source), hasOptions && noReferrer, options),

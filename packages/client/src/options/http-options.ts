@@ -1,5 +1,5 @@
 /** The client's option `http`. */
-import { ifAny, takeObject, takeOneOf } from '@herald/core';
+import { ifAny, takeBoolean, takeObject, takeOneOf } from '@herald/core';
 import { checked } from '../errors.ts';
 
 /** What Node's `fetch` takes as its `dispatcher`, such as an `Agent` of undici. */
@@ -17,15 +17,18 @@ export interface HttpOptions {
    * Node's `fetch`.
    */
   readonly dispatcher?: FetchDispatcher | undefined;
+  /** The default for each request's `verify`. Default: false. */
+  readonly verify?: boolean | undefined;
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
 export function parseHttpOptions(given: HttpOptions | undefined): HttpOptions {
   return checked(() => {
-    const { dispatcher, scheme } = takeObject(given ?? {}, 'http');
+    const { dispatcher, scheme, verify } = takeObject(given ?? {}, 'http');
     return {
       scheme: takeOneOf(scheme ?? 'http', 'http.scheme', ['http', 'https']),
       dispatcher: ifAny(dispatcher, 'http.dispatcher', takeDispatcher),
+      verify: ifAny(verify, 'http.verify', takeBoolean),
     };
   });
 }

@@ -48,7 +48,7 @@ export const checkNames = {
     optionNames: true,
     pagingMs: true,
   }),
-  http: optionCheck<HttpOptions>('http', { scheme: true, dispatcher: true }),
+  http: optionCheck<HttpOptions>('http', { scheme: true, dispatcher: true, verify: true }),
   transport: optionCheck<SecurityOptions & { pinnedTo: string; isCommand: boolean }>(
     'createGrpcTransport',
     {
