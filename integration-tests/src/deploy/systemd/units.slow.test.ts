@@ -262,7 +262,7 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
         install -D /usr/bin/false /opt/payments/broken/payments
         ln -sf /opt/payments/v1/payments /usr/local/bin/payments`);
     }
-    const command = await printed('ROLLOUT', 'sh deploy.sh');
+    const command = await printed('ROLLOUT', 'sh deploy.sh payments');
     const [gate = ''] = command.split('&&');
     for (const [release, exit, installed] of [
       ['broken', 1, 'v1'],
