@@ -72,7 +72,7 @@ export class EtcdCluster {
     token: string,
     onStale: () => void,
   ): ResponseOf<Of> {
-    if (this.#state === 'down') throw connectionDropped();
+    if (this.#state === 'down') throw new Error('14 UNAVAILABLE: connect ECONNREFUSED etcd');
     if (this.#state === 'no-quorum') throw new Error('14 UNAVAILABLE: etcdserver: no leader');
     if (method === 'leaseRevoke') this.#rememberLeases();
     const { model, staleRevisions } = this;

@@ -84,6 +84,8 @@ export const pace = {
   retractAfterMs: 600,
   /** The backoff after a failed iteration of the control loop, or a broken etcd watch. */
   retryBackoff: { baseMs: 50, capMs: 3_000 },
+  /** P15.10: cuts off `retryBackoff`, which gives a mean pause of 620 ms. That leaves room for the history's retries. */
+  revokeRetryMsMax: 700,
   /**
    * The backoff for retrying an election whose requests etcd has refused. It is long, because a refused read can cost
    * etcd as much as the largest response.

@@ -449,5 +449,5 @@ test('verify applies again after a redirect, and a call can switch it off', asyn
   assert.equal(client.stats().confirms, 2);
   await fetch('/', { ...post, verify: false });
   assert.equal(client.stats().confirms, 2);
-  await assert.rejects(fetch('/', { verify: 'yes' as never }), { code: 'INVALID_ARGUMENT' });
+  await assert.rejects(fetch('/', { verify: 'maybe' as never }), { code: 'INVALID_ARGUMENT' });
 });

@@ -13,7 +13,7 @@
 import { Backoff, type ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
-import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
+import { isEtcdAway, isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import { Trouble } from '../report/trouble.ts';
 import { Changes } from '../time/wait.ts';
 import { Campaign, type LoopHandle } from './campaign.ts';
@@ -198,7 +198,7 @@ export class ControlLoop implements LoopHandle {
         this.#timer.afterSuccess(this.#keeper.lease, this.#nextKeyEditAtMs());
       } catch (error) {
         this.#recordFailure(error);
-        this.#timer.afterFailure(this.#keeper.lease);
+        this.#timer.afterFailure(this.#keeper.lease, this.#awaitsEtcd(error));
       }
       if (!isLast) await this.#timer.untilDue(signal);
     }
@@ -218,9 +218,10 @@ export class ControlLoop implements LoopHandle {
     const cancelRetraction = this.#context.clock.after(pace.retractAfterMs, () => {
       for (const campaign of ending) campaign.retract();
     });
-    const isReleased = await this.#release();
+    const failure = await this.#release();
     cancelRetraction();
-    if (!isReleased) for (const campaign of ending.splice(0)) campaign.leave(false);
+    if (failure) for (const campaign of ending.splice(0)) campaign.leave(false);
+    if (failure && this.#awaitsEtcd(failure.error)) throw failure.error;
     try {
       await this.#readAndAct();
     } finally {
@@ -233,15 +234,24 @@ export class ControlLoop implements LoopHandle {
     if (isCreated) this.#timer.request();
   }
 
-  /** @returns false if etcd did not release the keys or leases */
-  async #release(): Promise<boolean> {
+  /**
+   * Rule P15.10: If etcd accepts no connection and an ended lease is left, the elector only tries to revoke that lease, at
+   * most twice a second on average. etcd renews all leases when it returns, so nobody leads until the last is revoked.
+   */
+  #awaitsEtcd(error: unknown): boolean {
+    const { isStuck, lease } = this.#keeper;
+    return isStuck && !lease && this.#readsFailingSinceMs !== undefined && isEtcdAway(error);
+  }
+
+  /** @returns the failure, if etcd did not release the keys or leases */
+  async #release(): Promise<{ readonly error: unknown } | undefined> {
     try {
       await this.#keeper.release();
-      return true;
+      return undefined;
     } catch (error) {
       this.#recordFailure(error);
       this.#keeper.giveUpIfStuck();
-      return false;
+      return { error };
     }
   }
 
@@ -282,9 +292,11 @@ export class ControlLoop implements LoopHandle {
     this.#due.clear();
     try {
       const read = await this.#reader.read();
-      this.#readsFailingSinceMs = undefined;
       // Cancel pending wake-ups if this read already includes every reported change.
       if (this.#reader.cache.isUpToDate && this.#due.size === 0) this.#timer.clear();
+      // etcd has returned between a failed release and this read.
+      if (this.#readsFailingSinceMs !== undefined && this.#keeper.isStuck) this.#timer.request();
+      this.#readsFailingSinceMs = undefined;
       this.#reads.notify();
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
       this.#signingKeyId = gossip.signingKeyId;

@@ -8,6 +8,20 @@ const simulationTests = [
 
 export const lists = [
   {
+    file: 'control-loop.ts',
+    tests: ['../../simulation/return-of-etcd'],
+    edits: [
+      ['P15.10', 'an etcd that is away is also read', 'throw failure.error;', ';'],
+      ['P15.10', 'any failed revocation stops the reads', ' && isEtcdAway(error)', ''],
+      [
+        'P15.10',
+        'a revocation waits although etcd is back',
+        'this.#keeper.isStuck) this.#timer.request();',
+        'false);',
+      ],
+    ],
+  },
+  {
     file: 'decide.ts',
     tests: ['./decide', '../../simulation/takeover'],
     edits: [

@@ -45,10 +45,11 @@ export class PassTimer {
       this.request(pace.rereadIntervalMs(this.#context.ttlSeconds * 1_000));
   }
 
-  afterFailure(lease: Lease | undefined): void {
+  afterFailure(lease: Lease | undefined, awaitsEtcd: boolean): void {
     this.#hasFailed = true;
+    const withoutLeaseMs = awaitsEtcd ? pace.revokeRetryMsMax : Infinity;
     // Retry sooner while a lease is held, because this elector may be the next to lead.
-    const delayMsMax = lease?.isHeld() === true ? pace.retryMsMax(lease.ttlMs) : Infinity;
+    const delayMsMax = lease?.isHeld() === true ? pace.retryMsMax(lease.ttlMs) : withoutLeaseMs;
     this.request(Math.min(this.#backoff.nextMs(), delayMsMax));
   }
 

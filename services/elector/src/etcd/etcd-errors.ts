@@ -8,7 +8,13 @@
  */
 import { ClientClosedError } from 'etcd3';
 import { messageOf } from '@herald/core';
-import { failureIn, readableReason, refusesOurCertificate, type ByFailure } from '@herald/wire';
+import {
+  connectionFailureOf,
+  failureIn,
+  readableReason,
+  refusesOurCertificate,
+  type ByFailure,
+} from '@herald/wire';
 import { ElectorError, isElectorError, type ElectorErrorCode } from '../errors.ts';
 
 /**
@@ -95,6 +101,11 @@ export const editedReason =
  */
 export function isUnreachable(error: unknown): boolean {
   return isElectorError(error, 'ETCD_UNREACHABLE') && refusalKindOf(error) !== 'edited';
+}
+
+/** Whether no etcd has taken the connection, so that any other call would fail too. A load balancer ends it at once. */
+export function isEtcdAway(error: unknown): boolean {
+  return ['refused', 'no-route', 'ended', 'reset', 'cut-off'].includes(connectionFailureOf(error));
 }
 
 /**

@@ -1,0 +1,49 @@
+/** An outage of etcd that outlasts all leases. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { election, reads, threeInLine } from './scene.ts';
+
+test('P15.10: electors ask twice a second at most, and one leads within 0.75 s of the return', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const { world } = await threeInLine({ seed });
+    world.etcd.stop(65_000);
+    await world.run(5_000);
+    const before = world.checks.figures.calls;
+    await world.run(60_000);
+    const perSecond = (world.checks.figures.calls - before) / 3 / 60;
+    assert.ok(perSecond <= 2, `${perSecond} requests a second with seed ${seed}`);
+    await world.until(`a leader with seed ${seed}`, () => !!world.leaderOf(election), 750);
+  }
+});
+
+test('P15.10: a lease is revoked at once if etcd returns just after a failed attempt', async (t) => {
+  const { world, a } = await threeInLine();
+  const { model } = world.etcd;
+  const [leaseId] = model.leaseIds();
+  a.call((runtime) => runtime.pause().catch(() => undefined));
+  const noLeader = () => {
+    throw new Error('14 UNAVAILABLE: etcdserver: no leader');
+  };
+  t.mock.method(model, 'expireLeases', () => undefined);
+  const outage = t.mock.method(world.etcd, 'answer', noLeader);
+  await world.run(10_000);
+  let isBack = false;
+  a.network.disturb((call) => {
+    isBack ||= reads(call);
+    if (isBack) outage.mock.restore();
+    return undefined;
+  });
+  await world.until('etcd is back', () => isBack);
+  await world.until('the lease is revoked', () => !model.leaseIds().includes(leaseId!), 100);
+});
+
+test('P15.10: electors go on reading an etcd that returns, but fails to revoke', async (t) => {
+  const { world } = await threeInLine();
+  const revoke = t.mock.method(world.etcd.model, 'leaseRevoke', () => {
+    throw new Error('7 PERMISSION_DENIED: etcdserver: permission denied');
+  });
+  world.etcd.stop(10_000);
+  await world.run(10_000);
+  await world.until('a leader', () => !!world.leaderOf(election), 10_000);
+  assert.ok(revoke.mock.callCount() > 0);
+});
