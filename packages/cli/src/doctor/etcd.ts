@@ -159,7 +159,7 @@ async function ask(url: string, questions: EtcdQuestions): Promise<EtcdAnswers> 
   }
   // grpc-js does not tell why a connection was ended. The request for the metrics may show that.
   const failure = failureIn(messageOf(inspection.reason));
-  if (failure !== 'ended' && failure !== 'reset' && failure !== 'broken') throw inspection.reason;
+  if (!['ended', 'reset', 'other-reset', 'broken'].includes(failure)) throw inspection.reason;
   throw new EndedConnection(page.status === 'fulfilled' ? undefined : messageOf(page.reason));
 }
 

@@ -51,6 +51,7 @@ const explanations: ByFailure<string> = {
     'this machine cannot open a connection: it lacks descriptors (ulimit -n), ports, memory or the permission',
   ended: immediateCloseExplanation,
   reset: immediateCloseExplanation,
+  'other-reset': immediateCloseExplanation,
 };
 
 const reachesNoMember: readonly DialFailure[] = [
@@ -194,7 +195,8 @@ export class JoinLog {
         ? slowDnsExplanation
         : (explanations[found] ?? readableReason(reason));
     // A write that fails does not show that the peer has seen our request, so it keeps no elector out.
-    const isClosedAtOnce = (found === 'ended' || found === 'reset') && !reason.includes('EPIPE');
+    const isClosedAtOnce =
+      ['ended', 'reset', 'other-reset'].includes(found) && !reason.includes('EPIPE');
     const hasPeerReplied =
       cause === 'ended' && !isClosedAtOnce && !reachesNoMember.includes(failure ?? found);
     if (!hasPeerReplied && !isClosedAtOnce) this.#acceptance.unanswered(address);

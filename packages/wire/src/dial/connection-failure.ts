@@ -18,7 +18,7 @@ const patterns = [
   ['wrong-port', /Protocol error|HTTP status code 404|unknown service herald\./],
   [
     'wrong-port',
-    /the method \/herald\.v1\.(?:Gossip\/|Node\/(?:GetLeader|WatchLeader|ListMembers))/,
+    /not implement the method \/herald\.v1\.(?:Gossip\/|Node\/(?:GetLeader|WatchLeader|ListMembers))/,
   ],
   ['unimplemented', /UNIMPLEMENTED|without gRPC status/],
   ['not-grpc', /HTTP status code|larger than max/],
@@ -41,7 +41,8 @@ const patterns = [
   // `ended` comes after any TLS handshake. grpc-js reports earlier failures as `Last error: Error: …`.
   ['ended', /Last error: (?:Failed to connect|read ECONNRESET|write EPIPE|socket hang up)/],
   ['cut-off', /before secure TLS connection/],
-  ['reset', /Last error: .*(?:ECONNRESET|socket hang up)/],
+  ['reset', /Last error: Error: (?:read ECONNRESET|socket hang up)/],
+  ['other-reset', /Last error: .*(?:ECONNRESET|socket hang up)/],
   ['closed', /Last error: Error: Socket closed/],
   ['broken', /Failed to connect|ECONNRESET|EPIPE|socket hang up/],
   ['timeout', /DEADLINE_EXCEEDED/],
