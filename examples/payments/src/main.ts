@@ -1,4 +1,5 @@
 /** Starts the service and shuts it down. The order of the numbered steps matters. */
+import type { IncomingMessage } from 'node:http';
 import Fastify, { type FastifyBaseLogger } from 'fastify';
 import { createElector } from 'herald';
 import pg from 'pg';
@@ -19,6 +20,11 @@ const logger = pino({ level: setting('LOG_LEVEL', 'info') });
 const loggerInstance: FastifyBaseLogger = logger;
 // While the server closes, late callers need the guard's 421, because they do not repeat a 503.
 const app = Fastify({ loggerInstance, return503OnClosing: false });
+const requests = new Set<IncomingMessage>();
+app.server.on('request', (request, response) => {
+  requests.add(request);
+  for (const each of [request, response]) each.on('close', () => requests.delete(request));
+});
 
 function openPool(max: number): pg.Pool {
   const pool = new pg.Pool({
@@ -65,8 +71,14 @@ const working = service.campaign(elector);
 
 // 3. On a signal, finish the work and hand over. Only then close the server and the database.
 await new Promise((resolve) => process.on('SIGTERM', resolve).on('SIGINT', resolve));
+const deadline = performance.now() + 8_000; // the stop timeout
 await elector.close({ graceful: true });
 // `close` would wait for a connection that a caller has opened and does not use.
-setTimeout(() => app.server.closeAllConnections(), 2_000).unref();
+const cut = setTimeout(() => app.server.closeAllConnections(), 2_000).unref();
+// An upload has to arrive before the guard can refuse it.
+setInterval(() => {
+  const isUploading = [...requests].some((request) => !request.complete);
+  if (isUploading && performance.now() + 2_000 < deadline) cut.refresh();
+}, 50).unref();
 await Promise.all([working, app.close()]);
 await Promise.all([pool.end(), healthPool.end()]);

@@ -20,6 +20,7 @@ import {
   type EtcdServer,
   type Program,
 } from '@herald/testbed';
+import { beginUpload } from './upload.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const callers = 8;
@@ -58,7 +59,8 @@ const files = {
 
 const imports = {
   NestJS: `import { NestFactory } from '@nestjs/core'; import { AppModule } from './app.module.js';`,
-  Express: `import express from 'express';`,
+  Express: `import plain from 'express';
+    const express = Object.assign(() => plain().get('/stream', (_, response) => response.write('open')), plain);`,
   Fastify: `import Fastify from 'fastify';`,
   'node:http': `import { createServer } from 'node:http';`,
   gRPC: `import { Server, ServerCredentials } from '@grpc/grpc-js'; import { leaderGuard } from 'herald';`,
@@ -147,6 +149,9 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
         });
       };
       await start(0);
+      // With this stop timeout, copy 1 never ends if it waits for anything but an upload.
+      const shutdown = join(folder.path, 'shutdown.js');
+      await writeFile(shutdown, (await readFile(shutdown, 'utf8')).replace('8_000', '8_000_000'));
       await start(1);
 
       await using client = createClient({
@@ -183,7 +188,22 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
         const unused = connect(Number(ports[at]), '127.0.0.1').on('error', () => undefined);
         t.after(() => unused.destroy());
         await once(unused, 'connect');
+        const address = `127.0.0.1:${ports[at]}`;
+        if (heading === 'Express')
+          (await fetch(`http://${address}/stream`)).text().catch(() => undefined);
+        // The upload to copy 0 never ends.
+        const hasUpload = heading === 'Express' || (heading === 'Fastify' && at === 1);
+        const upload = hasUpload ? await beginUpload(address) : undefined;
+        const outcome = new Promise((resolve) => {
+          upload?.on('error', resolve).on('response', (head) => resolve(head.resume().statusCode));
+        });
         leader.signal('SIGTERM');
+        if (upload && at === 1) {
+          await untilAnswered(0);
+          await delay(4_000); // a slow sender, which outlasts the 2 s that other connections get
+          upload.end('{}');
+          assert.equal(await outcome, 421);
+        }
         await eventually('the leader ends', () => !leader.isRunning);
         assert.equal(leader.exit, 0, leader.describeEnd());
         assert.equal(leader.loggedSoFar('database closed').length, 1);

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { WebSocket } from 'ws';
 import { messageOf } from '@herald/core';
 import { eventually, runHerald, runProgram, startProgram } from '@herald/testbed';
+import { beginUpload } from '../hand-over/upload.ts';
 import { pay, withFleet, type Copy, type PaymentsFleet } from './fleet.ts';
 import { addLedger, isHeld, keysOf, noteSent, overlapsIn } from './ledger.ts';
 import { findPostgres, postgresAdvice } from './postgres.ts';
@@ -111,7 +112,11 @@ async function deployUnder(load: Load, fleet: PaymentsFleet): Promise<void> {
         );
       });
     }
+    const upload = round === 4 ? await beginUpload(leader.address) : undefined;
+    const signalledMs = performance.now();
+    const cut = upload && once(upload, 'error').then(() => performance.now() - signalledMs);
     await Promise.all([restart(leader), slow]);
+    if (cut) assert.ok((await cut) > 5_000, 'an upload gets time to arrive');
     assert.deepEqual(load.failures, [], 'no call fails');
     assert.deepEqual(await overlapsIn(database), [], 'no leaderships overlap');
     assert.deepEqual(signsOfCutWork(fleet), [], 'no work is cut');
