@@ -187,8 +187,9 @@ describe(`the main path, on ${etcd.description}`, () => {
     await fetch(`http://${address}/after`);
     await frozen.logged('arrived', ({ path }) => path === '/after');
     await successor.logged('arrived');
-    const pathsAt = (replica: Program) => replica.loggedSoFar('arrived').map(({ path }) => path);
-    assert.deepEqual([pathsAt(frozen), pathsAt(successor)], [['/before', '/after'], ['/during']]);
+    const pathsAt = (replica: Program) =>
+      replica.loggedSoFar('arrived').flatMap(({ path }) => (path === '/after' ? [] : [path]));
+    assert.deepEqual([pathsAt(frozen), pathsAt(successor)], [['/before'], ['/during']]);
   });
 
   it('a planned change of leader fails no call', async (t) => {

@@ -37,13 +37,15 @@ test('P15.10: a lease is revoked at once if etcd returns just after a failed att
   await world.until('the lease is revoked', () => !model.leaseIds().includes(leaseId!), 100);
 });
 
-test('P15.10: electors go on reading an etcd that returns, but fails to revoke', async (t) => {
-  const { world } = await threeInLine();
+test('P15.10: an elector goes on reading an etcd that returns, but fails to revoke', async (t) => {
+  const { world, b } = await threeInLine();
   const revoke = t.mock.method(world.etcd.model, 'leaseRevoke', () => {
-    throw new Error('7 PERMISSION_DENIED: etcdserver: permission denied');
+    throw new Error('14 UNAVAILABLE: etcdserver: request timed out');
   });
   world.etcd.stop(10_000);
-  await world.run(10_000);
-  await world.until('a leader', () => !!world.leaderOf(election), 10_000);
+  await world.run(9_999);
+  let hasRead = false;
+  b.network.disturb((call) => void (hasRead ||= reads(call)));
+  await world.until('it reads', () => hasRead, 1_000);
   assert.ok(revoke.mock.callCount() > 0);
 });
