@@ -16,27 +16,6 @@ test('P15.10: electors ask twice a second at most, and one leads within 0.75 s o
   }
 });
 
-test('P15.10: a lease is revoked at once if etcd returns just after a failed attempt', async (t) => {
-  const { world, a } = await threeInLine();
-  const { model } = world.etcd;
-  const [leaseId] = model.leaseIds();
-  a.call((runtime) => runtime.pause().catch(() => undefined));
-  const noLeader = () => {
-    throw new Error('14 UNAVAILABLE: etcdserver: no leader');
-  };
-  t.mock.method(model, 'expireLeases', () => undefined);
-  const outage = t.mock.method(world.etcd, 'answer', noLeader);
-  await world.run(10_000);
-  let isBack = false;
-  a.network.disturb((call) => {
-    isBack ||= reads(call);
-    if (isBack) outage.mock.restore();
-    return undefined;
-  });
-  await world.until('etcd is back', () => isBack);
-  await world.until('the lease is revoked', () => !model.leaseIds().includes(leaseId!), 100);
-});
-
 test('P15.10: an elector goes on reading an etcd that returns, but fails to revoke', async (t) => {
   const { world, b } = await threeInLine();
   const revoke = t.mock.method(world.etcd.model, 'leaseRevoke', () => {

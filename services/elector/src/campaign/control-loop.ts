@@ -292,11 +292,9 @@ export class ControlLoop implements LoopHandle {
     this.#due.clear();
     try {
       const read = await this.#reader.read();
+      this.#readsFailingSinceMs = undefined;
       // Cancel pending wake-ups if this read already includes every reported change.
       if (this.#reader.cache.isUpToDate && this.#due.size === 0) this.#timer.clear();
-      // etcd has returned between a failed release and this read.
-      if (this.#readsFailingSinceMs !== undefined && this.#keeper.isStuck) this.#timer.request();
-      this.#readsFailingSinceMs = undefined;
       this.#reads.notify();
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
       this.#signingKeyId = gossip.signingKeyId;

@@ -13,12 +13,6 @@ export const lists = [
     edits: [
       ['P15.10', 'an etcd that is away is also read', 'throw failure.error;', ';'],
       ['P15.10', 'any failed revocation stops the reads', ' && isEtcdAway(error)', ''],
-      [
-        'P15.10',
-        'a revocation waits although etcd is back',
-        'this.#keeper.isStuck) this.#timer.request();',
-        'false);',
-      ],
     ],
   },
   {
