@@ -25,8 +25,11 @@ import { Floor, treeOf, type Tree } from './floor.ts';
 import { Followers } from './followers.ts';
 import { makeEtcdKeys } from './keys.ts';
 
-/** The time between changes, so that each can spread and the processes become idle again. */
-const paceMs = 2_000;
+/**
+ * The time between changes, so that each can spread and the processes become idle again. It is irregular, because at a
+ * multiple of the heartbeats' period either all changes of a run meet a burst of heartbeats, or none does.
+ */
+const nextPaceMs = (): number => 1_500 + 1_000 * Math.random();
 /**
  * Changes that are not counted. Connections and Herald's tree must settle, and the JIT needs about
  * twenty changes to compile the code.
@@ -39,7 +42,8 @@ const quietMs = 300;
 const floorWarmUp = { messages: 100, paceMs: 15 };
 
 interface Measured {
-  readonly changes: readonly Spread[];
+  /** The changes of each run. */
+  readonly runs: readonly (readonly Spread[])[];
   readonly connections: number | undefined;
   /** For each run, this side's p99 as a multiple of the direct watch's, with the same TLS setting. */
   readonly timesDirect?: readonly number[];
@@ -61,7 +65,7 @@ export const changes = defineBenchmark({
   options: {
     nodes: countOption('nodes', 500, 'Gossip nodes, and direct watchers', { min: 2, max: 2_000 }),
     changes: countOption('changes', 7, `Changes that count, after ${warmUps} to warm up`),
-    runs: countOption('runs', 1, 'How often each side is measured'),
+    runs: countOption('runs', 3, 'Runs of each side, whose median is shown'),
     beside: {
       flag: '--beside <checkouts>',
       schema: parsedBy((list) => list.split(',').map((folder) => realpathSync(folder))),
@@ -159,11 +163,12 @@ async function measureInTurns(
 }
 
 function pooled(runs: readonly Measured[]): Measured {
-  return { changes: runs.flatMap((run) => run.changes), connections: runs.at(-1)?.connections };
+  return { runs: runs.flatMap((each) => each.runs), connections: runs.at(-1)?.connections };
 }
 
-function medianMs({ changes }: Measured, share: keyof Spread): number {
-  return median(changes.map((spread) => spread[share]));
+/** The median of the runs' medians. */
+function medianMs({ runs }: Measured, share: keyof Spread): number {
+  return median(runs.map((changes) => median(changes.map((spread) => spread[share]))));
 }
 
 async function measureHerald(
@@ -184,7 +189,7 @@ async function measureHerald(
     throw new TestbedError('timeout', `${reached} of ${nodes} nodes heard of a change`);
   });
   const connections = await etcd.countConnections();
-  return { changes: measured, connections, tree: await treeOf(lab, limits) };
+  return { runs: [measured], connections, tree: await treeOf(lab, limits) };
 }
 
 async function measureFloor(bench: Plan, tree: Tree, keys?: string): Promise<Measured> {
@@ -194,7 +199,7 @@ async function measureFloor(bench: Plan, tree: Tree, keys?: string): Promise<Mea
   for (let sent = 0; sent < floorWarmUp.messages; sent++)
     await floor.spread(floorWarmUp.paceMs, limits);
   const measured = await atPace(bench, () => floor.spread(quietMs, limits));
-  return { changes: measured, connections: undefined };
+  return { runs: [measured], connections: undefined };
 }
 
 /** Times run from the sending of a put. */
@@ -223,7 +228,7 @@ async function measureWatchers(bench: Plan, etcd: EtcdCluster, tls?: TlsFiles): 
     );
     return spreadOf(arrivalsMs.map((atMs) => atMs - sentMs));
   });
-  return { changes: measured, connections };
+  return { runs: [measured], connections };
 }
 
 async function atPace(
@@ -232,7 +237,7 @@ async function atPace(
 ): Promise<readonly Spread[]> {
   const made: Spread[] = [];
   while (made.length < warmUps + options.changes) {
-    const pauseMs = made.length + 1 < warmUps ? warmUpPaceMs : paceMs;
+    const pauseMs = made.length + 1 < warmUps ? warmUpPaceMs : nextPaceMs();
     const [spread] = await Promise.all([makeChange(), delay(pauseMs, undefined, { signal })]);
     if (spread === undefined) throw new TestbedError('failed', 'a change reached nobody');
     made.push(spread);
