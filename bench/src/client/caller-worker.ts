@@ -49,6 +49,10 @@ const ways = {
     const { client } = await follow(target);
     return () => paid(client.fetch('/orders', post));
   },
+  verifiedFetch: async (target) => {
+    const { client } = await follow(target);
+    return () => paid(client.fetch('/orders', { ...post, verify: true }));
+  },
   fetch: async (target) => {
     const headers = { ...(await follow(target)).headers, ...dialledHeader(target.address) };
     const url = `http://${target.address}/orders`;

@@ -34,6 +34,14 @@ const comparisons = {
       ]),
     shows: { caller: '`client.fetch`', server: 'HTTP guard' },
   },
+  verify: {
+    start: (stage) =>
+      Promise.all([
+        stage.service('verifiedFetch', 'http', true),
+        stage.service('fetch', 'http', false),
+      ]),
+    shows: { caller: '`verify`, caller', server: '`verify`, leader' },
+  },
   stub: {
     start: (stage) =>
       Promise.all([
