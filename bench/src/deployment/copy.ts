@@ -1,6 +1,6 @@
 /**
  * One copy of the service. While it leads, it works in a loop, runs a job and serves calls. It
- * follows each library's manual, so it handles SIGTERM itself only with etcd3.
+ * leaves SIGTERM to Herald.
  */
 import { once } from 'node:events';
 import {
@@ -9,12 +9,10 @@ import {
   type RequestListener,
   type ServerResponse,
 } from 'node:http';
-import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type handleUnaryCall } from '@grpc/grpc-js';
 import { createElector, leaderGuard } from '@herald/elector';
 import { monotonicNowMs } from '@herald/program/clock';
-import { Etcd3 } from 'etcd3';
 import { election, payPath, work, type CopyOptions } from './service.ts';
 
 const options = JSON.parse(process.argv[2] ?? '') as CopyOptions;
@@ -52,7 +50,7 @@ async function speedUpJobs(): Promise<void> {
   processClock.dayMs = () => Math.floor(monotonicNowMs() * 60);
 }
 
-async function withHerald(): Promise<void> {
+async function serve(): Promise<void> {
   await speedUpJobs();
   const elector = await createElector({
     id,
@@ -78,27 +76,4 @@ async function withHerald(): Promise<void> {
   }
 }
 
-async function withEtcd3(): Promise<void> {
-  let isLeader = false;
-  await serveHttp((request, response) => {
-    if (isLeader) pay(request, response);
-    else response.writeHead(421).end();
-  });
-  const campaign = new Etcd3({ hosts: etcd }).election(election).campaign(address);
-  process.once('SIGTERM', () => {
-    isLeader = false;
-    void campaign.resign().then(() => process.exit());
-  });
-  const repeat = async (act: () => Promise<unknown>): Promise<void> => {
-    while (isLeader) await act();
-  };
-  campaign.on('elected', () => {
-    isLeader = true;
-    void repeat(() => work('piece'));
-    void repeat(() => Promise.all([work('run'), delay(1_000)]));
-  });
-  await campaign.getCampaignKey();
-  console.log('ready');
-}
-
-await (options.library === 'herald' ? withHerald() : withEtcd3());
+await serve();

@@ -3,7 +3,7 @@ import { oneOf } from '@herald/program';
 import { countOption, defineBenchmark, type BenchContext } from '../benchmark.ts';
 import { grouped, stacked, type Table } from '../figures.ts';
 import { brokenInDeployment } from '../promises.ts';
-import { grpcStub, observer, withLeader } from './fronts.ts';
+import { grpcStub, withLeader } from './fronts.ts';
 import { restartInTurn, type Setting } from './rolling-restart.ts';
 import { eventNames } from './routes/events.ts';
 import { measureRoutes } from './routes/measure-routes.ts';
@@ -41,14 +41,13 @@ export const deployment = defineBenchmark({
 function measureRestarts(bench: BenchContext, rounds: number): Promise<Table> {
   const side = (setting: Setting) => async () => {
     const costs = await restartInTurn(bench, setting, rounds);
-    if (setting.library === 'herald') bench.noteBroken(brokenInDeployment(costs), setting.protocol);
+    bench.noteBroken(brokenInDeployment(costs), setting.protocol);
     return costs;
   };
   return bench.compare(
     {
-      "etcd3's `Election`": side({ library: 'etcd3', protocol: 'http', open: observer }),
-      '`withLeader`': side({ library: 'herald', protocol: 'http', open: withLeader }),
-      'gRPC stub': side({ library: 'herald', protocol: 'grpc', open: grpcStub }),
+      '`withLeader`': side({ protocol: 'http', open: withLeader }),
+      'gRPC stub': side({ protocol: 'grpc', open: grpcStub }),
     },
     {
       'changes of leader': ({ changes }) => grouped(changes),

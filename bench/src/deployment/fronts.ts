@@ -4,7 +4,6 @@ import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { createClient, NotLeaderError } from '@herald/client';
 import { leaderChannel } from '@herald/client/grpc';
 import { eventually, type WaitLimits } from '@herald/testbed';
-import { Etcd3 } from 'etcd3';
 import { election, payPath, type CopyOptions } from './service.ts';
 
 export interface Front {
@@ -88,21 +87,3 @@ export function stubOf(client: ReturnType<typeof clientOf>, { waitForReady = fal
 }
 
 export const grpcStub: OpenFront = (copies) => stubOf(clientOf(copies));
-
-/** Calls the leader that etcd3's observer names. */
-export const observer: OpenFront = async (copies) => {
-  const client = new Etcd3({ hosts: copies.map(({ etcd }) => etcd).slice(0, 1) });
-  const observing = await client.election(election).observe();
-  return {
-    pay: async (id) => {
-      const address = observing.leader();
-      if (address === undefined) throw new Error('no leader');
-      const signal = AbortSignal.timeout(timeoutMs);
-      return await paid(await fetch(`http://${address}/${id}`, { method: 'POST', signal }));
-    },
-    close: async () => {
-      await observing.cancel();
-      client.close();
-    },
-  };
-};

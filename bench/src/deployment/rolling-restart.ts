@@ -14,7 +14,7 @@ import { workMs, type CopyOptions } from './service.ts';
 const copyCount = 3;
 const callEveryMs = 20;
 
-export interface Setting extends Pick<CopyOptions, 'library' | 'protocol'> {
+export interface Setting extends Pick<CopyOptions, 'protocol'> {
   readonly open: OpenFront;
 }
 

@@ -38,7 +38,6 @@ export async function work(
 
 /** The argument of a copy, in JSON. */
 export interface CopyOptions {
-  readonly library: 'herald' | 'etcd3';
   readonly id: string;
   readonly etcd: string;
   readonly protocol: 'http' | 'grpc';
