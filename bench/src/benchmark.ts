@@ -49,6 +49,7 @@ export class BenchContext<Options = unknown> {
   readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
   readonly #terminal = new Terminal(process.stdout);
   readonly #broken: string[] = [];
+  readonly #remarks: string[] = [];
   readonly #leadershipsOfLabs: Leaderships[] = [];
 
   constructor(name: string, options: Options, signal: AbortSignal) {
@@ -67,6 +68,11 @@ export class BenchContext<Options = unknown> {
   noteBroken(sentences: readonly string[], where?: string): void {
     for (const each of sentences)
       this.#broken.push(where === undefined ? each : `${where}: ${each}`);
+  }
+
+  /** Adds a sentence to the caption below the table. */
+  remark(sentence: string): void {
+    this.#remarks.push(sentence);
   }
 
   async startLab(options: LabOptions): Promise<Lab> {
@@ -95,7 +101,7 @@ export class BenchContext<Options = unknown> {
     const overlaps = this.#leadershipsOfLabs.flatMap((each) => each.overlaps());
     this.noteBroken(overlaps.map(([a, b]) => `${a.electorId} and ${b.electorId} led at once (P1)`));
     const report: BenchReport = {
-      caption: caption ?? (await measuredHere()),
+      caption: [caption ?? (await measuredHere()), ...this.#remarks].join(' '),
       table,
       broken: this.#broken,
     };
@@ -112,6 +118,8 @@ async function measuredHere(): Promise<string> {
   return `Measured on ${date}: ${machine}.`;
 }
 
+type WithJson<Options extends OptionTable> = ParsedOptions<Options> & { readonly json?: string };
+
 export function defineBenchmark<const Options extends OptionTable>({
   caption,
   run,
@@ -120,7 +128,7 @@ export function defineBenchmark<const Options extends OptionTable>({
 }: Pick<Command<Options>, 'name' | 'description' | 'options'> & {
   /** Replaces "Measured on …" under a table whose figures are computed. */
   readonly caption?: string;
-  readonly run: (bench: BenchContext<ParsedOptions<Options>>) => Promise<Table>;
+  readonly run: (bench: BenchContext<WithJson<Options>>) => Promise<Table>;
 }): ListedCommand {
   const { name, description: summary } = command;
   const benchmark = defineCommand({
@@ -129,7 +137,7 @@ export function defineBenchmark<const Options extends OptionTable>({
     shutdownTimeoutMs: () => shutdownTimeoutMs,
     run: async ({ options: given, signal }) => {
       // The compiler does not see that these are the options of the benchmark, and `--json`.
-      const own = given as unknown as ParsedOptions<Options> & { readonly json?: string };
+      const own = given as unknown as WithJson<Options>;
       // Every process has a listener on the signal.
       setMaxListeners(0, signal);
       const bench = new BenchContext(name, own, signal);

@@ -13,6 +13,7 @@ import { members } from './members.ts';
 import { overload } from './overload/overload.ts';
 import { page } from './page.ts';
 import { projection } from './projection.ts';
+import { rivals } from './rivals/rivals.ts';
 import { staleness } from './staleness/staleness.ts';
 import { start } from './start.ts';
 import { steadiness } from './steadiness/steadiness.ts';
@@ -24,6 +25,7 @@ export const program: ProgramDefinition = {
   version: heraldVersion,
   commands: [
     ...[
+      rivals,
       staleness,
       steadiness,
       storm,

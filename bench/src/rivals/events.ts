@@ -1,0 +1,83 @@
+/** The columns of the table. Each event resolves when its lane may be repaired. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { monotonicNowMs } from '@herald/program/clock';
+import { eventually } from '@herald/testbed';
+import { limits, type Lane } from './lane.ts';
+import type { Service } from './service.ts';
+
+const faultMs = 10_000;
+
+interface LaneEvent {
+  readonly title: string;
+  inject(lane: Lane, leader: Service): Promise<void>;
+}
+
+export const events = {
+  sigterm: {
+    title: 'SIGTERM',
+    async inject(lane, { program }) {
+      program.signal('SIGTERM');
+      await callsSucceedFor(lane, 1_000);
+      await eventually('the former leader to exit', () => !program.isRunning, limits);
+    },
+  },
+  kill: {
+    title: '`kill -9`',
+    async inject(lane, { program }) {
+      program.signal('SIGKILL');
+      await callsSucceedFor(lane, 1_000);
+    },
+  },
+  silent: {
+    title: 'silent machine',
+    async inject(lane, { machine }) {
+      await lane.network.cutOff(machine);
+      // The former leader runs on for this time, to show whether it still leads beside its successor.
+      await callsSucceedFor(lane, 5_000);
+      await killAll(lane.all.filter((service) => service.machine === machine));
+      await lane.network.cutOff();
+    },
+  },
+  freeze: {
+    title: 'frozen for 10 s',
+    async inject(lane, { program }) {
+      program.pause();
+      await delay(faultMs);
+      program.resume();
+      await callsSucceedFor(lane, 2_000);
+    },
+  },
+  'store-leader': {
+    title: "store's leader killed",
+    async inject(lane) {
+      await killAll([await lane.storeLeader()]);
+      await lane.storeLeader();
+      // Longer than a tuned lease, which the store's new leader restarts.
+      await callsSucceedFor(lane, 4_000);
+    },
+  },
+  'store-down': {
+    title: 'store down for 10 s',
+    async inject(lane) {
+      await killAll(lane.services.member);
+      await delay(faultMs);
+      for (const member of lane.services.member) member.restartIfEnded();
+      await lane.storeLeader();
+      lane.traffic.record({ is: 'store-back', atMs: monotonicNowMs() });
+      await callsSucceedFor(lane, 4_000);
+    },
+  },
+} satisfies Record<string, LaneEvent>;
+
+export type EventName = keyof typeof events;
+
+export const eventNames = Object.keys(events) as EventName[];
+
+export async function callsSucceedFor({ traffic }: Lane, durationMs: number): Promise<void> {
+  const fromMs = monotonicNowMs();
+  await eventually('calls to succeed', () => traffic.isSteady(durationMs, fromMs), limits);
+}
+
+export async function killAll(services: readonly Service[]): Promise<void> {
+  await Promise.all(services.map(({ program }) => program.kill()));
+}

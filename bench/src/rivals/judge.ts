@@ -1,0 +1,102 @@
+/** Computes the cost of one event from the history of the replicas and the caller. */
+import { sum } from '../figures.ts';
+
+/** Times come from the monotonic clock that all processes share. */
+export type Entry = { readonly atMs: number } & (
+  | { readonly is: 'sent'; readonly id: string }
+  | { readonly is: 'succeeded'; readonly id: string }
+  | { readonly is: 'failed'; readonly id: string; readonly reason: string }
+  | { readonly is: 'ran'; readonly id: string; readonly host: string }
+  | { readonly is: 'accepts'; readonly host: string }
+  | { readonly is: 'store-back' }
+);
+
+export interface Trial {
+  readonly beginMs: number;
+  readonly endMs: number;
+  /** The replica that led at the beginning. */
+  readonly leader: string;
+}
+
+export interface Outcome {
+  /** The sum of all interruptions, or else the longest time between two successful calls. */
+  readonly outageMs: number;
+  readonly failed: number;
+  readonly reasons: readonly string[];
+  readonly ranTwice: number;
+  /** For how long two replicas would have accepted a call. */
+  readonly overlapMs: number;
+  /** Calls that the former leader ran during another replica's term. */
+  readonly lateCalls: number;
+  /** From the store's return to the end of the longest interruption, if there were both. */
+  readonly returnMs: number | undefined;
+  /** The longest time between the starts of two calls. It shows whether the machine was too busy. */
+  readonly callerPauseMs: number;
+}
+
+interface Span {
+  readonly fromMs: number;
+  toMs: number;
+}
+
+type Term = Span & { readonly host: string };
+
+/** Calls or a term count as interrupted after ten missing ticks. */
+export const interruptionMs = 500;
+
+const lengthOf = ({ fromMs, toMs }: Span): number => toMs - fromMs;
+
+export function judge(history: readonly Entry[], { beginMs, endMs, leader }: Trial): Outcome {
+  const since = history.filter(({ atMs }) => atMs >= beginMs).sort((a, b) => a.atMs - b.atMs);
+  const during = since.filter(({ atMs }) => atMs <= endMs);
+  const timesOf = (kind: Entry['is']) => only(during, kind).map(({ atMs }) => atMs);
+
+  const gaps = gapsBetween([beginMs, ...timesOf('succeeded'), endMs]);
+  const interruptions = gaps.filter((gap) => lengthOf(gap) > interruptionMs);
+  const [longest] = interruptions.toSorted((a, b) => lengthOf(b) - lengthOf(a));
+  const [backMs] = timesOf('store-back');
+
+  // A call of this trial may fail after its end.
+  const sentLater = only(since, 'sent').filter(({ atMs }) => atMs > endMs);
+  const failed = only(since, 'failed').filter(
+    ({ id }) => !sentLater.some((call) => call.id === id),
+  );
+
+  const ran = only(during, 'ran');
+  const terms = termsOf(during);
+  const otherLeadsAt = (atMs: number): boolean =>
+    terms.some(({ host, fromMs, toMs }) => host !== leader && fromMs < atMs && atMs < toMs);
+  return {
+    outageMs: Math.max(...gaps.map(lengthOf), sum(interruptions.map(lengthOf))),
+    failed: failed.length,
+    reasons: [...new Set(failed.map(({ reason }) => reason))],
+    ranTwice: ran.length - new Set(ran.map(({ id }) => id)).size,
+    overlapMs: sum(terms.flatMap((a, index) => terms.slice(index + 1).map((b) => overlapOf(a, b)))),
+    lateCalls: ran.filter(({ host, atMs }) => host === leader && otherLeadsAt(atMs)).length,
+    returnMs: longest && backMs !== undefined ? Math.max(0, longest.toMs - backMs) : undefined,
+    callerPauseMs: Math.max(0, ...gapsBetween(timesOf('sent')).map(lengthOf)),
+  };
+}
+
+function only<Kind extends Entry['is']>(entries: readonly Entry[], kind: Kind) {
+  return entries.filter((entry): entry is Extract<Entry, { is: Kind }> => entry.is === kind);
+}
+
+function gapsBetween(times: readonly number[]): Span[] {
+  return times.slice(1).map((toMs, index) => ({ fromMs: times[index] ?? toMs, toMs }));
+}
+
+/** A term is an uninterrupted series of ticks at which one replica would have accepted a call. */
+function termsOf(entries: readonly Entry[]): Term[] {
+  const terms: Term[] = [];
+  for (const { host, atMs } of only(entries, 'accepts')) {
+    const term = terms.findLast((each) => each.host === host);
+    if (term && atMs - term.toMs < interruptionMs) term.toMs = atMs;
+    else terms.push({ host, fromMs: atMs, toMs: atMs });
+  }
+  return terms;
+}
+
+function overlapOf(a: Span, b: Span): number {
+  return Math.max(0, Math.min(a.toMs, b.toMs) - Math.max(a.fromMs, b.fromMs));
+}

@@ -1,0 +1,75 @@
+/** Takes one lane through its steps. It is a process of its own, because it has to enter the lane's network. */
+import { loadavg } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+import { monotonicNowMs } from '@herald/program/clock';
+import { eventually, ownNetwork, TestbedError } from '@herald/testbed';
+import { callsSucceedFor, events, killAll, type EventName } from './events.ts';
+import { footprintOf } from './footprint.ts';
+import { judge } from './judge.ts';
+import { Lane, limits } from './lane.ts';
+import { appendResult, type Result } from './results.ts';
+import { systems, type SystemName } from './systems.ts';
+
+export interface LaneOptions {
+  readonly system: SystemName;
+  readonly steps: readonly Result['event'][];
+  readonly restSeconds: number;
+  readonly keys: string;
+  /** Receives the results. */
+  readonly file: string;
+}
+
+const { system, steps, restSeconds, keys, file } = JSON.parse(process.argv[2] ?? '') as LaneOptions;
+const lane = new Lane(ownNetwork(), systems[system]);
+const { services, traffic } = lane;
+
+/** Restarted replicas join during this pause. It is random, so that events do not keep step with renewals. */
+const settle = () => callsSucceedFor(lane, 1_000 + 2_000 * Math.random());
+
+async function measureRest(): Promise<void> {
+  // Compilers and garbage collectors are still busy after a start.
+  await delay(1_000 * restSeconds);
+  const [replicas, store] = await Promise.all([
+    footprintOf(services.replica, restSeconds),
+    footprintOf([...services.member, ...services.front], restSeconds),
+  ]);
+  appendResult(file, { system, event: 'rest', replicas, store });
+}
+
+/** An event from which the lane does not recover is recorded too, because dropping it would flatter the system. */
+async function measureEvent(event: EventName): Promise<void> {
+  const { leader } = traffic;
+  const replica = services.replica.find(({ machine }) => machine.address === leader);
+  if (replica === undefined) throw new TestbedError('failed', 'no replica has run a call');
+  const beginMs = monotonicNowMs();
+  let failure: string | undefined;
+  try {
+    await events[event].inject(lane, replica);
+    await lane.repair();
+    await settle();
+  } catch (error) {
+    if (!(error instanceof TestbedError && error.code === 'timeout')) throw error;
+    failure = error.message;
+  }
+  const endMs = monotonicNowMs();
+  await eventually('the last calls to end', () => !traffic.hasCallsFromBefore(endMs), limits);
+  const outcome = judge(traffic.takeHistory(), { beginMs, endMs, leader });
+  appendResult(file, { system, event, failure, load: loadavg()[0] ?? 0, ...outcome });
+  console.log(`${event}: out for ${Math.round(outcome.outageMs)} ms, ${outcome.failed} failed`);
+  if (failure !== undefined) throw new TestbedError('timeout', failure);
+}
+
+try {
+  await lane.start(keys);
+  if (steps.includes('rest')) await measureRest();
+  lane.beginCalls();
+  await settle();
+  for (const step of steps) if (step !== 'rest') await measureEvent(step);
+} catch (error) {
+  for (const { machine, program } of lane.all)
+    console.error(`${machine.name}:\n${program.stdout}${program.stderr}`);
+  console.error(String(error));
+  process.exitCode = 1;
+} finally {
+  await killAll(lane.all);
+}

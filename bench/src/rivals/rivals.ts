@@ -1,0 +1,153 @@
+/**
+ * Compares Herald with the systems that users would pick instead. Lanes mostly wait for leases, so several run side by
+ * side. With `--json NAME.json`, each result is appended to `NAME.raw.jsonl`, and a later run measures only the rest.
+ */
+import { join, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { parsedBy } from '@herald/program';
+import {
+  eventually,
+  putEtcdOnPath,
+  startProgram,
+  temporaryFolder,
+  TestbedError,
+} from '@herald/testbed';
+import { countOption, defineBenchmark, type BenchContext } from '../benchmark.ts';
+import { makeKeys } from '../keys.ts';
+import { eventNames, type EventName } from './events.ts';
+import { install } from './install.ts';
+import type { LaneOptions } from './lane-main.ts';
+import { readResults } from './results.ts';
+import { longestFirst, systemNames, systems, type SystemName } from './systems.ts';
+import { brokenByHerald, describeLoad, rivalsTable } from './table.ts';
+
+/** The time between the starts of two lanes, each of which needs several seconds of CPU. */
+const staggerMs = 4_000;
+const laneMain = fileURLToPath(new URL('./lane-main.js', import.meta.url));
+
+type Plan = BenchContext<{
+  readonly events: readonly EventName[];
+  readonly repeats: number;
+  readonly restSeconds: number;
+}>;
+
+export const rivals = defineBenchmark({
+  name: 'rivals',
+  description:
+    'what a fault costs callers with Herald, etcd3, Consul, ZooKeeper and a Kubernetes Lease',
+  options: {
+    systems: listOption('systems', systemNames, 'The rows'),
+    events: listOption('events', eventNames, 'The columns'),
+    repeats: countOption(
+      'repeats',
+      5,
+      'Events for each cell. With --json NAME.json, those in NAME.raw.jsonl count',
+    ),
+    lanes: countOption('lanes', 7, 'Systems that run side by side'),
+    restSeconds: countOption(
+      'rest-seconds',
+      20,
+      'How long a system settles, and is then measured at rest',
+    ),
+  },
+  run: async (bench) => {
+    const { options, signal } = bench;
+    if (process.platform !== 'linux')
+      throw new TestbedError('unavailable', 'this benchmark needs the network namespaces of Linux');
+    await putEtcdOnPath();
+    await using folder = await temporaryFolder('herald-bench');
+    const keys = await makeKeys(folder.path);
+    const file = resolve(
+      `${options.json?.replace(/\.json$/, '') ?? join(folder.path, 'rivals')}.raw.jsonl`,
+    );
+    const kept = readResults(file).length;
+    if (kept > 0) bench.log(`continuing after ${kept} results in ${file}`);
+
+    const installed = await installAll(bench, options.systems);
+    const waiting = [...longestFirst].filter((name) => installed.includes(name));
+    const length = Math.min(options.lanes, waiting.length);
+    const queue = waiting.values();
+    const slots = Array.from({ length }, async (_, index) => {
+      await delay(index * staggerMs, undefined, { signal });
+      for (const system of queue) await measureSystem(bench, { system, keys, file });
+    });
+    await Promise.all(slots);
+
+    const results = readResults(file).filter(({ system }) => options.systems.includes(system));
+    if (results.every(({ event }) => event === 'rest'))
+      throw new TestbedError('failed', 'no system could be measured');
+    bench.remark(describeLoad(results));
+    bench.noteBroken(brokenByHerald(results));
+    return rivalsTable(options.systems, results, options.repeats);
+  },
+});
+
+function listOption<Name extends string>(name: string, all: readonly Name[], description: string) {
+  const schema = parsedBy((list) => {
+    const words = list.split(',');
+    const wrong = words.find((word) => !all.some((each) => each === word));
+    if (wrong !== undefined) throw new Error(`${wrong} is not one of ${all.join(', ')}`);
+    return all.filter((each) => words.includes(each));
+  });
+  return { flag: `--${name} <names>` as const, schema, default: all.join(), description } as const;
+}
+
+/** Reports the missing systems, and resolves with the others. */
+async function installAll(bench: Plan, names: readonly SystemName[]): Promise<SystemName[]> {
+  const recipes = new Set(names.map((name) => systems[name].usage.recipe));
+  const servers: string[] = [];
+  for (const recipe of recipes) {
+    bench.signal.throwIfAborted();
+    bench.log(`preparing ${recipe}`);
+    try {
+      const server = await install(recipe);
+      if (server !== undefined) servers.push(server);
+    } catch (error) {
+      if (!(error instanceof TestbedError)) throw error;
+      recipes.delete(recipe);
+      bench.log(`${recipe} is missing: ${error.message}`);
+      bench.remark(`**Not measured:** ${recipe}, because ${error.message.split('\n')[0] ?? ''}.`);
+    }
+  }
+  if (servers.length > 0) bench.remark(`Rivals: ${servers.join(', ')}.`);
+  return names.filter((name) => recipes.has(systems[name].usage.recipe));
+}
+
+/** Replaces a failed lane with a new one, as long as each adds a result. */
+async function measureSystem(
+  bench: Plan,
+  lane: Omit<LaneOptions, 'steps' | 'restSeconds'>,
+): Promise<void> {
+  let steps = missingSteps(bench, lane.system, lane.file);
+  while (steps.length > 0) {
+    await runLane(bench, { ...lane, steps, restSeconds: bench.options.restSeconds });
+    const left = missingSteps(bench, lane.system, lane.file);
+    if (left.length === steps.length) {
+      bench.remark(`**Incomplete:** ${lane.system}, because its lane failed.`);
+      return;
+    }
+    steps = left;
+  }
+}
+
+/** Events take turns, so that a busy minute does not hit all trials of one cell. */
+function missingSteps({ options }: Plan, system: SystemName, file: string): LaneOptions['steps'] {
+  const done = readResults(file).filter((result) => result.system === system);
+  const countOf = (step: string): number => done.filter(({ event }) => event === step).length;
+  const trials = Array.from({ length: options.repeats }, (_, round) =>
+    options.events.filter((event) => countOf(event) <= round),
+  ).flat();
+  return countOf('rest') === 0 ? ['rest', ...trials] : trials;
+}
+
+async function runLane({ log, signal }: Plan, options: LaneOptions): Promise<void> {
+  // The stores write to memory, because they would otherwise wait for each other at one disk.
+  await using folder = await temporaryFolder('herald-lane', '/dev/shm');
+  await using lane = startProgram([process.execPath, laneMain, JSON.stringify(options)], {
+    cwd: folder.path,
+    onLine: (line) => log(`${options.system}, ${line}`),
+  });
+  // Each wait inside the lane has its own limit.
+  await eventually('the lane to end', () => !lane.isRunning, { timeoutMs: Infinity, signal });
+}

@@ -1,0 +1,115 @@
+/** Turns the raw results into the table, and into the sentences below it. */
+import { readFileSync } from 'node:fs';
+import { grouped, median, percent, stacked, sum, unknown, type Table } from '../figures.ts';
+import { eventNames, events } from './events.ts';
+import type { Footprint } from './footprint.ts';
+import type { EventResult, Result } from './results.ts';
+import { systems, type RecipeName, type SystemName } from './systems.ts';
+
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
+const trialsOf = (results: readonly Result[]) => results.filter((each) => each.event !== 'rest');
+
+export function rivalsTable(
+  names: readonly SystemName[],
+  results: readonly Result[],
+  repeats: number,
+): Table {
+  const outages = [['outage, failed calls', ...eventNames.map((event) => events[event].title)]];
+  const others = [
+    [
+      '',
+      'failed at any SIGTERM',
+      'two leaders',
+      "after the store's return",
+      "user's lines",
+      'three replicas at rest',
+      'store at rest',
+    ].map((title) => title && `**${title}**`),
+  ];
+  for (const name of names) {
+    const { title, usage } = systems[name];
+    const own = results.filter(({ system }) => system === name);
+    const trials = trialsOf(own);
+    const at = (event: EventResult['event']) => trials.filter((each) => each.event === event);
+    const rest = own.find((each) => each.event === 'rest');
+    outages.push([title, ...eventNames.map((event) => outageCell(at(event), repeats))]);
+    others.push([
+      title,
+      totalFailedCell(at('sigterm')),
+      overlapCell(trials),
+      returnCell(at('store-down')),
+      grouped(linesOf(usage.recipe)),
+      footprintCell(rest?.replicas),
+      footprintCell(rest?.store),
+    ]);
+  }
+  return stacked([outages, others]);
+}
+
+export function describeLoad(results: readonly Result[]): string {
+  const loads = trialsOf(results).map(({ load }) => load);
+  const pauses = trialsOf(results).map(({ callerPauseMs }) => callerPauseMs);
+  const load = `${median(loads).toFixed(1)} (at most ${Math.max(...loads).toFixed(1)})`;
+  return `The median load was ${load}, and no caller stalled for more than ${seconds(Math.max(...pauses))}.`;
+}
+
+export function brokenByHerald(results: readonly Result[]): string[] {
+  return trialsOf(results)
+    .filter(({ system }) => systems[system].usage.recipe === 'herald')
+    .flatMap(({ system, event, overlapMs, ranTwice, failure }) =>
+      [
+        ...(overlapMs > 0 ? ['two replicas led at once (P1)'] : []),
+        ...(ranTwice > 0 ? ['a call ran twice'] : []),
+        ...(failure === undefined ? [] : [failure]),
+      ].map((sentence) => `${system}, ${event}: ${sentence}`),
+    );
+}
+
+function outageCell(trials: readonly EventResult[], repeats: number): string {
+  if (trials.length === 0) return unknown;
+  const stuck = trials.filter(({ failure }) => failure !== undefined).length;
+  return [
+    seconds(median(trials.map(({ outageMs }) => outageMs))),
+    grouped(median(trials.map(({ failed }) => failed))),
+    ...(trials.length === repeats ? [] : [`${trials.length} measured`]),
+    ...(stuck === 0 ? [] : [`${stuck} not recovered`]),
+  ].join(', ');
+}
+
+/** A median would hide a call that fails in only some deployments. */
+function totalFailedCell(trials: readonly EventResult[]): string {
+  return trials.length === 0 ? unknown : grouped(sum(trials.map(({ failed }) => failed)));
+}
+
+function overlapCell(trials: readonly EventResult[]): string {
+  if (trials.length === 0) return unknown;
+  const longestMs = Math.max(...trials.map(({ overlapMs }) => overlapMs));
+  const late = sum(trials.map(({ lateCalls }) => lateCalls));
+  const findings = [
+    ...(longestMs > 0 ? [`up to ${seconds(longestMs)}`] : []),
+    ...(late > 0 ? [`${late} late`] : []),
+  ];
+  return findings.join(', ') || 'never';
+}
+
+/** The median of the trials in which calls were interrupted. */
+function returnCell(trials: readonly EventResult[]): string {
+  if (trials.length === 0) return unknown;
+  const times = trials.flatMap(({ returnMs }) => returnMs ?? []);
+  if (times.length === 0) return 'no outage';
+  const share = times.length < trials.length ? ` (${times.length} of ${trials.length})` : '';
+  return seconds(median(times)) + share;
+}
+
+function footprintCell(footprint: Footprint | undefined): string {
+  return footprint ? `${grouped(footprint.rssMiB)} MiB, ${percent(footprint.cores)}` : unknown;
+}
+
+/** Blank lines, comments, imports and the type of the settings do not count. */
+function linesOf(recipe: RecipeName): number {
+  return (recipe === 'herald' ? [recipe] : [recipe, 'by-hand'])
+    .map((name) => new URL(`../../src/rivals/recipes/${name}.ts`, import.meta.url))
+    .map((file) => readFileSync(file, 'utf8').replace(/^export interface Tuning [^]*?^}/m, ''))
+    .flatMap((source) => source.split('\n'))
+    .filter((line) => !/^\s*($|\/\/|\/?\*|import )/.test(line)).length;
+}
