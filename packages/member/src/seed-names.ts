@@ -79,13 +79,19 @@ export class SeedNames {
       const all = ofOwnFamilies(await lookUpWithoutTimeout(host));
       const ipv4 = all.filter((ip) => isIP(ip) === 4);
       const ipv6 = all.filter((ip) => isIP(ip) === 6);
-      // Use only one IP family, so that dual-stack members are not listed twice. The longer list covers more members.
-      const members = ipv6.length > ipv4.length ? ipv6 : ipv4;
-      const hosts = members.toSorted();
-      const peerIps = hosts.filter((ip) => !this.#isOwnAddress(ip, port));
-      const isSinglePeer = hosts.length === 1 && peerIps.length === 1;
-      const seeds = peerIps.map((ip) => parseAddress(joinAddress({ host: ip, port })));
-      return { hosts: hosts.join(), seeds: isSinglePeer ? [name] : seeds };
+      // Prefer one IP family, so that dual-stack members are not listed twice. The longer list covers more members.
+      const [preferred, other] = ipv6.length > ipv4.length ? [ipv6, ipv4] : [ipv4, ipv6];
+      const peerIps = preferred.filter((ip) => !this.#isOwnAddress(ip, port)).sort();
+      if (preferred.length === 1 && peerIps.length === 1)
+        return { hosts: preferred.join(), seeds: [name] };
+      // If that has brought no link, the members may listen on the other family. A lone member must not dial itself there.
+      const isStuck = this.#resolvedNames.has(name) && this.#member.links().length === 0;
+      const isOwnPort = port === this.#boundAddress.port;
+      const added = isStuck ? other.filter((ip) => !isOwnPort || !isLocal(ip)) : [];
+      const seeds = [...peerIps, ...added].map((ip) =>
+        parseAddress(joinAddress({ host: ip, port })),
+      );
+      return { hosts: [...preferred, ...added].sort().join(), seeds };
     } catch {
       return this.#resolvedNames.get(name) ?? { hosts: '', seeds: [name] };
     }
@@ -94,10 +100,7 @@ export class SeedNames {
   #isOwnAddress(ip: string, port: number): boolean {
     const { address, port: ownPort } = this.#boundAddress;
     if (port !== ownPort) return false;
-    if (hostKind(address) !== 'wildcard') return ip === address;
-    return Object.values(networkInterfaces()).some((infos) =>
-      infos?.some((info) => info.address === ip),
-    );
+    return hostKind(address) === 'wildcard' ? isLocal(ip) : ip === address;
   }
 
   #updateSeeds(name: Address, resolved: ResolvedName): void {
@@ -123,4 +126,10 @@ export class SeedNames {
       await pause(waitMs, undefined, { ref: false, signal: member.closing }).catch(() => undefined);
     } while (!member.closing.aborted && member.nowMs() - waitStartMs < lookUpIntervalMs());
   }
+}
+
+function isLocal(ip: string): boolean {
+  return Object.values(networkInterfaces()).some((infos) =>
+    infos?.some(({ address }) => address === ip),
+  );
 }
