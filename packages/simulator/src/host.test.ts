@@ -272,7 +272,7 @@ describe('death', () => {
   it('by a graceful shutdown ends the links properly', () => {
     const bench = new Bench();
     bench.simulation.leave(2);
-    bench.wait(1);
+    bench.wait(bench.simulation.host(2).engine.lingerMs + 1);
     const [first] = bench.closings();
     assert.equal(first?.cause, 'ended');
     bench.wait(50);

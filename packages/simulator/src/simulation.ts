@@ -201,9 +201,11 @@ export class Simulation implements HostEnvironment {
   /** Lets a member announce its departure and shut down gracefully. */
   leave(member: number): void {
     const host = this.host(member);
-    if (!host.alive) return;
+    if (!host.alive || host.hasLeft) return;
     host.feed({ kind: 'leave' });
-    host.end('ended');
+    const { lingerMs } = host.engine;
+    if (lingerMs === 0) host.end('ended');
+    else this.later(lingerMs, () => host.alive && host.end('ended'));
     host.hasLeft = true;
   }
 

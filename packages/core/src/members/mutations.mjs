@@ -2,6 +2,18 @@
 export const lists = [
   {
     file: 'membership.ts',
+    tests: ['packages/simulator/src/departures'],
+    edits: [
+      [
+        'P14.8',
+        'a member that is leaving relies on the tree',
+        " && this.#context.own.status !== 'left'",
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'membership.ts',
     tests: ['../engine'],
     edits: [
       [
