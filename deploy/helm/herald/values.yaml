@@ -156,4 +156,5 @@ networkPolicy:
   from: []
 
 # Members of the same cluster that were not installed by this release: [herald-elector.infra:7400]
+# If another release has nodes on the same machines, also set nodes.enabled: false, because a node's id is its machine's name.
 join: []

@@ -25,7 +25,7 @@ export function twins(state: ClusterState): readonly Problem[] {
     .filter(({ id }) => !reported.has(id))
     .map(({ addresses, id }) => ({
       problem: `two members have the id ${id}, at ${addresses.join(' and ')}: only one of them is listed`,
-      remedy: ownIdRemedy,
+      remedy: `${ownIdRemedy}. If they are nodes of two Helm releases, set nodes.enabled: false in the second`,
     }));
 }
 
