@@ -21,6 +21,7 @@ export { heraldVersion } from './version.ts';
 export { visibleJson, visibleText } from '@herald/core';
 export { aborted } from './process-scope.ts';
 export type { Resource } from './process-scope.ts';
+export { limitConnections } from './limit-connections.ts';
 export { describeError, exitCodes, listenError, ProcessError } from './process-error.ts';
 export type { ExitCode, ProcessErrorCode } from './process-error.ts';
 export {

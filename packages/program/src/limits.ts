@@ -58,6 +58,8 @@ export const processLimits = {
    * takes some 15 kB, so all of them take 15 MB.
    */
   httpConnectionsMax: 1_024,
+  /** With more open connections, none is kept alive after its answer. That leaves room for health probes. */
+  httpKeptConnectionsMax: 768,
   /**
    * The most open event streams. They may take only a quarter of the connections, so that watchers
    * never lock out health probes.

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { Gauge, Registry } from 'prom-client';
-import { patienceMs } from '@herald/testbed';
+import { eventually, patienceMs } from '@herald/testbed';
 import { processLimits } from '../limits.ts';
 import { createLogger } from '../log/logger.ts';
 import { startOperationsServer, type OperationsServerOptions } from './operations-server.ts';
@@ -39,6 +40,28 @@ describe('operations server', () => {
     assert.deepEqual(await response.json(), { status: 'live' });
     assert.equal(response.headers.get('server'), null);
     assert.equal(response.headers.get('x-powered-by'), null);
+  });
+
+  test('no connection is kept alive while they are scarce, and refusals are logged once', async (t) => {
+    const usual = { ...processLimits };
+    Object.assign(processLimits, { httpConnectionsMax: 4, httpKeptConnectionsMax: 2 });
+    await using server = await start().finally(() => Object.assign(processLimits, usual));
+    const open = () => {
+      const socket = connect(Number(new URL(server.url).port), '127.0.0.1');
+      t.after(() => socket.destroy());
+      return socket.on('error', () => undefined);
+    };
+    for (const expected of ['keep-alive', 'keep-alive', 'close', 'close', 'close', 'close']) {
+      const socket = open();
+      socket.write('GET /livez HTTP/1.1\r\nhost: a\r\n\r\n');
+      assert.match(String(await once(socket, 'data')), new RegExp(`connection: ${expected}`, 'i'));
+      if (expected === 'close') await once(socket, 'close');
+    }
+    const refusals = () => logLines.filter((line) => line.includes('there are too many')).length;
+    assert.equal(refusals(), 0);
+    const silent = Array.from({ length: 5 }, () => open().resume());
+    await eventually('three refusals', () => silent.filter(({ closed }) => closed).length >= 3);
+    assert.equal(refusals(), 1);
   });
 
   test('/readyz names each check and its reason', async () => {

@@ -12,6 +12,7 @@ import { z } from 'zod';
 import { addApiRoute, noParameters, refuseOtherMethods } from './api-route.ts';
 import { toJson } from './json.ts';
 import { refuseUnreadable, sendProblem } from './problem.ts';
+import { limitConnections } from '../limit-connections.ts';
 import { processLimits } from '../limits.ts';
 import { endLostConnections } from './lost-connections.ts';
 import { listenError } from '../process-error.ts';
@@ -105,7 +106,11 @@ async function buildApp(options: OperationsServerOptions): Promise<FastifyInstan
       },
     },
   });
-  app.server.maxConnections = processLimits.httpConnectionsMax;
+  const { httpConnectionsMax, httpKeptConnectionsMax } = processLimits;
+  const open = limitConnections(app.server, httpConnectionsMax, 'HTTP', options.logger);
+  app.server.prependListener('request', (_request, response) => {
+    if (open.size > httpKeptConnectionsMax) response.setHeader('connection', 'close');
+  });
   endLostConnections(app.server);
   answerErrors(app, options.logger);
   await addDescription(app, options);

@@ -46,7 +46,7 @@ export async function servePlainXds(
 ): Promise<void> {
   const { xdsListen } = options;
   if (xdsListen === undefined) return;
-  const started = startPlainDiscovery(member, xdsListen, discovery);
+  const started = startPlainDiscovery(member, xdsListen, discovery, logger);
   const server = await started.catch((error: unknown) => {
     throw startError(error, xdsListen, '--xds-listen');
   });

@@ -6,6 +6,7 @@ import { joinAddress, TokenBucket } from '@herald/core';
 import { systemClock, type LeaseClock } from '@herald/member';
 import {
   addressesFor,
+  limitConnections,
   listenError,
   ProcessError,
   type RequestAddresses,
@@ -108,13 +109,17 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     throw listenError('DNS server (--dns-listen)', joinAddress(listen), error);
   });
 
-  const sockets = new Set<Socket>();
-  tcp.maxConnections = dnsLimits.connectionsMax;
-  tcp.on('error', failed);
+  const sockets = limitConnections(tcp, dnsLimits.connectionsMax + 1, 'DNS', logger);
+  // Unlike in HTTP, an answer cannot announce the end of its connection. So the oldest that has had an answer gives way.
+  const makeRoom = (): void => {
+    const open = [...sockets].filter(({ destroyed }) => !destroyed);
+    if (open.length > dnsLimits.connectionsMax)
+      open.find((each) => each.bytesWritten > 0)?.destroy();
+  };
+  tcp.on('drop', makeRoom).on('error', failed);
   tcp.on('connection', (socket) => {
-    sockets.add(socket);
+    makeRoom();
     socket.setTimeout(dnsLimits.connectionIdleMs, () => socket.destroy());
-    socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
     answerStream(socket, async (bytes) => {
       return limiter.admits(socket) ? respond(bytes, socket, false) : undefined;

@@ -4,7 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { joinAddress, limits } from '@herald/core';
 import { listenOn, type Member } from '@herald/member';
-import type { ListenAddress } from '@herald/program';
+import { limitConnections, type ListenAddress } from '@herald/program';
+import type { Logger } from '@herald/program/log';
 import { channelOptions } from '@herald/wire';
 import { addDiscovery, type DiscoveryOptions } from './discovery-service.ts';
 
@@ -21,13 +22,14 @@ export async function startPlainDiscovery(
   member: Pick<Member, 'watch'>,
   { host, port }: ListenAddress,
   options: Omit<DiscoveryOptions, 'closing'>,
+  logger: Logger,
 ): Promise<PlainDiscovery> {
   const closing = new AbortController();
   setMaxListeners(0, closing.signal);
   const server = new Server(channelOptions.server);
   addDiscovery(server, member, { ...options, closing: closing.signal });
   const listener = await listenOn({ host, port });
-  listener.maxConnections = limits.connectionsPerAddressMax;
+  limitConnections(listener, limits.connectionsPerAddressMax, 'xDS', logger);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   listener.on('connection', (socket) => {
     injector.injectConnection(socket);
