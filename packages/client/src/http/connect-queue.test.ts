@@ -10,7 +10,6 @@ import { eventually, patienceMs } from '@herald/testbed';
 import { createTestTier, VirtualClock } from '../memory/index.ts';
 import { failureOf } from '../test-support/fixture.ts';
 import { startServer } from '../test-support/http-leaders.ts';
-import { ConnectQueues } from './connect-queue.ts';
 import { isPlainAgent } from './plain-agent.ts';
 import type { LeaderRequestInit } from './request.ts';
 
@@ -23,10 +22,7 @@ type Found = (error: Error | null, addresses: LookupAddress[]) => void;
 const limit = { timeout: patienceMs };
 const timeoutMs = 5_000;
 
-let scenes = 0;
-
-/** Each test has its own host name, because a pool of an earlier test may still reconnect. */
-async function setUp(t: TestContext, host = `leader-${scenes++}.test`) {
+async function setUp(t: TestContext, host = 'leader.test') {
   const server = await startServer(({ socket, url }, response) => {
     if (url === '/close') response.setHeader('connection', 'close');
     if (url === '/crash') socket.destroy();
@@ -34,22 +30,13 @@ async function setUp(t: TestContext, host = `leader-${scenes++}.test`) {
   });
   const lookups: ((error?: Error) => void)[] = [];
   const probes: ((found: []) => void)[] = [];
-  const threads = { busy: 0 };
   t.mock.method(dns.promises, 'lookup', (name: string) =>
-    name === 'localhost' && threads.busy > 0
-      ? new Promise((resolve) => probes.push(resolve))
-      : Promise.resolve([]),
+    name === 'localhost' ? new Promise((resolve) => probes.push(resolve)) : Promise.resolve([]),
   );
   const { lookup: realLookup } = dns;
   t.mock.method(dns, 'lookup', (name: string, options: LookupAllOptions, found: Found) => {
-    if (!name.endsWith('.test')) realLookup(name, options, found);
-    else if (name === host) {
-      threads.busy++;
-      lookups.push((error) => {
-        threads.busy--;
-        found(error ?? null, [{ address: '127.0.0.1', family: 4 }]);
-      });
-    }
+    if (name !== 'leader.test') realLookup(name, options, found);
+    else lookups.push((error) => found(error ?? null, [{ address: '127.0.0.1', family: 4 }]));
   });
   const agent = new Agent();
   const clock = new VirtualClock();
@@ -57,6 +44,7 @@ async function setUp(t: TestContext, host = `leader-${scenes++}.test`) {
   tier.elect({ address: `${host}:${server.port}` });
   const client = tier.createClient({ timeoutMs, http: { dispatcher: agent } });
   t.after(async () => {
+    // Otherwise the agent could reconnect, and the next test would get its lookup.
     void agent.destroy();
     server[Symbol.dispose]();
     await client.close();
@@ -68,7 +56,7 @@ async function setUp(t: TestContext, host = `leader-${scenes++}.test`) {
     void Promise.allSettled(Array.from({ length: count }, () => post('/hang', init)));
   const lookup = (index: number) => eventually(`lookup ${index}`, () => lookups[index]);
   const probe = (index: number) => eventually(`probe ${index}`, () => probes[index]);
-  return { agent, clock, host, lookup, lookups, post, postMany, probe, server, threads, tier };
+  return { agent, clock, lookup, lookups, post, postMany, probe, server, tier };
 }
 
 test('calls to a dead host name start one lookup, and then run at the successor', async (t) => {
@@ -92,36 +80,6 @@ test('a free thread or a failure lets one more request connect, and a connection
   assert.equal(lookups.length, 3);
   (await lookup(0))();
   await lookup(5);
-});
-
-test("a burst behind the program's other lookups waits once, up to a limit", async (t) => {
-  const { lookup, lookups, postMany, threads } = await setUp(t);
-  threads.busy++;
-  postMany(5);
-  await lookup(4);
-  postMany(20);
-  await lookup(8);
-  await untilFree();
-  assert.equal(lookups.length, 9, 'the name may be dead');
-});
-
-test("a dead name's own lookups release no burst, not even to another port", async (t) => {
-  const { agent, host: dead, lookup, lookups, postMany } = await setUp(t);
-  postMany(5);
-  await lookup(0);
-  const sent: string[] = [];
-  for (const host of [dead, dead, 'other.test', 'other.test']) {
-    const { signal } = new AbortController();
-    ConnectQueues.of(agent).enter(
-      `http://${host}:1`,
-      signal,
-      () => sent.push(host),
-      assert.ifError,
-    );
-  }
-  await eventually('the burst to the other name', () => sent.length > 2);
-  assert.deepEqual(sent, [dead, 'other.test', 'other.test']);
-  assert.equal(lookups.length, 1);
 });
 
 test('an aborted call leaves the queue, and starts no lookup', limit, async (t) => {
@@ -171,8 +129,8 @@ for (const isWrapped of [false, true]) {
 }
 
 test('a connection that plain fetch has opened is used while a lookup hangs', limit, async (t) => {
-  const { agent, host, lookup, post, postMany, server } = await setUp(t);
-  const plain = () => fetch(`http://${host}:${server.port}/`, { dispatcher: agent } as never);
+  const { agent, lookup, post, postMany, server } = await setUp(t);
+  const plain = () => fetch(`http://leader.test:${server.port}/`, { dispatcher: agent } as never);
   const warm = Promise.all([plain(), plain()]);
   for (const answer of [await lookup(0), await lookup(1)]) answer();
   await warm;

@@ -7,26 +7,17 @@
  * So while one request is connecting, the next waits here, where it can still be aborted. It is sent when a connection
  * is idle, or when Node has a free thread for lookups. The queue detects a free thread by looking up `localhost`,
  * because a lookup of the leader's name could be slow itself.
- *
- * If other names had filled the threads before the first request, a burst would wait twice: here, and then for its own
- * lookups. So a limited number of requests then skip the queue.
  */
 import { AsyncResource } from 'node:async_hooks';
 import { promises as dns } from 'node:dns';
 import type { EventEmitter } from 'node:events';
 import timers from 'node:timers';
-import { lateLookUpOf } from '@herald/wire/look-up-host';
 import { onAbort } from '../base/on-abort.ts';
 import { IdleConnections } from './idle-connections.ts';
 import { intercept } from './intercept.ts';
 
 // Read once, so that fake timers in a program's tests do not stop the queue.
-const { clearTimeout, setImmediate, setTimeout } = timers;
-
-/** A lookup of `localhost` that takes longer is waiting for a thread. */
-const threadsFullAfterMs = 100;
-/** Behind full threads, a dead name looks like a healthy one, and each of its lookups delays the successor's. */
-const skipsMax = 8;
+const { setImmediate } = timers;
 
 /** A request is identified by its abort signal. */
 interface Queue {
@@ -34,8 +25,6 @@ interface Queue {
   connecting: AbortSignal;
   /** For each request that waits, the function that sends it. */
   readonly waiting: Map<AbortSignal, () => void>;
-  /** How many more requests may be sent without waiting. */
-  skips: number;
 }
 
 /** Each agent has its own queues, because it has its own connections. */
@@ -69,9 +58,7 @@ export class ConnectQueues {
   ): void {
     const queue = this.#queues.get(origin);
     if (queue === undefined) {
-      const created: Queue = { connecting: request, waiting: new Map(), skips: 0 };
-      if (!this.idle.mayExist(origin) && !this.#isLookingUp(origin)) skipIfThreadsAreFull(created);
-      this.#queues.set(origin, created);
+      this.#queues.set(origin, { connecting: request, waiting: new Map() });
       send();
       return;
     }
@@ -82,7 +69,6 @@ export class ConnectQueues {
       // The call first has to see that its request is still unsent.
       if (queue.waiting.delete(request)) setImmediate(fail, request.reason);
     });
-    useSkips(queue);
   }
 
   /** Called when a request has got a connection. */
@@ -117,13 +103,6 @@ export class ConnectQueues {
     if (queue.waiting.size > 0) this.#probe(origin, request);
   }
 
-  /** Whether the host's own lookups may be filling the threads, for another port or for its elector. */
-  #isLookingUp(origin: string): boolean {
-    const { hostname } = new URL(origin);
-    if (lateLookUpOf(hostname) !== undefined) return true;
-    return [...this.#queues.keys()].some((other) => new URL(other).hostname === hostname);
-  }
-
   #probe(origin: string, request: AbortSignal): void {
     // By the next immediate, the request has taken an idle connection or has started its lookup.
     setImmediate(() => {
@@ -131,31 +110,6 @@ export class ConnectQueues {
       if (this.idle.mayExist(origin)) this.releaseNext(origin, request);
       else void waitForLookupThread().then(() => this.releaseNext(origin, request));
     });
-  }
-}
-
-/** Call this before the queue's first lookup starts. */
-function skipIfThreadsAreFull(queue: Queue): void {
-  let isFull = true;
-  const decide = (): void => {
-    if (isFull) queue.skips = skipsMax;
-    useSkips(queue);
-  };
-  // After a stall of the event loop, timers run before the lookup's result is read.
-  const timer = setTimeout(() => setImmediate(decide), threadsFullAfterMs).unref();
-  void waitForLookupThread().then(() => {
-    isFull = false;
-    queue.skips = 0;
-    clearTimeout(timer);
-  });
-}
-
-function useSkips(queue: Queue): void {
-  for (const [request, send] of queue.waiting) {
-    if (queue.skips === 0) return;
-    queue.skips--;
-    queue.waiting.delete(request);
-    send();
   }
 }
 

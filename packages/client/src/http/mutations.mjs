@@ -1,6 +1,18 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'connect-queue.ts',
+    tests: ['./connect-queue'],
+    edits: [
+      [
+        'P5.5',
+        'an aborted call stays in the queue',
+        'if (queue.waiting.delete(request)) setImmediate',
+        'if (queue.waiting.has(request)) setImmediate',
+      ],
+    ],
+  },
+  {
     file: 'dispatch-watch.ts',
     tests: ['./connect-queue'],
     edits: [
