@@ -149,6 +149,16 @@ export const detail: Field<string, string> = {
   write: printableText,
 };
 
+/** Like `line`, for a setting that is only reported. If it is too long, it is cut and ends with "…". */
+export function shortened(bytesMax: number): Field<string, string> {
+  const cut = (text: string): string =>
+    `${printableText(text, bytesMax - Buffer.byteLength('…'))}…`;
+  return {
+    ...line(bytesMax),
+    write: (text) => (Buffer.byteLength(text) > bytesMax ? cut(text) : text),
+  };
+}
+
 /** @throws WireError unless `text` is one printable line of at most `bytesMax` bytes of UTF-8. */
 export function checkLine(text: string, bytesMax: number): string {
   checkText(text, bytesMax);

@@ -15,6 +15,7 @@ import {
   cappedNumber,
   nodeId,
   revision,
+  shortened,
   uint32,
 } from '../codec/fields.ts';
 import { conditionList } from './condition-messages.ts';
@@ -106,8 +107,8 @@ export type JobRun = ValueOf<typeof jobRun>;
 export const job = sparse(
   message({
     /** Five fields, as in a crontab; empty if no job has run in this election. */
-    schedule: line(limits.detailBytesMax),
-    timezone: line(limits.nameBytesMax),
+    schedule: shortened(limits.detailBytesMax),
+    timezone: shortened(limits.nameBytesMax),
     /**
      * The earliest due time whose run has not started, in milliseconds since 1970; `undefined` if
      * none is known, or the job is held.

@@ -87,3 +87,8 @@ test('a record that an earlier build wrote with BST keeps its next due time', ()
   const record = { schedule: '0 12 * * *', timezone: 'BST', lineage: 0, runs: [] };
   assert.equal(nextDueMs({ ...record, sinceMs: at('07-01T00:00') }), at('07-01T06:00'));
 });
+
+test("a schedule is only too long if the job's record cannot hold it", () => {
+  assert.doesNotThrow(() => new Schedule(`${'0,'.repeat(1_000)}0 * * * *`));
+  assert.throws(() => new Schedule(`${'0,'.repeat(33_000)}0 * * * *`), /at most 62000 characters/);
+});

@@ -9,6 +9,8 @@ import { Cron, type CronOptions } from 'croner';
 
 /** All machines agree on UTC, and it has no daylight saving time. */
 const defaultTimezone = 'UTC';
+/** A job's record holds the schedule and the last runs, and cannot be read if it exceeds 64 KiB. */
+export const scheduleCharactersMax = 62_000;
 
 export interface DueTimes {
   /** The crontab line, with one space between fields. */
@@ -45,6 +47,10 @@ export class Schedule implements DueTimes {
     const problem = timezoneProblem(timezone);
     if (problem !== undefined) throw new Error(`its time zone ${problem}`);
     this.text = fields.join(' ');
+    if (this.text.length > scheduleCharactersMax)
+      throw new Error(
+        `must have at most ${scheduleCharactersMax} characters; use ranges such as 0-29`,
+      );
     this.timezone = timezone;
     this.#cron = parse(fields, timezone);
     if (this.#cron.nextRun(new Date(0)) === null) throw new Error('must name a day that exists');
