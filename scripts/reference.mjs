@@ -9,12 +9,21 @@ import { clientLimits } from '@herald/client';
 import { limits } from '@herald/core';
 import { electorLimits } from '@herald/elector/command';
 import { processLimits } from '@herald/program';
-import { certificatesMax, conditionKinds, keyFileBytesMax, trustedKeysMax } from '@herald/wire';
+import {
+  certificatesMax,
+  conditionKinds,
+  fileBytesMax,
+  trustedKeysMax,
+  wireBounds,
+} from '@herald/wire';
 import { showCluster } from '../integration-tests/dist/test-support/shown-cluster.js';
 import { createProgram } from '../packages/cli/dist/program.js';
 import { flagName, valueName } from '../packages/program/dist/command.js';
+import { nodeWatchesMax } from '../packages/member/dist/node-service.js';
 import { peerLimits } from '../packages/member/dist/server/admission.js';
 import { exitCodeHelp } from '../packages/program/dist/process-error.js';
+import { scheduleCharactersMax } from '../services/elector/dist/jobs/schedule.js';
+import { dnsLimits } from '../services/gossip-node/dist/dns/dns-server.js';
 import { referencePages } from '../site/reference-pages.mjs';
 import { sectionsOf } from './library-sections.mjs';
 import { optionsByCommand } from './options.mjs';
@@ -151,20 +160,31 @@ const rate = ({ burst, perSecond }) => `${count(perSecond)} a second after ${cou
 const limitRows = {
   'name of a cluster, an election or a member': `${limits.nameBytesMax} letters, digits, \`.\`, \`_\` and \`-\`, with a letter or digit first`,
   'address, `host:port`': `${limits.addressBytesMax} characters`,
+  'zone of a member': bytes(limits.nameBytesMax),
   'entries of metadata': count(limits.metadataEntriesMax),
   'key, and value, of one entry': `${bytes(limits.metadataKeyBytesMax)}, and ${bytes(limits.metadataValueBytesMax)}`,
   'metadata of a node, in all': bytes(limits.memberMetadataBytesMax),
   'metadata of an election, in all, with id and addresses': `${bytes(electorLimits.candidateValueBytesMax)} of JSON`,
   'members of a cluster': count(limits.membersMax),
   'elections of a cluster, and of one elector': `${count(limits.electionsMax)}, and ${count(electorLimits.electionsPerElectorMax)}`,
+  'schedule of a job': `${count(scheduleCharactersMax)} characters, of which an elector reports ${limits.detailBytesMax}`,
+  'reason of a step-down, or an error in a report': `shortened to ${bytes(limits.detailBytesMax)} or less`,
+  'runs of a job, and leaderships of an election, that are kept': `${limits.jobRunsMax}, and ${limits.leadershipsMax}`,
+  'jobs that `herald runs` lists': count(wireBounds.jobsMax),
   'bytes of a stream that `client.fetch` can send again': count(clientLimits.fetchBodyBytesMax),
   'elections that one client follows': count(clientLimits.electionsMax),
   'keys in `trusted-keys.pem`, and so electors with a key of their own': count(trustedKeysMax),
   'certificates in one file': count(certificatesMax),
-  'file with keys, certificates or a password': `${keyFileBytesMax / 2 ** 20} MB`,
-  'connections from one address, and from all': `${count(limits.connectionsPerAddressMax)} (\`--connections-per-address-max\`), and ${count(limits.connectionsMax)}`,
+  'file with keys, certificates or a password, state file, and file of `herald use`': `${fileBytesMax / 2 ** 20} MB`,
+  'connections to the gRPC port from one address, and from all': `${count(limits.connectionsPerAddressMax)} (\`--connections-per-address-max\`), and ${count(limits.connectionsMax)}`,
+  'connections to the HTTP port, and event streams among them': `${count(processLimits.httpConnectionsMax)}, and ${count(processLimits.httpEventStreamsMax)}`,
+  'TCP connections to the DNS port': count(dnsLimits.connectionsMax),
+  'connections to the plain xDS port': count(limits.connectionsPerAddressMax),
+  'DNS questions from one address, and from all': `${rate(dnsLimits.questionsPerAddress)}, and ${rate(dnsLimits.questions)}`,
+  'watches over gRPC on one node': count(nodeWatchesMax),
   'new links from one address, and messages on one link': `${rate(peerLimits.linksOpened)}, and ${rate(peerLimits.framesPerLink)}`,
   'values of a repeatable flag': `${count(processLimits.listItemsMax)}, but as many elections as an elector may have`,
+  'seeds in `--join` of a node or an elector, and of a command that asks them': `${processLimits.listItemsMax}, and ${clientLimits.seedsMax}`,
   'seeds, and patterns in `allowTargets`, of one client': `${clientLimits.seedsMax}, and ${clientLimits.allowTargetsMax}`,
   ...Object.fromEntries(
     [...optionsByCommand.values()]

@@ -7,7 +7,7 @@
  * accept the certificate of a node or client. The keys of both CAs are kept in a separate folder for the next run.
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
-import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rename, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { dirname, join } from 'node:path';
 import { parseNodeId, type ClusterName, type NodeId } from '@herald/core';
@@ -19,6 +19,7 @@ import {
   textIn,
   trustedKeysMax,
   WireError,
+  withFile,
   type PeerRole,
 } from '@herald/wire';
 import {
@@ -302,7 +303,11 @@ class KeyFolder {
 
   /** Returns an empty string if the file does not exist. */
   #read(path: string): Promise<string> {
-    return unlessMissing(readFile(join(this.#options.folder, path)).then(textIn), '');
+    const whole = join(this.#options.folder, path);
+    const reading = withFile(whole, { flags: 'r' }, (file) => file.readAll());
+    return unlessMissing(reading.then(textIn), '').catch((cause: unknown) => {
+      throw new Error(`--out: cannot read ${whole}`, { cause });
+    });
   }
 }
 

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@herald/testbed';
@@ -15,4 +17,15 @@ test('a file is closed after its use, also if that fails', async () => {
   });
   await assert.rejects(failing, { message: 'te' });
   for (const file of used) await assert.rejects(file.readStart(1), { code: 'EBADF' });
+});
+
+test('a file is read whole up to 1 MB, and refused above that', async () => {
+  await using folder = await temporaryFolder('herald-files');
+  const path = join(folder.path, 'file');
+  const read = () => withFile(path, { flags: 'r' }, (file) => file.readAll());
+  const content = randomBytes(2 ** 20);
+  writeFileSync(path, content);
+  assert.ok(content.equals(await read()));
+  appendFileSync(path, 'x');
+  await assert.rejects(read, /at most 1048576 bytes/);
 });

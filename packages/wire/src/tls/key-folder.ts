@@ -1,9 +1,10 @@
 /** The folder of keys that `herald certs` writes for each party. */
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryRead } from '@herald/core';
 import { WireError } from '../base/errors.ts';
+import { readAllSync } from '../base/with-file.ts';
 import { readIdentity } from './peer-identity.ts';
 
 /** Names of the files. Each party has those that it needs. */
@@ -72,7 +73,7 @@ export function describeMissingKeys(folder: string, missing: readonly KeyFile[])
 /** What `herald certs` has put into the folder, if that is not meant for this party. */
 function otherContentOf(folder: string, signs: boolean): string | undefined {
   if (existsSync(join(folder, 'herald.key'))) return 'the keys of the CAs';
-  const cert = tryRead(() => new X509Certificate(readFileSync(join(folder, keyFileNames.cert))));
+  const cert = tryRead(() => new X509Certificate(readAllSync(join(folder, keyFileNames.cert))));
   if (cert === undefined) {
     const hasFolders = existsSync(join(folder, 'client', keyFileNames.cert));
     return hasFolders ? 'a folder for each role' : undefined;

@@ -5,10 +5,8 @@
 import { readFileSync, statSync, type Stats } from 'node:fs';
 import { messageOf } from '@herald/core';
 import { WireError } from '../base/errors.ts';
+import { checkFileSize } from '../base/with-file.ts';
 import { textIn } from '../signing/pem.ts';
-
-/** About four times the size of a trust store with all public CAs. */
-export const keyFileBytesMax = 1_048_576;
 
 /**
  * Blocks the event loop, so it is only for a start. See `background-read.ts`.
@@ -26,8 +24,7 @@ export function readText(path: string): string {
 
 export function checkKeyFile(found: Stats): void {
   if (!found.isFile()) throw new Error('it must be a regular file');
-  if (found.size > keyFileBytesMax)
-    throw new Error(`it must be at most ${keyFileBytesMax} bytes long`);
+  checkFileSize(found.size);
 }
 
 export function unreadable(path: string, error: unknown): WireError {

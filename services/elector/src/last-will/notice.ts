@@ -2,7 +2,8 @@
  * The file of `--standby`, which marks a machine as the leader. The guardian loads this file, so it
  * imports only Node's own modules.
  */
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { rename, rm, writeFile } from 'node:fs/promises';
 
 export interface Notice {
   readonly path: string;
@@ -12,6 +13,9 @@ export interface Notice {
    */
   readonly text: string;
 }
+
+/** A notice has at most some 200 bytes, so this much is enough to recognise another file. */
+const readBytesMax = 4_096;
 
 export const draftOf = (path: string): string => `${path}.part`;
 
@@ -49,7 +53,7 @@ export async function writeNotice({ path, text }: Notice, isLeader: () => boolea
 /** Leaves the file of another leadership alone. */
 export async function removeNotice({ path, text }: Notice): Promise<void> {
   for (const file of [draftOf(path), path]) {
-    const found = await readFile(file, 'utf8').catch(() => text);
+    const found = await readStart(file).catch(() => text);
     if (found === text) await rm(file, { force: true });
   }
 }
@@ -64,8 +68,13 @@ export async function removeNotices(path: string): Promise<void> {
 
 /** Undefined if there is no such file. */
 function textOf(file: string): Promise<string | undefined> {
-  return readFile(file, 'utf8').catch((error: unknown) => {
+  return readStart(file).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   });
+}
+
+async function readStart(file: string): Promise<string> {
+  const stream = createReadStream(file, { encoding: 'utf8', end: readBytesMax - 1 });
+  return (await stream.toArray()).join('');
 }
