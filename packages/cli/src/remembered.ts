@@ -3,9 +3,11 @@
  * choice to a file in the user's configuration folder, as `NAME=value` lines. Services do not read
  * this file.
  */
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { describeGiven } from '@herald/core';
 import { describeError, ProcessError, whyNotWritable, type Environment } from '@herald/program';
+import { readAllSync } from '@herald/wire';
 
 const names = ['HERALD_JOIN', 'HERALD_KEYS'] as const;
 export type Remembered = Partial<Record<(typeof names)[number], string>>;
@@ -50,10 +52,10 @@ export function readRemembered(file: string | undefined): Remembered {
     if (name === '' || name.startsWith('#')) continue;
     const known = names.find((each) => each === name);
     if (known === undefined) {
-      const rule = `line ${index + 1} must be ${names.join('=… or ')}=…, got ${JSON.stringify(line)}`;
+      const rule = `line ${index + 1} must be ${names.join('=… or ')}=…, got ${describeGiven(line)}`;
       throw new ProcessError('BAD_CONFIGURATION', `${file}: ${rule}`);
     }
-    remembered[known] = quoted.exec(value)?.[2] ?? value;
+    remembered[known] = quoted.exec(value)?.[2] ?? withoutComment(known, value);
   }
   return remembered;
 }
@@ -81,9 +83,21 @@ export function remember(file: string, what: Remembered): void {
   }
 }
 
+/**
+ * Removes a comment and trailing spaces from an unquoted value. `herald use` writes a folder such as
+ * `/keys #2` without quotes, so a path is only cut if that turns it into one that exists.
+ */
+function withoutComment(name: keyof Remembered, value: string): string {
+  const readings = Array.from(value.matchAll(/\s#|$/g), ({ index }) =>
+    value.slice(0, index).trimEnd(),
+  );
+  if (name === 'HERALD_JOIN') return readings[0] ?? value;
+  return [...readings, value].findLast((path) => path === '' || existsSync(path)) ?? value;
+}
+
 function linesOf(file: string): readonly string[] {
   try {
-    return existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
+    return existsSync(file) ? String(readAllSync(file)).split(/\r\n?|\n/) : [];
   } catch (error) {
     throw refusal(file, describeError(error));
   }

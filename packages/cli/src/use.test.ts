@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { beforeEach, describe, test } from 'node:test';
@@ -89,6 +90,41 @@ describe('the cluster that commands ask', () => {
       writeFileSync(file.HERALD_CONFIG, `export HERALD_KEYS=${written}\r\n`);
       assert.equal(withRemembered(file, [])['HERALD_KEYS'], read);
     }
+  });
+
+  test('comments and spaces after a value are ignored, with any line end', () => {
+    const file = { HERALD_CONFIG: join(folder, 'file') };
+    for (const end of ['\r', ' \t\n', '  # ours #2\r\n']) {
+      writeFileSync(
+        file.HERALD_CONFIG,
+        `# prod${end}HERALD_JOIN=a:1${end}HERALD_KEYS=${folder}${end}`,
+      );
+      assert.deepEqual(withRemembered(file, []), {
+        ...file,
+        HERALD_JOIN: 'a:1',
+        HERALD_KEYS: folder,
+      });
+    }
+  });
+
+  test('a folder whose name looks like a comment is read as it was written', async () => {
+    for (const name of ['keys', 'keys #2', 'keys#3', 'keys ', `keys #2 # "o'neill"`]) {
+      mkdirSync(join(folder, name));
+      await use('--keys', `${folder}/${name}/`);
+      assert.equal(withRemembered(env, [])['HERALD_KEYS'], join(folder, name));
+    }
+  });
+
+  test('is read from a pipe, but not from a file of more than 1 MB', () => {
+    const [pipe, file] = [join(folder, 'pipe'), join(folder, 'file')];
+    execFileSync('mkfifo', [pipe]);
+    spawn('sh', ['-c', 'echo HERALD_JOIN=a:1 >"$0"', pipe], { stdio: 'ignore' });
+    assert.equal(withRemembered({ HERALD_CONFIG: pipe }, [])['HERALD_JOIN'], 'a:1');
+    writeFileSync(file, '#'.repeat(2 ** 20 + 1));
+    assert.throws(
+      () => withRemembered({ HERALD_CONFIG: file }, []),
+      /at most 1048576 bytes long; see --config/,
+    );
   });
 
   test('a line with an unknown variable is rejected, with its line number', async () => {
