@@ -1,7 +1,7 @@
 /** `herald certs`: writes the certificates and keys of a cluster into a folder, and renews them. */
 import { join } from 'node:path';
 import { isIPv6 } from 'node:net';
-import { bareHost, parseClusterName, parseNodeId } from '@herald/core';
+import { bareHost, parseClusterName, parseNodeId, shellWord, visibleText } from '@herald/core';
 import {
   defineCommand,
   defineOptions,
@@ -89,7 +89,7 @@ export const certsCommand = defineCommand({
         continue;
       }
       const outcome = folder.outcome.padEnd('renewed'.length);
-      print(`${path.padEnd(width)}  ${outcome}  ${purposeOf(folder, path)}\n`);
+      print(`${visibleText(`${path.padEnd(width)}  ${outcome}  ${purposeOf(folder, path)}`)}\n`);
     }
     if (folders.some(({ holder, outcome }) => holder === 'authority' && outcome === 'renewed')) {
       note(
@@ -117,13 +117,13 @@ function describeSigningKeys(folders: readonly HolderFolder[], out: string): str
 function purposeOf({ holder, isShared, name }: HolderFolder, path: string): string {
   switch (holder) {
     case 'elector':
-      return `for ${isShared ? 'every elector' : `elector ${name}`}: herald elector --keys ${path} …`;
+      return `for ${isShared ? 'every elector' : `elector ${name}`}: herald elector --keys ${shellWord(path)} …`;
     case 'node':
-      return `for every node: herald node --keys ${path} …`;
+      return `for every node: herald node --keys ${shellWord(path)} …`;
     case 'client':
-      return `for every client: herald leader --keys ${path} …`;
+      return `for every client: herald leader --keys ${shellWord(path)} …`;
     case 'operator':
-      return `for operators: herald step-down --keys ${path} …`;
+      return `for operators: herald step-down --keys ${shellWord(path)} …`;
     case 'etcd':
       return `for the member of etcd at ${name}`;
     case 'authority':

@@ -1,7 +1,7 @@
 /** `herald keys` makes an elector's pair of signing keys, and shows the ids of keys. It never overwrites a key. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '@herald/core';
+import { messageOf, visibleText } from '@herald/core';
 import { defineCommand, ProcessError, text } from '@herald/program';
 import {
   generateKeyPair,
@@ -39,8 +39,8 @@ export const keysNewCommand = defineCommand({
       isJson
         ? toLine({ keyId, signingKey: signing, trustedKey: trusted })
         : `key ${keyId}\n` +
-            `  ${signing}  for one elector alone: --signing-key\n` +
-            `  ${trusted}  for all members and clients, in one file with those of the other electors: --trusted-keys\n`,
+            `  ${visibleText(signing)}  for one elector alone: --signing-key\n` +
+            `  ${visibleText(trusted)}  for all members and clients, in one file with those of the other electors: --trusted-keys\n`,
     );
     return Promise.resolve();
   },
@@ -55,7 +55,7 @@ export const keysShowCommand = defineCommand({
     if (operands.length === 0) throw new ProcessError('BAD_CONFIGURATION', 'name a file with keys');
     for (const file of operands) {
       for (const { half, keyId } of keysIn(file)) {
-        print(isJson ? toLine({ keyId, half, file }) : `${keyId}  ${half}  ${file}\n`);
+        print(isJson ? toLine({ keyId, half, file }) : `${keyId}  ${half}  ${visibleText(file)}\n`);
       }
     }
     return Promise.resolve();

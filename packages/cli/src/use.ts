@@ -1,7 +1,7 @@
 /** `herald use`: remembers which cluster the other commands ask. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { defineCommand, listOf, onOff, ProcessError, text } from '@herald/program';
+import { defineCommand, listOf, onOff, ProcessError, text, visibleText } from '@herald/program';
 import { address, join } from './ask/command-io.ts';
 import { readRemembered, remember, rememberedIn, type Remembered } from './remembered.ts';
 
@@ -52,12 +52,12 @@ export const useCommand = defineCommand({
     }
     remember(file, forget ? {} : { ...readRemembered(file), ...variablesOf(members, keys) });
     const lines = Object.entries(readRemembered(file)).map(
-      ([name, value]) => `  ${name}=${value}\n`,
+      ([name, value]) => `  ${name}=${visibleText(value)}\n`,
     );
     print(
       lines.length === 0
         ? 'no cluster is remembered\n'
-        : `remembered in ${file}:\n${lines.join('')}`,
+        : `remembered in ${visibleText(file)}:\n${lines.join('')}`,
     );
     return Promise.resolve();
   },

@@ -8,7 +8,7 @@
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { nearestName, visibleJson } from '@herald/core';
+import { nearestName, visibleJson, visibleLines } from '@herald/core';
 import { readCommandLine, quoteGiven } from './command-line.ts';
 import type { Command, Environment, OptionProblem } from './command.ts';
 import { commandHelp, programHelp, type NamedCommand } from './help.ts';
@@ -90,7 +90,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
   process.stderr.on('error', () => undefined);
   const crashes: unknown[] = [];
   const noteError = (text: string): void => {
-    output.note(visibleJson(text), 'error');
+    output.note(visibleLines(text), 'error');
   };
   const exitCode = await runCommandLine(program, {
     noteError,
@@ -103,7 +103,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
       process.stdout.write(visibleJson(text));
     },
     note: (text) => {
-      output.note(visibleJson(text));
+      output.note(visibleLines(text));
     },
     signal: stopping.signal,
     requestStop: stopSoon,

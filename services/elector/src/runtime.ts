@@ -3,7 +3,7 @@
  * uses it on its own, and `elector.ts` combines it with a gossip member.
  */
 import { setMaxListeners } from 'node:events';
-import type { Address, ElectionName } from '@herald/core';
+import { shellWord, type Address, type ElectionName } from '@herald/core';
 import {
   conditionKinds,
   Conditions,
@@ -227,7 +227,7 @@ export async function startRuntime(
   const clusterPath = formatClusterPath(prefix, cluster);
   // An empty signing key id means that the cluster runs with --insecure.
   const defaultRaiseLineageFlags = (): string =>
-    `--elector ${electorAddress} ${gossip.signingKeyId === '' ? '--insecure' : '--keys keys/operator'}`;
+    `--elector ${shellWord(electorAddress)} ${gossip.signingKeyId === '' ? '--insecure' : '--keys keys/operator'}`;
   const lineageTracker: LineageTracker = new LineageTracker({
     clusterPath,
     raiseFlags: extras.raiseFlags ?? defaultRaiseLineageFlags,

@@ -1,5 +1,5 @@
 /** Checks that the members are connected, that they answer, and that each has an id and an address of its own. */
-import { counted } from '@herald/core';
+import { counted, shellWord } from '@herald/core';
 import { unreachableLeaderAdvice } from '../ask/unreachable-leader.ts';
 import { keyRemedies } from '../key-remedies.ts';
 import { listNames } from '../output.ts';
@@ -77,7 +77,7 @@ function remedyOfSilence(
     : isLost
       ? `. If it is gone for good, ${removeLost}`
       : '';
-  return `${first}. To find the cause: herald doctor --join ${address}${last}`;
+  return `${first}. To find the cause: herald doctor --join ${shellWord(address)}${last}`;
 }
 
 export function unreachableMembers({ electors, members }: ClusterState): readonly Problem[] {

@@ -2,6 +2,7 @@
  * Reports elections whose electors do not share one etcd and prefix. While the two sides are apart, each has a leader. Once
  * they are connected, one side refuses its etcd. That may be the correct side, so only the operator can tell which is wrong.
  */
+import { shellWord } from '@herald/core';
 import type { MemberCondition } from '@herald/wire';
 import { adviseOnStateFolder, restsOnStateFolder } from '../ask/state-folder.ts';
 import { listNames } from '../output.ts';
@@ -59,7 +60,7 @@ export function ledBesideRefusal(state: ClusterState): readonly Problem[] {
       `compare the --etcd and --prefix of ${leading} with those of ${others}`,
       ...(remembering.length > 0 ? [adviseOnStateFolder(idsOf(remembering))] : []),
       `If those of ${others} are wrong, correct them`,
-      `If those of ${leading} are wrong, stop that side, and then run: herald lineage raise --elector ${refusing[0].address} --yes; ${section}`,
+      `If those of ${leading} are wrong, stop that side, and then run: herald lineage raise --elector ${shellWord(refusing[0].address)} --yes; ${section}`,
     ].join('. ');
     if (!hasLasted) {
       const remedy = `just after a restore or a raise, this ends within one lease, so ask again. If it lasts, ${steps}`;

@@ -2,6 +2,7 @@
  * Reports leaders that are not members. Electors vouch for such a leader because etcd shows it as
  * the leader, but callers cannot verify it.
  */
+import { shellWord } from '@herald/core';
 import { listNames } from '../output.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { Problem } from './problem.ts';
@@ -29,7 +30,7 @@ export function strangeLeaders({
     return isElsewhere
       ? {
           problem: `${leader} leads ${listNames(names)} in another group of members, whose state is not shown here`,
-          remedy: `ask that group alone: herald status --join ${group.address}`,
+          remedy: `ask that group alone: herald status --join ${shellWord(group.address)}`,
         }
       : {
           problem: `${leader} leads ${listNames(names)}, but is not a member of this cluster`,

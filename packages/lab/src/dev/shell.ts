@@ -1,6 +1,7 @@
 /** What another terminal needs to use the lab: a script that points it there, and commands to paste. */
 import { rename, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { shellWord } from '@herald/core';
 import { heraldProgram, temporaryFolder } from '@herald/testbed';
 import type { Lab } from '../lab.ts';
 import { labNames } from '../names.ts';
@@ -54,8 +55,4 @@ export function pasteableCommands(lab: Pick<Lab, 'httpUrl'>, script: string): re
     `curl ${lab.httpUrl}/v1/elections/${labNames.election}/leader`,
     'herald watch',
   ];
-}
-
-function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -1,5 +1,6 @@
 /** Writes the options for etcd as flags, for a command that a message advises. */
 import { resolve } from 'node:path';
+import { shellWord } from '@herald/core';
 import { defaults } from '../config.ts';
 import { etcdPathsOf } from './etcd-files.ts';
 import type { EtcdCommandOptions } from './etcd-options.ts';
@@ -26,11 +27,7 @@ export function formatEtcdFlags(options: EtcdCommandOptions, cluster: string): s
     '--etcd-password-file': path(options.etcdPasswordFile),
   };
   const flags = Object.entries(values).flatMap(([flag, value]) =>
-    value === undefined ? [] : `${flag} ${quoteForShell(value)}`,
+    value === undefined ? [] : `${flag} ${shellWord(value)}`,
   );
   return [...flags, ...(insecure ? ['--insecure'] : [])].join(' ');
-}
-
-function quoteForShell(word: string): string {
-  return /^[\w.,:/@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -1,5 +1,5 @@
 /** Reads the history of an election. This needs only etcd, so any elector or command can do it. */
-import type { ElectionName } from '@herald/core';
+import { shellWord, type ElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
 import { candidatesPrefix, directlyBelow, readProposal } from '../campaign/candidate.ts';
 import { ElectorError } from '../errors.ts';
@@ -26,7 +26,7 @@ export async function readHistory(asked: AskedHistory, nowMs: number): Promise<H
 }
 
 export function describeUnreadable(key: string): string {
-  return `${key} holds a value that this version of Herald cannot read. To begin a new history: etcdctl del ${key}`;
+  return `${key} holds a value that this version of Herald cannot read. To begin a new history: etcdctl del ${shellWord(key)}`;
 }
 
 async function readLeader({
