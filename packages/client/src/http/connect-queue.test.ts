@@ -22,7 +22,10 @@ type Found = (error: Error | null, addresses: LookupAddress[]) => void;
 const limit = { timeout: patienceMs };
 const timeoutMs = 5_000;
 
-async function setUp(t: TestContext, host = 'leader.test') {
+let scenes = 0;
+
+/** Each test has its own host name, because a pool of an earlier test may still reconnect. */
+async function setUp(t: TestContext, host = `leader-${scenes++}.test`) {
   const server = await startServer(({ socket, url }, response) => {
     if (url === '/close') response.setHeader('connection', 'close');
     if (url === '/crash') socket.destroy();
@@ -35,8 +38,9 @@ async function setUp(t: TestContext, host = 'leader.test') {
   );
   const { lookup: realLookup } = dns;
   t.mock.method(dns, 'lookup', (name: string, options: LookupAllOptions, found: Found) => {
-    if (name !== 'leader.test') realLookup(name, options, found);
-    else lookups.push((error) => found(error ?? null, [{ address: '127.0.0.1', family: 4 }]));
+    if (!name.endsWith('.test')) realLookup(name, options, found);
+    else if (name === host)
+      lookups.push((error) => found(error ?? null, [{ address: '127.0.0.1', family: 4 }]));
   });
   const agent = new Agent();
   const clock = new VirtualClock();
@@ -44,7 +48,6 @@ async function setUp(t: TestContext, host = 'leader.test') {
   tier.elect({ address: `${host}:${server.port}` });
   const client = tier.createClient({ timeoutMs, http: { dispatcher: agent } });
   t.after(async () => {
-    // Otherwise the agent could reconnect, and the next test would get its lookup.
     void agent.destroy();
     server[Symbol.dispose]();
     await client.close();
@@ -56,7 +59,7 @@ async function setUp(t: TestContext, host = 'leader.test') {
     void Promise.allSettled(Array.from({ length: count }, () => post('/hang', init)));
   const lookup = (index: number) => eventually(`lookup ${index}`, () => lookups[index]);
   const probe = (index: number) => eventually(`probe ${index}`, () => probes[index]);
-  return { agent, clock, lookup, lookups, post, postMany, probe, server, tier };
+  return { agent, clock, host, lookup, lookups, post, postMany, probe, server, tier };
 }
 
 test('calls to a dead host name start one lookup, and then run at the successor', async (t) => {
@@ -129,8 +132,8 @@ for (const isWrapped of [false, true]) {
 }
 
 test('a connection that plain fetch has opened is used while a lookup hangs', limit, async (t) => {
-  const { agent, lookup, post, postMany, server } = await setUp(t);
-  const plain = () => fetch(`http://leader.test:${server.port}/`, { dispatcher: agent } as never);
+  const { agent, host, lookup, post, postMany, server } = await setUp(t);
+  const plain = () => fetch(`http://${host}:${server.port}/`, { dispatcher: agent } as never);
   const warm = Promise.all([plain(), plain()]);
   for (const answer of [await lookup(0), await lookup(1)]) answer();
   await warm;
