@@ -21,3 +21,22 @@ it('P14.8: neither an elector nor a node of a small cluster waits before it exit
   };
   assert.deepEqual([lingering(2), lingering(3)], [[], ['node']]);
 });
+
+it('a census does not count a node that is leaving', () => {
+  const stage = new Stage({ nodes: 7, seed: 1, formed: true });
+  stage.form();
+  const { simulation } = stage;
+  const counts: number[] = [];
+  simulation.observers.push({
+    stepped: (_member, _input, effects) => {
+      for (const each of effects)
+        if (each.kind === 'counted') counts.push(each.census.counted, each.census.applied);
+    },
+  });
+  simulation.leave(9);
+  stage.wait(100);
+  const asked = simulation.host(0);
+  asked.feed({ kind: 'count', election: asked.engine.elections()[0]!, details: false });
+  stage.wait(200);
+  assert.deepEqual(counts, [9, 9]);
+});
