@@ -66,10 +66,15 @@ export function readRemembered(file: string | undefined): Remembered {
  * @throws ProcessError `BAD_CONFIGURATION` if the file holds other variables or cannot be written. Nothing is changed then.
  */
 export function remember(file: string, what: Remembered): void {
-  const isSame = JSON.stringify(readRemembered(file)) === JSON.stringify(what);
-  if (isSame) return;
-  const comments = linesOf(file).filter((line) => line.trim().startsWith('#'));
-  const lines = [...comments, ...Object.entries(what).map(([name, value]) => `${name}=${value}`)];
+  const [before, oldLines] = [readRemembered(file), linesOf(file)];
+  if (JSON.stringify(before) === JSON.stringify(what)) return;
+  const lines = oldLines.filter((line) => line.trim().startsWith('#'));
+  for (const [name, value] of Object.entries(what)) {
+    // An unchanged line stays as it is, because what looks like its comment may belong to a folder that is missing now.
+    const old = oldLines.findLast((line) => assignment.exec(line)?.[1] === name);
+    const isSame = before[name as keyof Remembered] === value && old?.includes('#') === true;
+    lines.push(isSame ? old : `${name}=${value}`);
+  }
   const isThere = existsSync(file);
   if (isThere && !statSync(file).isFile()) throw refusal(file, 'it is not a regular file');
   const problem = isThere ? undefined : whyNotWritable(dirname(file), true);

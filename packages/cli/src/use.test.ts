@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { beforeEach, describe, test } from 'node:test';
 import { runHere } from '@herald/program/test-support';
@@ -113,6 +113,15 @@ describe('the cluster that commands ask', () => {
       await use('--keys', `${folder}/${name}/`);
       assert.equal(withRemembered(env, [])['HERALD_KEYS'], join(folder, name));
     }
+  });
+
+  test('such a folder is still remembered if it was missing while the seeds were changed', async () => {
+    for (const name of ['keys', 'keys #2']) mkdirSync(join(folder, name));
+    await use('--keys', join(folder, 'keys #2'));
+    rmdirSync(join(folder, 'keys #2'));
+    await use('--join', 'a:1');
+    mkdirSync(join(folder, 'keys #2'));
+    assert.equal(withRemembered(env, [])['HERALD_KEYS'], join(folder, 'keys #2'));
   });
 
   test('is read from a pipe, but not from a file of more than 1 MB', () => {
