@@ -186,11 +186,12 @@ export class Simulation implements HostEnvironment {
   }
 
   /**
-   * Restarts a member that is down, without any state. It keeps its address, and by default its
+   * Restarts a member that is down or leaving, without any state. It keeps its address, and by default its
    * node id.
    */
   restart(member: number, nodeId = this.host(member).contact.nodeId): void {
     const before = this.host(member);
+    if (before.alive && before.hasLeft) before.end('ended');
     if (before.alive) throw new RangeError(`member ${member} is alive`);
     const contact = { ...before.contact, nodeId };
     const host = this.#newHost({ ...contact, generation: contact.generation + 1 }, [], before);
