@@ -29,7 +29,7 @@ const shutdownTimeoutMs = 15_000;
 const command = defineCommand({
   name: 'page',
   description:
-    'Runs the benchmarks that a page names, and writes their figures into it. All of docs/BENCHMARKS.md takes one to two hours.',
+    'Runs the benchmarks that a page names, and writes their figures into it. All of docs/BENCHMARKS.md takes about two hours.',
   operands: '[table…]',
   options: {
     page: {
