@@ -131,13 +131,13 @@ async function measureSystem(
   }
 }
 
-/** Events take turns, so that a busy minute does not hit all trials of one cell. */
+/** The store's faults come last, because a rival's watch can take many seconds to return, and would miss a SIGTERM. */
 function missingSteps({ options }: Plan, system: SystemName, file: string): LaneOptions['steps'] {
   const done = readResults(file).filter((result) => result.system === system);
   const countOf = (step: string): number => done.filter(({ event }) => event === step).length;
-  const trials = Array.from({ length: options.repeats }, (_, round) =>
-    options.events.filter((event) => countOf(event) <= round),
-  ).flat();
+  const trials = options.events.flatMap((event) =>
+    Array.from({ length: options.repeats - countOf(event) }, () => event),
+  );
   return countOf('rest') === 0 ? ['rest', ...trials] : trials;
 }
 
