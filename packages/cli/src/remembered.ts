@@ -44,7 +44,7 @@ export function hasFlag(argv: readonly string[], flag: string): boolean {
 }
 
 /** @throws ProcessError `BAD_CONFIGURATION` that names the file and the line. */
-export function readRemembered(file: string | undefined): Remembered {
+export function readRemembered(file: string | undefined, cut = withoutComment): Remembered {
   if (file === undefined) return {};
   const remembered: Remembered = {};
   for (const [index, line] of linesOf(file).entries()) {
@@ -55,9 +55,14 @@ export function readRemembered(file: string | undefined): Remembered {
       const rule = `line ${index + 1} must be ${names.join('=… or ')}=…, got ${describeGiven(line)}`;
       throw new ProcessError('BAD_CONFIGURATION', `${file}: ${rule}`);
     }
-    remembered[known] = quoted.exec(value)?.[2] ?? withoutComment(known, value);
+    remembered[known] = quoted.exec(value)?.[2] ?? cut(known, value);
   }
   return remembered;
+}
+
+/** For rewriting the file. What looks like a comment may belong to the name of a folder that is missing now. */
+export function readAsWritten(file: string): Remembered {
+  return readRemembered(file, (_name, value) => value);
 }
 
 /**
@@ -66,15 +71,10 @@ export function readRemembered(file: string | undefined): Remembered {
  * @throws ProcessError `BAD_CONFIGURATION` if the file holds other variables or cannot be written. Nothing is changed then.
  */
 export function remember(file: string, what: Remembered): void {
-  const [before, oldLines] = [readRemembered(file), linesOf(file)];
-  if (JSON.stringify(before) === JSON.stringify(what)) return;
-  const lines = oldLines.filter((line) => line.trim().startsWith('#'));
-  for (const [name, value] of Object.entries(what)) {
-    // An unchanged line stays as it is, because what looks like its comment may belong to a folder that is missing now.
-    const old = oldLines.findLast((line) => assignment.exec(line)?.[1] === name);
-    const isSame = before[name as keyof Remembered] === value && old?.includes('#') === true;
-    lines.push(isSame ? old : `${name}=${value}`);
-  }
+  const isSame = JSON.stringify(readAsWritten(file)) === JSON.stringify(what);
+  if (isSame) return;
+  const comments = linesOf(file).filter((line) => line.trim().startsWith('#'));
+  const lines = [...comments, ...Object.entries(what).map(([name, value]) => `${name}=${value}`)];
   const isThere = existsSync(file);
   if (isThere && !statSync(file).isFile()) throw refusal(file, 'it is not a regular file');
   const problem = isThere ? undefined : whyNotWritable(dirname(file), true);

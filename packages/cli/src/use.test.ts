@@ -115,13 +115,19 @@ describe('the cluster that commands ask', () => {
     }
   });
 
-  test('such a folder is still remembered if it was missing while the seeds were changed', async () => {
-    for (const name of ['keys', 'keys #2']) mkdirSync(join(folder, name));
-    await use('--keys', join(folder, 'keys #2'));
-    rmdirSync(join(folder, 'keys #2'));
-    await use('--join', 'a:1');
-    mkdirSync(join(folder, 'keys #2'));
-    assert.equal(withRemembered(env, [])['HERALD_KEYS'], join(folder, 'keys #2'));
+  test('such a folder stays remembered while it is missing, unless another is chosen', async () => {
+    const [plain, odd] = [join(folder, 'keys'), join(folder, 'keys #2')];
+    for (const each of [plain, odd]) mkdirSync(each);
+    await use('--keys', odd);
+    for (const [flag, value, expected] of [
+      ['--join', 'a:1', odd],
+      ['--keys', plain, plain],
+    ] as const) {
+      rmdirSync(odd);
+      await use(flag, value);
+      mkdirSync(odd);
+      assert.equal(withRemembered(env, [])['HERALD_KEYS'], expected);
+    }
   });
 
   test('is read from a pipe, but not from a file of more than 1 MB', () => {

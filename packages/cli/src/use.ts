@@ -3,7 +3,13 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { defineCommand, listOf, onOff, ProcessError, text, visibleText } from '@herald/program';
 import { address, join } from './ask/command-io.ts';
-import { readRemembered, remember, rememberedIn, type Remembered } from './remembered.ts';
+import {
+  readAsWritten,
+  readRemembered,
+  remember,
+  rememberedIn,
+  type Remembered,
+} from './remembered.ts';
 
 export const useCommand = defineCommand({
   name: 'use',
@@ -50,7 +56,7 @@ export const useCommand = defineCommand({
       const fix = 'give the folder that "herald certs" wrote for operators';
       throw new ProcessError('BAD_CONFIGURATION', `--keys: there is no folder ${keys}; ${fix}`);
     }
-    remember(file, forget ? {} : { ...readRemembered(file), ...variablesOf(members, keys) });
+    remember(file, forget ? {} : { ...readAsWritten(file), ...variablesOf(members, keys) });
     const lines = Object.entries(readRemembered(file)).map(
       ([name, value]) => `  ${name}=${visibleText(value)}\n`,
     );
