@@ -4,7 +4,7 @@ import type { Logger } from './log/logger.ts';
 /**
  * Refuses connections beyond `max`, and logs that once, until half of them have closed.
  *
- * @returns the open connections, oldest first
+ * @returns the open connections
  */
 export function limitConnections(
   server: Server,

@@ -109,16 +109,10 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     throw listenError('DNS server (--dns-listen)', joinAddress(listen), error);
   });
 
-  const sockets = limitConnections(tcp, dnsLimits.connectionsMax + 1, 'DNS', logger);
-  // Unlike in HTTP, an answer cannot announce the end of its connection. So the oldest that has had an answer gives way.
-  const makeRoom = (): void => {
-    const open = [...sockets].filter(({ destroyed }) => !destroyed);
-    if (open.length > dnsLimits.connectionsMax)
-      open.find((each) => each.bytesWritten > 0)?.destroy();
-  };
-  tcp.on('drop', makeRoom).on('error', failed);
+  // No connection gives way to a new one. Unlike in HTTP, an answer cannot announce that, so a resolver would lose questions.
+  const sockets = limitConnections(tcp, dnsLimits.connectionsMax, 'DNS', logger);
+  tcp.on('error', failed);
   tcp.on('connection', (socket) => {
-    makeRoom();
     socket.setTimeout(dnsLimits.connectionIdleMs, () => socket.destroy());
     socket.on('error', () => socket.destroy());
     answerStream(socket, async (bytes) => {
