@@ -139,14 +139,7 @@ x-payments: &payments
   volumes: ['./examples/compose:/service:ro,z']
   depends_on:
     certs: { condition: service_completed_successfully }
-  healthcheck:
-    <<: *port-check
-    test:
-      - CMD
-      - node
-      - --eval
-      - >-
-        http.get('http://127.0.0.1:8080/healthz', ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1))
+  healthcheck: *port-check
   mem_limit: 128m
 
 x-node: &node
@@ -234,9 +227,8 @@ services:
     environment:
       <<: *elector-environment
       HERALD_ADVERTISE: elector-1:7400
-      # The elector leads only while the service passes its check.
+      # The elector leads only while the service answers at this address.
       HERALD_ELECTION: payments=payments-1:8080
-      HERALD_CHECK: http://payments-1:8080/healthz
     volumes: ['elector-1:/keys:ro']
     ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}01:7400']
     depends_on:
@@ -249,7 +241,6 @@ services:
       <<: *elector-environment
       HERALD_ADVERTISE: elector-2:7400
       HERALD_ELECTION: payments=payments-2:8080
-      HERALD_CHECK: http://payments-2:8080/healthz
     volumes: ['elector-2:/keys:ro']
     ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}02:7400']
     depends_on:
@@ -262,7 +253,6 @@ services:
       <<: *elector-environment
       HERALD_ADVERTISE: elector-3:7400
       HERALD_ELECTION: payments=payments-3:8080
-      HERALD_CHECK: http://payments-3:8080/healthz
     volumes: ['elector-3:/keys:ro']
     ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}03:7400']
     depends_on:

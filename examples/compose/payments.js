@@ -20,11 +20,6 @@ async function askElector() {
 }
 
 const server = createServer(async (request, response) => {
-  // A standby has to pass the health check too, or it could never lead.
-  if (request.url === '/healthz') {
-    response.end('ok\n');
-    return;
-  }
   const leadership = await askElector();
   if (leadership === undefined) {
     // HAProxy repeats the call because of the status, and Herald's client because of the headers.
