@@ -135,18 +135,19 @@ test('NODE-SERVICE.md: a replica with an unused prefix or an empty etcd stops no
   });
 });
 
-/** These samples name their etcd, and take their machine's only address. */
+/** These samples name their etcd, and take their machine's only address. Their pages advise a fixed port and `join`. */
 for (const [page, file, hosts] of [
   ['packages/cli/README.md', 'production.mjs', [11, 12, 13]],
   ['docs/JOBS.md', 'nightly.mjs', [1, 2, 3]],
 ]) {
-  test(`${page}: a replica with an unused prefix or an empty etcd stops no other`, async (t) => {
+  test(`${page}: with join, a replica with an unused prefix or an empty etcd stops no other`, async (t) => {
     const site = await openSite(t);
     symlinkSync(resolve('node_modules'), join(site.cwd, 'node_modules'));
+    const seeds = JSON.stringify(hosts.map((host) => `127.0.0.${host}:7400`));
     const program = local(readDocument(page).blocks.find((each) => each.file === file).text)
       .replace(/etcd: .*/, 'etcd: env.HERALD_ETCD, prefix: env.PREFIX, logger: pino(),')
       .replace(/ id: .*/, '')
-      .replace(/advertise: .*/, 'id: env.HOST, listen: `${env.HOST}:7400`,');
+      .replace(/advertise: .*/, `id: env.HOST, listen: env.HOST + ':7400', join: ${seeds},`);
     const imports = "import { env } from 'node:process'; import pino from 'pino';";
     writeFileSync(join(site.cwd, file), imports + program);
     await tryMistakes(site, {
