@@ -158,6 +158,11 @@ export function isUnsent(error: unknown): boolean {
   return messageOf(error).includes('Channel closed before call started');
 }
 
+/** The call timed out before it had a connection (`getDeadlineInfo` in grpc-js). */
+export function hasTimedOutConnecting(thrown: unknown): boolean {
+  return /waiting for (LB pick|name resolution)/i.test(messageOf(thrown));
+}
+
 /** The revision that was asked for is older than etcd's last compaction. */
 export function isCompacted(error: unknown): boolean {
   return messageOf(error).includes('required revision has been compacted');

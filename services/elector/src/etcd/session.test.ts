@@ -1,8 +1,12 @@
 /** Which endpoints a session dials, and how long it lets calls take. Its clock stands still unless a test moves it. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { createServer as createHttp2Server } from 'node:http2';
+import { createServer, type Server, type Socket } from 'node:net';
+import { test, type TestContext } from 'node:test';
+import { eventually, listenOnLoopback } from '@herald/testbed';
 import { processClock } from '../time/clock.ts';
 import type { EtcdChannel } from './channel.ts';
+import { openGrpcChannel } from './grpc-channel.ts';
 import { EtcdSession, type Subject } from './session.ts';
 
 const endpoints = ['http://a:1', 'http://b:1', 'http://c:1'];
@@ -92,4 +96,52 @@ test('P15.2: a hedged lease renewal does not switch the session to the faster co
     { ...repeatable, subject: 'lease' },
   );
   assert.equal(f.session.connect(), current);
+});
+
+/** A session with a password, whose calls time out at `server`. Its sign-ins succeed without reaching that server. */
+async function startWithPassword(t: TestContext, server: Server) {
+  server.on('connection', (socket: Socket) => t.after(() => socket.destroy()));
+  t.after(() => server.close());
+  const ttlMs = 100;
+  const seen = { nowMs: 0, signIns: 0 };
+  const session = new EtcdSession({
+    endpoints: [`http://127.0.0.1:${await listenOnLoopback(server)}`],
+    ttlMs,
+    callTimeoutMs: 30,
+    random: () => 0,
+    access: { user: () => ({ username: 'herald', password: 'secret' }) },
+    clock: Object.assign(Object.create(processClock) as typeof processClock, {
+      nowMs: () => seen.nowMs,
+    }),
+    openChannel: (...options) => {
+      const channel = openGrpcChannel(...options);
+      const call: EtcdChannel['call'] = (method, ...rest) =>
+        method === 'authenticate'
+          ? Promise.resolve({ token: `token ${++seen.signIns}` } as never)
+          : channel.call(method, ...rest);
+      return { call, close: () => channel.close() } as EtcdChannel;
+    },
+  });
+  t.after(() => session[Symbol.dispose]());
+  const timeOutAfterTwoLeases = async (): Promise<void> => {
+    seen.nowMs += 2 * ttlMs;
+    const asking = session.call('asking', (each, untilMs) => each.call('status', {}, untilMs));
+    await assert.rejects(asking, { code: 'ETCD_TIMEOUT' });
+  };
+  return { seen, timeOutAfterTwoLeases };
+}
+
+test('P15.9: an etcd that completes no connection gets no further sign-in', async (t) => {
+  const { seen, timeOutAfterTwoLeases } = await startWithPassword(t, createServer());
+  for (let count = 0; count < 4; count++) await timeOutAfterTwoLeases();
+  assert.equal(seen.signIns, 1);
+});
+
+test('P15.9: an etcd that accepts calls and answers none gets another sign-in', async (t) => {
+  const server = createHttp2Server().on('stream', (stream) => stream.on('error', () => undefined));
+  const { seen, timeOutAfterTwoLeases } = await startWithPassword(t, server);
+  await eventually('another sign-in', async () => {
+    await timeOutAfterTwoLeases();
+    return seen.signIns > 1;
+  });
 });

@@ -17,6 +17,7 @@ import { EtcdConnection, type EtcdAccess } from './connection.ts';
 import { Connections } from './connections.ts';
 import {
   fromEtcd,
+  hasTimedOutConnecting,
   isConnectionFailure,
   isLeaderChanged,
   isUnreachable,
@@ -313,7 +314,7 @@ export class EtcdSession implements Disposable {
     this.#hasBroken ||= isUnreachable(error) && this.#connections.isCurrent(connection);
     if (isTimeout ? connection.isSilentSince(sentAtMs) : isEndpointFailure)
       this.#connections.drop(connection);
-    if (isTimeout) this.#signInIfDue();
+    if (isTimeout && !hasTimedOutConnecting(thrown)) this.#signInIfDue();
     return withDnsDetail(error, what, connection);
   }
 
@@ -321,6 +322,9 @@ export class EtcdSession implements Disposable {
    * Rule P15.9: After every two leases of timeouts, an elector signs in again. A restored etcd does not refuse an old token,
    * but waits for the Raft index in it (`isValidSimpleToken` in etcd's `server/auth/simple_token.go`). A slow etcd looks the
    * same, so calls keep the old token until there is a new one, and a failure of this sign-in is ignored.
+   *
+   * Only calls that had a connection count, because a restored etcd accepts one. Otherwise the sign-ins of all electors
+   * would wait for a silent etcd, and its checks of their passwords would delay their leases when it returns.
    */
   #signInIfDue(): void {
     const [clock, nowMs] = [this.clock, this.clock.nowMs()];
