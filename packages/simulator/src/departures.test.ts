@@ -40,3 +40,11 @@ it('a census does not count a node that is leaving', () => {
   stage.wait(200);
   assert.deepEqual(counts, [9, 9]);
 });
+
+it('a scenario does not pick a node that is leaving', () => {
+  const stage = new Stage({ nodes: 3, seed: 1, formed: true });
+  stage.form();
+  stage.simulation.leave(4);
+  assert.ok(stage.simulation.host(4).alive);
+  assert.deepEqual(stage.someNodes(Infinity).toSorted(), [3, 5]);
+});

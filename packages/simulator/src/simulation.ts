@@ -134,6 +134,11 @@ export class Simulation implements HostEnvironment {
     return this.#hosts.filter((host) => host.alive);
   }
 
+  /** The live members, without those that are leaving. */
+  staying(): SimulatedMember[] {
+    return this.#hosts.filter((host) => host.alive && !host.hasLeft);
+  }
+
   /** Runs until virtual time `untilMs`, or until `done` holds. Returns whether `done` held. */
   run(untilMs: number, done?: () => boolean): boolean {
     while (this.#queue.nextMs <= untilMs) {

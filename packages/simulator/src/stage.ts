@@ -212,9 +212,9 @@ export class Stage {
     return { afterMs, hops, pushes: sum(pushes) / alive.length };
   }
 
-  /** Up to `count` random live nodes, excluding electors. */
+  /** Up to `count` random live nodes, excluding electors and nodes that are leaving. */
   someNodes(count: number): number[] {
-    const nodes = this.simulation.alive().filter(({ index }) => index >= electors.length);
+    const nodes = this.simulation.staying().filter(({ index }) => index >= electors.length);
     return pickSome(nodes, count, this.random).map(({ index }) => index);
   }
 

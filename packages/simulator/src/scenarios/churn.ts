@@ -90,7 +90,7 @@ class ChurningFleet {
       return;
     }
     const shrunk = swing * Math.sin((2 * Math.PI * nowMs) / this.#dayMs) ** 2;
-    const surplus = simulation.alive().length + 1 - Math.round(expected * (1 - shrunk));
+    const surplus = simulation.staying().length + 1 - Math.round(expected * (1 - shrunk));
     for (const node of this.#stage.someNodes(Math.min(surplus, 2))) {
       const chance = random();
       if (chance < shares.lost) simulation.kill(node, 'machine');
