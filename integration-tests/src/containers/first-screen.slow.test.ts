@@ -82,8 +82,9 @@ it('the README and the tour lead from a clone to a failover', async (t) => {
   const cloned = await runProgram(['git', 'clone', ownBuild.folder, join(home.path, 'herald')]);
   assert.equal(cloned.exit, 0, cloned.stderr);
   const readme = await readFile(join(home.path, 'herald/README.md'), 'utf8');
-  const [start, fastTests = '', ...others] = readme.match(/(?<=^```sh\n)[^`]+/gm) ?? [];
+  const [start, fastTests, ...others] = readme.match(/(?<=^```sh\n)[^`]+/gm) ?? [];
   assert.equal(start, 'npm start\n', 'the README uses the same cluster as the tour');
+  assert.equal(fastTests, 'npm test\n', '.ci/run runs this command in a fresh clone');
   assert.ok(readme.includes(composeDown));
   await writeFile(join(home.path, 'herald/leader.mjs'), ownScript);
   const tour = await readFile(join(home.path, 'herald/docs/TOUR.md'), 'utf8');
@@ -135,7 +136,7 @@ it('the README and the tour lead from a clone to a failover', async (t) => {
       }
     }
     let follower: Program | undefined;
-    for (const block of [fastTests, ...others]) {
+    for (const block of others) {
       if (endless.test(block)) {
         follower = first(block);
         running.push(follower);
