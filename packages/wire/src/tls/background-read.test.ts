@@ -61,10 +61,11 @@ for (const [waitMs, cause] of [
     let answer = (): void => undefined;
     const answered = new Promise<void>((resolve) => (answer = resolve));
     interceptReads(t, () => answered);
-    const reload = keys.reload();
+    void keys.reload();
     await pass(11);
     answer();
-    await reload;
+    // Also waits for the poll that came meanwhile, whose read would hold up the next test's.
+    await keys.reload();
     assert.equal(warnings.length, 1);
     assert.ok(warnings[0]!.startsWith(`reading ${password} has taken 10 s: ${cause}`), warnings[0]);
   });
@@ -100,6 +101,7 @@ test('a process has one read in flight, and each reader warns once if that one i
   const passwords = readers.map(({ etcd }) => etcd.password);
   assert.deepEqual(passwords, ['new', 'new', 'new', 'new', 'old']);
   assert.ok(!begun.includes(paths[4]!), 'a reader that is closed opens nothing');
+  await Promise.all(readers.map((keys) => keys.reload()));
   for (const keys of readers) keys[Symbol.dispose]();
 });
 
