@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Readable } from 'node:stream';
+import { setImmediate } from 'node:timers';
 import { isArriving, hasBytes, listenersOf, socketOf } from './http-exchange.ts';
 import { guardLateOutput, type Connection } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
@@ -21,15 +22,16 @@ export function eventStream(
   const output = guardLateOutput(response, connection);
   const cut = (isNew?: boolean): void => {
     output.abandon(isNew);
-    // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
-    response.destroy();
+    if (isHttp2) reset(response);
+    else response.destroy();
     // A pipeline that starts between `destroy` and `close` would succeed.
     if (isNew === true && !isHttp2)
       Reflect.defineProperty(response, 'closed', { value: true, writable: true });
   };
   const cutGently = (): void => {
     output.abandon();
-    if (!isHttp2 && isArriving(request) && response.socket !== null) linger(response.socket);
+    if (isHttp2) reset(response);
+    else if (isArriving(request) && response.socket !== null) linger(response.socket);
     else response.destroy();
   };
   return {
@@ -48,8 +50,21 @@ export function eventStream(
 }
 
 /**
- * Rule P12.8: An event stream that its handler ends after a signal, without having written since, is
- * cut. That handler only cleans up, and its caller must not take a part of the answer for the whole.
+ * Cuts an HTTP/2 response. The error makes Node send INTERNAL_ERROR, because callers take NO_ERROR and CANCEL for the end of
+ * the body. An ended response first gets a few turns of the event loop, which HTTP/2 needs to send what HTTP/1 sends at once.
+ */
+function reset(response: ServerResponse & { readonly stream?: object }, turns = 10): void {
+  if (response.writableEnded && turns > 0) return void setImmediate(reset, response, turns - 1);
+  const isSent = response.writableEnded && response.writableLength === 0;
+  // Not `stream.close(code)`, which can hang Node 20.
+  response.destroy(isSent ? undefined : new Error('the leadership has ended'));
+  // After an error Node leaves this false, so a call of `end` that is under way would never call back.
+  Reflect.defineProperty(response.stream ?? {}, 'writableEnded', { value: true });
+}
+
+/**
+ * Rule P12.8: A caller must not take a part of an event stream for the whole, so a cut fails its read. A stream that its
+ * handler ends after a signal, without having written since, is cut too, because that handler only cleans up.
  *
  * It watches the handler's calls, not the socket, because compression delays writes and adds its own.
  *

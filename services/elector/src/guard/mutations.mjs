@@ -50,6 +50,15 @@ export const lists = [
         '    owesGoodbye = false;\n    return',
         '    return',
       ],
+      [
+        'P12.8',
+        'a cut over HTTP/2 looks complete',
+        "new Error('the leadership has ended')",
+        'undefined',
+      ],
+      ['P12.8', 'a cut backlog looks complete', ' && response.writableLength === 0', ''],
+      ['P12.8', 'an ended response is reset before it has left', 'turns = 10', 'turns = 0'],
+      ['P12.8', 'a response that has left is reset with an error', 'isSent ? undefined : ', ''],
       ['P12.8', 'a clean-up after the goodbye cuts it', ' && !hasEnded', ''],
       ['P12.7', 'an open WebSocket swallows messages', 'onInput?.();', ''],
       [
@@ -57,6 +66,18 @@ export const lists = [
         'a part of an upload passes for the whole',
         "(request, 'hide-end')",
         "(request, 'show-end')",
+      ],
+    ],
+  },
+  {
+    file: 'http-stream.ts',
+    tests: ['./late-output'],
+    edits: [
+      [
+        'P12.9',
+        'an end that begins a reset stream never calls back',
+        'response.stream ?? {}',
+        '{}',
       ],
     ],
   },

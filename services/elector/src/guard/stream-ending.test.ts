@@ -8,7 +8,7 @@ import {
   ServerResponse,
   type IncomingMessage,
 } from 'node:http';
-import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
+import { connect as connectHttp2, constants, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
 import { connect, type Server as NetServer, type Socket } from 'node:net';
 import { after, afterEach, before, describe, mock, it as test } from 'node:test';
@@ -147,8 +147,7 @@ describe('P12.7: server-sent events', () => {
       void once(signal, 'abort').then(() => response.write('bye '));
       const all = read();
       await handOver();
-      // Node may take the reset of HTTP/2, which has no error, for the stream's end.
-      assert.match(await all, protocol === 'HTTP/1' ? /^hello bye \(broken\)$/ : /^hello bye \(/);
+      assert.equal(await all, 'hello bye (broken)');
       response.write('late');
     });
   }
@@ -381,6 +380,75 @@ describe('P12.8: an event stream', () => {
     const { read, response } = await newEventStream();
     response.end();
     assert.equal(await read(), 'hello (complete)');
+  });
+});
+
+describe('P12.8: over HTTP/2', () => {
+  /** The server has no listener for errors. */
+  async function newCall({ stopTimeoutMs = 600_000, hasBegun = true, method = 'GET' } = {}) {
+    const leader = await newLeader(stopTimeoutMs);
+    const server = createHttp2Server();
+    const session = connectHttp2(`http://${await listen(server)}`).on('error', () => undefined);
+    disposals.push(() => session.destroy());
+    const call = session.request({ ':method': method }).on('error', () => undefined);
+    const [request, response] = (await once(server, 'request')) as [
+      IncomingMessage,
+      ServerResponse,
+    ];
+    leader.guard.middleware()(request, response, () => request.resume());
+    const begin = () => response.writeHead(200, { 'content-type': 'text/event-stream' });
+    if (hasBegun) await new Promise((sent) => begin().write('hello ', sent));
+    let text = '';
+    call.on('data', (data: Buffer) => (text += data.toString()));
+    const outcome = new Promise((closed) => call.on('close', closed)).then(() => ({
+      text,
+      code: call.rstCode,
+    }));
+    return { ...leader, begin, outcome, response, server, session };
+  }
+  type Call = Awaited<ReturnType<typeof newCall>>;
+  const loseLease = ({ term }: Call): unknown => term.ticket.end('lease-lost');
+
+  const cuts: [string, (call: Call) => unknown, Parameters<typeof newCall>[0]?][] = [
+    ['a hand-over', (call) => call.handOver()],
+    ['the stop timeout', (call) => call.handOver(), { stopTimeoutMs: 0 }],
+    ['a step-down that is not graceful', (call) => call.handOver(false)],
+    ['a shutdown', (call) => call.runtime.close(undefined, planned)],
+    ['a lost lease', loseLease],
+    ['a bare end', (call) => [call.handOver(), call.response.end()]],
+    ['a cut before a late end', (call) => [loseLease(call), call.response.end('late')]],
+    [
+      'a cut at the beginning',
+      (call) => [loseLease(call), call.begin().end('late')],
+      { hasBegun: false },
+    ],
+    [
+      "a cut of an ended response's backlog",
+      (call) => [call.response.end(Buffer.alloc(8 << 20)), loseLease(call)],
+    ],
+  ];
+  for (const [name, cut, options] of cuts) {
+    it(`${name} fails the read, and the session goes on`, async () => {
+      const call = await newCall(options);
+      const other = call.session.request();
+      const [, answer] = (await once(call.server, 'request')) as [unknown, ServerResponse];
+      await cut(call);
+      assert.equal((await call.outcome).code, constants.NGHTTP2_INTERNAL_ERROR);
+      answer.end('other');
+      assert.equal((await other.toArray()).join(''), 'other');
+    });
+  }
+
+  it('a response that ends just before the cut is complete', async () => {
+    // The caller keeps its side open, so only the reset closes the stream.
+    const call = await newCall({ method: 'POST' });
+    call.response.write('good');
+    call.response.end('bye');
+    loseLease(call);
+    assert.deepEqual(await call.outcome, {
+      text: 'hello goodbye',
+      code: constants.NGHTTP2_NO_ERROR,
+    });
   });
 });
 
