@@ -1,5 +1,5 @@
 /** Starts the service and shuts it down. The order of the numbered steps matters. */
-import type { IncomingMessage } from 'node:http';
+import type { ServerResponse } from 'node:http';
 import Fastify, { type FastifyBaseLogger } from 'fastify';
 import { createElector } from 'herald';
 import pg from 'pg';
@@ -20,11 +20,10 @@ const logger = pino({ level: setting('LOG_LEVEL', 'info') });
 const loggerInstance: FastifyBaseLogger = logger;
 // While the server closes, late callers need the guard's 421, because they do not repeat a 503.
 const app = Fastify({ loggerInstance, return503OnClosing: false });
-const requests = new Set<IncomingMessage>();
-app.server.on('request', (request, response) => {
-  requests.add(request);
-  for (const each of [request, response]) each.on('close', () => requests.delete(request));
-});
+let uploads: ServerResponse[] = []; // polled, because Node warns of a response's eleventh listener
+const isArriving = ({ req, writableEnded }: ServerResponse): boolean =>
+  !(req.complete || req.destroyed || writableEnded);
+app.server.on('request', (_, response) => (uploads = [...uploads.filter(isArriving), response]));
 
 function openPool(max: number): pg.Pool {
   const pool = new pg.Pool({
@@ -77,8 +76,7 @@ await elector.close({ graceful: true });
 const cut = setTimeout(() => app.server.closeAllConnections(), 2_000).unref();
 // An upload has to arrive before the guard can refuse it.
 setInterval(() => {
-  const isUploading = [...requests].some((request) => !request.complete);
-  if (isUploading && performance.now() + 2_000 < deadline) cut.refresh();
+  if (uploads.some(isArriving) && performance.now() + 2_000 < deadline) cut.refresh();
 }, 50).unref();
 await Promise.all([working, app.close()]);
 await Promise.all([pool.end(), healthPool.end()]);

@@ -60,7 +60,8 @@ const files = {
 const imports = {
   NestJS: `import { NestFactory } from '@nestjs/core'; import { AppModule } from './app.module.js';`,
   Express: `import plain from 'express';
-    const express = Object.assign(() => plain().get('/stream', (_, response) => response.write('open')), plain);`,
+    const express = Object.assign(() => plain().get('/stream', (_, response) => response.write('open'))
+      .post('/silent', () => {}).post('/early', (_, response) => response.end()), plain);`,
   Fastify: `import Fastify from 'fastify';`,
   'node:http': `import { createServer } from 'node:http';`,
   gRPC: `import { Server, ServerCredentials } from '@grpc/grpc-js'; import { leaderGuard } from 'herald';`,
@@ -81,7 +82,17 @@ function samplesOf(heading: string, framework: string): Record<string, string> {
     'shutdown.js': heading === 'NestJS' ? shutdown.replace('await database.end();', '') : shutdown,
     'main.js': `${framework}
       import { database, elector, guarded, pay, payments, port } from './service.js';
-      import { shutDownOnSignal } from './shutdown.js';
+      import * as sample from './shutdown.js';
+      // Node warns of an eleventh listener, and a program's own middleware may have added ten.
+      const count = (each) => each.eventNames().flatMap((name) => each.listeners(name)).length;
+      function shutDownOnSignal(server, close) {
+        let before;
+        server.on('request', (...call) => (before = [...call, call[0].socket].map(count).join()));
+        sample.shutDownOnSignal(server, close);
+        server.on('request', (...call) => {
+          if ([...call, call[0].socket].map(count).join() !== before) console.error('shutdown.js adds a listener');
+        });
+      }
       ${sampleAfter(`### ${heading}\n`)}`,
   };
 }
@@ -189,8 +200,14 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
         t.after(() => unused.destroy());
         await once(unused, 'connect');
         const address = `127.0.0.1:${ports[at]}`;
-        if (heading === 'Express')
+        if (heading === 'Express') {
           (await fetch(`http://${address}/stream`)).text().catch(() => undefined);
+          // Nor must an upload that its caller has given up, or one that has its answer.
+          (await beginUpload(address, '/silent')).destroy();
+          const answered = await beginUpload(address, '/early');
+          const sender = setInterval(() => answered.write(' '), 100);
+          t.after(() => clearInterval(sender));
+        }
         // The upload to copy 0 never ends.
         const hasUpload = heading === 'Express' || (heading === 'Fastify' && at === 1);
         const upload = hasUpload ? await beginUpload(address) : undefined;
@@ -206,6 +223,7 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
         }
         await eventually('the leader ends', () => !leader.isRunning);
         assert.equal(leader.exit, 0, leader.describeEnd());
+        assert.doesNotMatch(leader.stderr, /adds a listener|MaxListenersExceeded/);
         assert.equal(leader.loggedSoFar('database closed').length, 1);
       };
 
