@@ -13,6 +13,19 @@ export const lists = [
     ],
   },
   {
+    file: 'seed-names.ts',
+    tests: ['./seed-names'],
+    edits: [
+      ['K8', 'a lone elector keeps to one family', 'this.#member.links().length === 0 || ', ''],
+      [
+        'K8',
+        'linked nodes keep to one family',
+        ' || this.#member.liveElectors().members.length === 0',
+        '',
+      ],
+    ],
+  },
+  {
     file: 'member.ts',
     tests: ['./links/record-gate'],
     edits: [

@@ -10,8 +10,14 @@ import { SeedNames } from './seed-names.ts';
 const own = ['192.0.2.1', '2001:db8::1'];
 const listed = (ips: string[]) => ips.map((address) => ({ address }));
 
-/** Looks the name up once for each entry of `linkCounts`, and returns the seeds after each lookup. */
-async function seedsOf(t: TestContext, name: string, ips: string[], linkCounts: number[]) {
+/** What a member has at a lookup. An elector counts itself among the live electors. */
+const alone = { links: 0, electors: 0 };
+const loneElector = { links: 0, electors: 1 };
+const amongNodes = { links: 1, electors: 0 };
+const joined = { links: 1, electors: 1 };
+
+/** Looks the name up once for each of the states, and returns the seeds after each lookup. */
+async function seedsOf(t: TestContext, name: string, ips: string[], states: (typeof alone)[]) {
   t.mock.method(dns, 'lookup', () => Promise.resolve(listed(ips)));
   t.mock.method(os, 'networkInterfaces', () => ({ eth0: listed(own) }));
   syncBuiltinESMExports();
@@ -24,30 +30,37 @@ async function seedsOf(t: TestContext, name: string, ips: string[], linkCounts: 
   const member = {
     closing: AbortSignal.abort(),
     nowMs: () => 0,
-    links: () => ({ length: linkCounts[steps.length] }),
+    links: () => ({ length: states[steps.length]?.links }),
+    liveElectors: () => ({ members: { length: states[steps.length]?.electors } }),
     introduce(added: string[], _role: unknown, gone: string[] = []) {
       for (const each of gone) seeds.delete(each);
       for (const each of added) seeds.add(each);
     },
   };
   const names = new SeedNames(member as never, { address: own[0]!, family: 'IPv4', port: 1 }, []);
-  while (steps.length < linkCounts.length) {
+  while (steps.length < states.length) {
     await names.keepResolving(parseAddress(`${name}:1`));
     steps.push([...seeds].join(' '));
   }
   return steps;
 }
 
-test('K8: the other IP family is tried only while the first has brought no link', async (t) => {
-  const ips = ['192.0.2.7', '2001:db8::7', '2001:db8::8'];
-  const first = '[2001:db8::7]:1 [2001:db8::8]:1';
-  assert.deepEqual(await seedsOf(t, 'seeds.test', ips, [0, 0, 1]), [
-    first,
-    `${first} 192.0.2.7:1`,
-    first,
-  ]);
+const dualStack = ['192.0.2.7', '2001:db8::7', '2001:db8::8'];
+const first = '[2001:db8::7]:1 [2001:db8::8]:1';
+const both = `${first} 192.0.2.7:1`;
+
+test('K8: the other IP family is tried if the first has brought no link', async (t) => {
+  for (const state of [alone, loneElector]) {
+    const seeds = await seedsOf(t, 'seeds.test', dualStack, [state, state, joined]);
+    assert.deepEqual(seeds, [first, both, first]);
+  }
+});
+
+test('K8: linked nodes try the other IP family while no elector is live', async (t) => {
+  const seeds = await seedsOf(t, 'seeds.test', dualStack, [alone, joined, amongNodes, joined]);
+  assert.deepEqual(seeds, [first, first, both, first]);
 });
 
 test('K8: a lone member does not take its own address of the other family for a seed', async (t) => {
-  assert.deepEqual(await seedsOf(t, 'lone.test', own, [0, 0]), ['', '']);
+  assert.deepEqual(await seedsOf(t, 'lone.test', own, [alone, alone]), ['', '']);
 });

@@ -84,8 +84,8 @@ export class SeedNames {
       const peerIps = preferred.filter((ip) => !this.#isOwnAddress(ip, port)).sort();
       if (preferred.length === 1 && peerIps.length === 1)
         return { hosts: preferred.join(), seeds: [name] };
-      // If that has brought no link, the members may listen on the other family. A lone member must not dial itself there.
-      const isStuck = this.#resolvedNames.has(name) && this.#member.links().length === 0;
+      // Without a link or a live elector, try the other family too. A lone member must not dial itself there.
+      const isStuck = this.#resolvedNames.has(name) && this.#isCutOff();
       const isOwnPort = port === this.#boundAddress.port;
       const added = isStuck ? other.filter((ip) => !isOwnPort || !isLocal(ip)) : [];
       const seeds = [...peerIps, ...added].map((ip) =>
@@ -95,6 +95,11 @@ export class SeedNames {
     } catch {
       return this.#resolvedNames.get(name) ?? { hosts: '', seeds: [name] };
     }
+  }
+
+  /** A link is not enough, because nodes keep their links to each other when all electors are replaced. */
+  #isCutOff(): boolean {
+    return this.#member.links().length === 0 || this.#member.liveElectors().members.length === 0;
   }
 
   #isOwnAddress(ip: string, port: number): boolean {
