@@ -16,6 +16,23 @@ export const lists = [
     ],
   },
   {
+    file: 'pass-timer.ts',
+    tests: ['../../simulation/return-of-etcd'],
+    edits: [['P15.10', 'all sign in at once', ' && !this.#context.etcd.needsSignIn', '']],
+  },
+  {
+    file: '../etcd/session.ts',
+    tests: ['../../simulation/return-of-etcd'],
+    edits: [
+      [
+        'P15.10',
+        'a password that etcd does not need slows the return',
+        'Boolean(this.#signIn?.token?.text)',
+        'Boolean(this.#signIn)',
+      ],
+    ],
+  },
+  {
     file: 'decide.ts',
     tests: ['./decide', '../../simulation/takeover'],
     edits: [

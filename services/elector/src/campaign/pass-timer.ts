@@ -5,7 +5,7 @@ import type { Lease } from '../term/lease.ts';
 import { Changes } from '../time/wait.ts';
 import type { LoopContext } from './context.ts';
 
-type TimerContext = Pick<LoopContext, 'clock' | 'random' | 'ttlSeconds'>;
+type TimerContext = Pick<LoopContext, 'clock' | 'etcd' | 'random' | 'ttlSeconds'>;
 
 export class PassTimer {
   readonly #context: TimerContext;
@@ -47,7 +47,8 @@ export class PassTimer {
 
   afterFailure(lease: Lease | undefined, awaitsEtcd: boolean): void {
     this.#hasFailed = true;
-    const withoutLeaseMs = awaitsEtcd ? pace.revokeRetryMsMax : Infinity;
+    const withoutLeaseMs =
+      awaitsEtcd && !this.#context.etcd.needsSignIn ? pace.revokeRetryMsMax : Infinity;
     // Retry sooner while a lease is held, because this elector may be the next to lead.
     const delayMsMax = lease?.isHeld() === true ? pace.retryMsMax(lease.ttlMs) : withoutLeaseMs;
     this.request(Math.min(this.#backoff.nextMs(), delayMsMax));

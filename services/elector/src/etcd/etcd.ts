@@ -398,6 +398,10 @@ export class Etcd implements Disposable {
     return { addresses: addresses.byEndpoint(dial.peer), clusterId, endpoint, token };
   }
 
+  get needsSignIn(): boolean {
+    return this.#session.needsSignIn;
+  }
+
   get hasTokenAtProxy(): boolean {
     return this.#session.hasTokenAtProxy;
   }

@@ -162,6 +162,11 @@ export class EtcdSession implements Disposable {
     return this.#options.clusterId?.();
   }
 
+  /** False without a user, and while etcd has authentication switched off. */
+  get needsSignIn(): boolean {
+    return Boolean(this.#signIn?.token?.text);
+  }
+
   get callTimeoutMs(): number {
     return this.#timeoutMs('data');
   }
