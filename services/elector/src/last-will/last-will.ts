@@ -21,13 +21,14 @@ import type { EtcdTls } from '../etcd/channel.ts';
 import type { LeaseRoute } from '../etcd/etcd.ts';
 import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Deadline } from './deadline.ts';
+import { trustOverride, trustVariables, type TrustOverride } from './default-trust.ts';
 import { guardianLaunch } from './guardian-launch.ts';
 import type { Notice } from './notice.ts';
 import { whyNoGuardian } from './obstacle.ts';
 import type { KillMode, SessionIdentity } from './process-session.ts';
 
 /** How the guardian connects to etcd, which is the same way as its elector. */
-interface Access extends Pick<LeaseRoute, 'addresses' | 'clusterId'> {
+interface Access extends Pick<LeaseRoute, 'addresses' | 'clusterId'>, TrustOverride {
   /** In the order in which they are tried. */
   readonly endpoints: readonly string[];
   readonly tls: EtcdTls;
@@ -91,6 +92,8 @@ const notPermitted =
 const notStarted = (error: unknown): string =>
   `its guardian could not be started: ${oneLineMessage(error)}`;
 
+const isHttps = (endpoint: string): boolean => endpoint.startsWith('https:');
+
 type Pipe<Stream> = Stream & { unref?: () => void };
 
 export class LastWill implements AsyncDisposable {
@@ -128,7 +131,9 @@ export class LastWill implements AsyncDisposable {
     this.#deadline = { since: systemClock.leads, untilMs: untilMs - systemClock.suspendedMs };
     const others = this.#options.endpoints.filter((each) => each !== endpoint);
     const tls = this.#options.tls?.() ?? {};
-    const access: Access = { ...route, endpoints: [endpoint, ...others], tls, user: this.#user() };
+    const endpoints = [endpoint, ...others];
+    const trust = endpoints.some(isHttps) && tls.ca === undefined && trustOverride();
+    const access: Access = { ...route, ...trust, endpoints, tls, user: this.#user() };
     const isKnown = this.#leaseIds.has(leaseId) && isDeepStrictEqual(access, this.#access);
     if (isKnown && this.#group === undefined) return;
     this.#leaseIds.add(leaseId);
@@ -177,12 +182,13 @@ export class LastWill implements AsyncDisposable {
   #start(): void {
     this.#startedAtMs = monotonicNowMs();
     try {
+      const trust = this.#options.endpoints.some(isHttps) && trustVariables();
       const guardian = spawn(process.execPath, guardianLaunch.args, {
         cwd: '/',
         // Signals to our process group, such as Ctrl-C, must not reach the guardian.
         detached: true,
         // The guardian must not load the modules that NODE_OPTIONS preloads into this process.
-        env: { ...process.env, ...guardianLaunch.env, NODE_OPTIONS: '' },
+        env: { ...process.env, ...guardianLaunch.env, NODE_OPTIONS: '', ...trust },
         stdio: ['pipe', 'pipe', 'ignore'],
       });
       this.#guardian = guardian;

@@ -3,6 +3,7 @@
  * Node's HTTP/2, because the etcd library takes far more memory, and etcd's JSON gateway can be
  * off. HTTP/2 is loaded at the start, because loading it on demand would delay the revocation.
  */
+import { readFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
 import { isIP, type LookupFunction } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -53,10 +54,11 @@ export async function revokeLeases(will: Will): Promise<void> {
       return { endpoint, lookup, token: will.token, signInCount: 0 };
     }),
   );
+  const ca = will.tls.ca ?? will.caList ?? (will.caFile && readFileSync(will.caFile));
   const untilMs = performance.now() + will.ttlMs;
   while (performance.now() < untilMs) {
     for (const member of members) {
-      const session = connect(member.endpoint, { ...will.tls, lookup: member.lookup });
+      const session = connect(member.endpoint, { ...will.tls, ca, lookup: member.lookup });
       session.on('error', () => undefined); // each call fails with it
       // After a failure another etcd member may succeed, or this one a moment later.
       const isDone = await revokeAt(session, member, will).catch(() => false);
