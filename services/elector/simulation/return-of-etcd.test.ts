@@ -23,9 +23,10 @@ async function longestPauseMs(world: World): Promise<number> {
   world.etcd.stop(65_000);
   await world.run(5_000);
   const times: number[] = [];
-  a.network.disturb(
-    ({ method }) => void (method === 'leaseRevoke' && times.push(world.time.nowMs)),
-  );
+  a.network.disturb(({ method }) => {
+    if (method === 'leaseRevoke') times.push(world.time.nowMs);
+    return undefined;
+  });
   await world.run(60_000);
   await world.until('a leader', () => !!world.leaderOf(election), 3_500);
   return Math.max(...times.slice(1).map((atMs, index) => atMs - times[index]!));
