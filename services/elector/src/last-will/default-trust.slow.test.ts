@@ -9,13 +9,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
 import { fileURLToPath } from 'node:url';
-import {
-  childrenOf,
-  eventually,
-  startProgram,
-  temporaryFolder,
-  type TemporaryFolder,
-} from '@herald/testbed';
+import { eventually, startProgram, temporaryFolder, type TemporaryFolder } from '@herald/testbed';
 
 const program = fileURLToPath(new URL('../test-support/trusting-program.js', import.meta.url));
 
@@ -89,7 +83,11 @@ function isRunning(pid: number): boolean {
 }
 
 /** Kills a program that has a will, and returns the methods that it and its guardian have called. */
-async function callsWith(way: string, ttlMs: number, ...ca: string[]): Promise<string[]> {
+async function callsWith(
+  way: string,
+  ttlMs: number,
+  { ca = '', guardians = 1 } = {},
+): Promise<string[]> {
   const calls = new Set<string>();
   let connections = 0;
   const server = createSecureServer({ cert: await read('etcd.pem'), key: await read('etcd.key') });
@@ -104,17 +102,20 @@ async function callsWith(way: string, ttlMs: number, ...ca: string[]): Promise<s
   const options = way.split(' ').filter((word) => word.startsWith('-'));
   const variables = [...way.matchAll(/\b([A-Z_]+)=(\S+)/g)].map(([, name, value]) => [name, value]);
   await using leader = startProgram(
-    [process.execPath, ...options, program, endpoint, String(ttlMs), ...ca],
+    [process.execPath, ...options, program, endpoint, String(ttlMs), ...(ca ? [ca] : [])],
     { cwd: folder.path, env: Object.fromEntries(variables) as NodeJS.ProcessEnv },
   );
-  await leader.logged('has a will');
-  const [guardian] = await childrenOf(leader.pid);
-  assert.ok(guardian);
+  let line = await leader.logged('guardian 1');
+  assert.ok(ca !== '' || Number(line['updateBytes']) < 500, 'an update of the will has no CAs');
+  for (let count = 2; count <= guardians; count++) {
+    process.kill(Number(line['guardian']), 'SIGKILL');
+    line = await leader.logged(`guardian ${count}`);
+  }
   connections = 0;
   leader.signal('SIGKILL');
   await eventually(
     'the guardian to revoke or give up',
-    () => calls.has('LeaseRevoke') || (connections > 0 && !isRunning(guardian.pid)),
+    () => calls.has('LeaseRevoke') || (connections > 0 && !isRunning(Number(line['guardian']))),
   );
   server.close();
   return [...calls];
@@ -131,8 +132,13 @@ describe('the guardian', { concurrency: 3 }, () => {
       assert.deepEqual(await callsWith(way, 500), []);
     });
 
+  test('gets the CAs again if it is replaced', async () => {
+    const way = trusting.findLast((each) => each.includes('set-etcd')) ?? trusting[0]!;
+    assert.deepEqual(await callsWith(way, 60_000, { guardians: 2 }), ['Status', 'LeaseRevoke']);
+  });
+
   test('ignores the default CAs if a CA is given for etcd', async () => {
     const way = 'GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=etcd.pem NODE_EXTRA_CA_CERTS=etcd.pem';
-    assert.deepEqual(await callsWith(way, 500, await read('other.pem')), []);
+    assert.deepEqual(await callsWith(way, 500, { ca: await read('other.pem') }), []);
   });
 });

@@ -47,7 +47,7 @@ export function trustVariables(): NodeJS.ProcessEnv {
 }
 
 /** The CAs that replace those of `trustVariables`: grpc-js's file, or those of `tls.setDefaultCACertificates`. */
-export type TrustOverride = Readonly<{ caFile?: string; caList?: string[] }>;
+export type TrustOverride = Readonly<{ caFile?: string; caList?: string[] | undefined }>;
 
 export function trustOverride(): TrustOverride {
   if (caFile) return { caFile };

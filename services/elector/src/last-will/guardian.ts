@@ -34,13 +34,12 @@ try {
 let will: Will | undefined;
 let endWait = (): void => undefined;
 let rest = '';
-// Each line is a complete will and replaces the previous one. An incomplete line is ignored.
+// Each line replaces the previous will, but omits an unchanged list of CAs. An incomplete line is ignored.
 for await (const chunk of process.stdin.setEncoding('utf8')) {
   const lines = (rest + String(chunk)).split('\n');
   rest = lines.pop() ?? '';
-  const last = lines.at(-1);
-  if (last === undefined) continue;
-  will = JSON.parse(last) as Will;
+  for (const line of lines) will = { caList: will?.caList, ...(JSON.parse(line) as Will) };
+  if (will === undefined || lines.length === 0) continue;
   endWait();
   if (will.group?.leads === true) endWait = endInTime(will.group);
 }

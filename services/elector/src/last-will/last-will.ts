@@ -104,6 +104,7 @@ export class LastWill implements AsyncDisposable {
   #group: GuardedGroup | undefined;
   #access: Access | undefined;
   #guardian: ChildProcess | undefined;
+  #sentCaList: Will['caList'];
   #startedAtMs = 0;
   #restart: NodeJS.Timeout | undefined;
   /** Since when no guardian has been ready; undefined while one is. */
@@ -192,6 +193,7 @@ export class LastWill implements AsyncDisposable {
         stdio: ['pipe', 'pipe', 'ignore'],
       });
       this.#guardian = guardian;
+      this.#sentCaList = undefined;
       guardian.once('error', (error) => {
         this.#lost(guardian, notStarted(error));
       });
@@ -222,17 +224,19 @@ export class LastWill implements AsyncDisposable {
   }
 
   /**
-   * Sends the whole will as one line, so a line that is cut short by a crash changes nothing. The
-   * kernel has the line when this returns, even if the guardian is not reading yet.
+   * Sends the will as one line, so a line that is cut short by a crash changes nothing. Unless the pipe is full, the
+   * kernel has the line when this returns, even if the guardian is not reading yet. A list of CAs is sent only once.
    */
   #sendWill(): void {
     // There may be no access to etcd yet, because a command on standby can run before the first
     // lease, for example during a pause.
-    const access = this.#access ?? { endpoints: [], tls: {}, token: '' };
+    const access: Access = this.#access ?? { endpoints: [], tls: {}, token: '' };
     const leaseIds = [...this.#leaseIds].map(String);
     const { ttlMs } = this.#options;
     const group = this.#group && { ...this.#group, deadline: this.#deadline };
-    const will: Will = { pid: process.pid, leaseIds, ttlMs, group, ...access };
+    const caList = access.caList === this.#sentCaList ? undefined : access.caList;
+    this.#sentCaList = access.caList;
+    const will: Will = { pid: process.pid, leaseIds, ttlMs, group, ...access, caList };
     this.#guardian?.stdin?.write(`${JSON.stringify(will)}\n`);
   }
 

@@ -1,4 +1,7 @@
 /** Calls an endpoint as an elector does, and leaves a will for it. Its arguments are the endpoint, a TTL and maybe a CA. */
+import type { ChildProcess } from 'node:child_process';
+import { subscribe } from 'node:diagnostics_channel';
+import type { Socket } from 'node:net';
 import { silentLogger } from '@herald/program/log';
 import { Conditions } from '@herald/wire';
 import { openGrpcChannel } from '../etcd/grpc-channel.ts';
@@ -13,6 +16,16 @@ await openGrpcChannel(endpoint, { ca }, undefined, undefined)
   // The test's server knows whether the call has arrived.
   .catch(() => undefined);
 process.chdir('/');
+let guardianCount = 0;
+let sentBytes = (): number => 0;
+subscribe('child_process', (message) => {
+  const guardian = (message as { readonly process: ChildProcess }).process;
+  sentBytes = () => (guardian.stdin as Socket).bytesWritten;
+  guardian.once('spawn', () => {
+    const line = { msg: `guardian ${++guardianCount}`, updateBytes, guardian: guardian.pid };
+    process.stdout.write(`${JSON.stringify(line)}\n`);
+  });
+});
 const lastWill = new LastWill({
   endpoints: [endpoint],
   tls: () => ({ ca }),
@@ -22,4 +35,6 @@ const lastWill = new LastWill({
   conditions: new Conditions({ logger: silentLogger, nowMs: () => 0 }),
 });
 lastWill.keep(1n, 0, { endpoint, token: '' });
-process.stdout.write(`${JSON.stringify({ msg: 'has a will' })}\n`);
+const firstBytes = sentBytes();
+lastWill.keep(2n, 0, { endpoint, token: '' });
+const updateBytes = sentBytes() - firstBytes;
