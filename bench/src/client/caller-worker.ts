@@ -12,7 +12,6 @@ import { channelOptions, dialledHeader, nodeService } from '@herald/wire';
 import { Etcd3 } from 'etcd3';
 import { cluster, election, host, payPath, same, tlsIn, type Target } from './setting.ts';
 
-const callsAtOnce = 8;
 const timeoutMs = 30_000;
 const post = { method: 'POST', body: '{"order":7}' };
 const order = Buffer.from(post.body);
@@ -120,7 +119,7 @@ const functions = {
   },
   /** The bytes of one answer to a lookup. */
   sample: () => call() as Promise<Uint8Array>,
-  call: async (count: number): Promise<void> => {
+  call: async (count: number, callsAtOnce: number): Promise<void> => {
     let left = count;
     const callers = Array.from({ length: callsAtOnce }, async () => {
       while (left-- > 0) await call();

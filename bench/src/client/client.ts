@@ -23,7 +23,15 @@ interface Comparison {
   readonly start: (stage: Stage) => Promise<[Side, Side]>;
   /** The titles of its rows in the table. */
   readonly shows: Partial<Record<Party, string>>;
+  /** How many calls each side makes at a time. Default: 8. */
+  readonly atOnce?: number;
 }
+
+const startVerified: Comparison['start'] = (stage) =>
+  Promise.all([
+    stage.service('verifiedFetch', 'http', true),
+    stage.service('fetch', 'http', false),
+  ]);
 
 const comparisons = {
   fetch: {
@@ -35,12 +43,13 @@ const comparisons = {
     shows: { caller: '`client.fetch`', server: 'HTTP guard' },
   },
   verify: {
-    start: (stage) =>
-      Promise.all([
-        stage.service('verifiedFetch', 'http', true),
-        stage.service('fetch', 'http', false),
-      ]),
+    start: startVerified,
     shows: { caller: '`verify`, caller', server: '`verify`, leader' },
+  },
+  'verify-64': {
+    start: startVerified,
+    shows: { caller: '`verify`, 64 calls, caller', server: '`verify`, 64 calls, leader' },
+    atOnce: 64,
   },
   stub: {
     start: (stage) =>
@@ -100,16 +109,16 @@ export const client = defineBenchmark({
     const keys = await makeKeys(folder.path);
     const table = [['', `Node ${Number.parseInt(process.versions.node)}`, 'cold', 'µs']];
     for (const name of row === undefined ? names : [row]) {
-      const { shows, start }: Comparison = comparisons[name];
+      const { atOnce = 8, shows, start }: Comparison = comparisons[name];
       const cold: Costs[] = [];
       const warm: Costs[] = [];
       while (warm.length < runs) {
         await using stage = new Stage(keys, profiles);
         const sides = await start(stage);
         const firstSides = sides.map((side) => ({ ...side, times: 1 }));
-        cold.push(await takeTurns(firstSides, firstCalls, signal));
-        await takeTurns(sides, calls, signal);
-        warm.push(await takeTurns(sides, calls, signal));
+        cold.push(await takeTurns(firstSides, firstCalls, atOnce, signal));
+        await takeTurns(sides, calls, atOnce, signal);
+        warm.push(await takeTurns(sides, calls, atOnce, signal));
       }
       for (const party of ['caller', 'server'] as const) {
         const both = (all: readonly Costs[]): string =>
@@ -136,6 +145,7 @@ type Costs = Readonly<Record<Party, readonly number[]>>;
 async function takeTurns(
   sides: readonly Side[],
   calls: number,
+  atOnce: number,
   signal: AbortSignal,
 ): Promise<Costs> {
   const slices = Math.ceil(calls / callsPerSlice);
@@ -151,7 +161,7 @@ async function takeTurns(
     signal.throwIfAborted();
     for (const { caller, perSecondMax, times = 1 } of sides) {
       const pause = perSecondMax && delay((1_000 * callsPerSlice) / perSecondMax);
-      await Promise.all([caller.call('call', callsPerSlice * times), pause]);
+      await Promise.all([caller.call('call', callsPerSlice * times, atOnce), pause]);
     }
   }
   return { caller: callers.map((read) => read()), server: servers.map((read) => read()) };

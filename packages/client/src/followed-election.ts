@@ -56,6 +56,7 @@ import {
 import { TimeLimit } from './call/time-limit.ts';
 import type { TransportCall } from './transport.ts';
 import { clientLimits, convergenceTuning, defaults } from './base/tuning.ts';
+import { SharedConfirmations } from './work/shared-confirmations.ts';
 import { reportTrouble, warnIfNoRecord } from './work/watch-trouble.ts';
 import {
   observeRefusal,
@@ -106,7 +107,9 @@ export class FollowedElection implements Election {
   constructor(name: ElectionName, parts: ClientParts) {
     const cache = new LeaderCache(name, parts);
     this.#parts = parts;
-    this.#followed = { name, parts, cache, monitor: new Monitor(name, parts, cache), hints: {} };
+    const monitor = new Monitor(name, parts, cache);
+    const confirmations = new SharedConfirmations(parts);
+    this.#followed = { name, parts, cache, monitor, confirmations, hints: {} };
     this.fetch = createFetch(
       (work, options, limit) => this.#work(work, options, limit),
       this.#followed,

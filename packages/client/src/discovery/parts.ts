@@ -30,7 +30,7 @@ export class ClientCounters {
   retries = 0;
   /** Redirects from nodes and electors that were followed. */
   redirects = 0;
-  /** Requests to electors, for `verify`. */
+  /** Requests to electors, for `verify`. Calls that begin together share one. */
   confirms = 0;
   /** Runs of the work of `withLeader`. */
   runs = 0;

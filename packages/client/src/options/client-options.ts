@@ -130,7 +130,10 @@ export interface GetLeaderOptions extends CallOptions {
    * wait for the next renewal.
    */
   readonly maxAgeMs?: number;
-  /** Also asks the leader's elector to confirm that it leads. This costs one more request per call. Default: false. */
+  /**
+   * Also asks the leader's elector to confirm that it leads. This costs one more request, which calls that begin together
+   * share. Default: false.
+   */
   readonly verify?: boolean;
   /** Also returns a leader whose record has expired, with the `status` `expired`. Default: false. */
   readonly allowExpired?: boolean;

@@ -21,6 +21,10 @@ function lead(f: Fixture, epoch: number, leadsForMs = 2_000): void {
   f.network.at(electorOf(epoch)).leadsUntilMs = f.clock.nowMs() + leadsForMs;
 }
 
+const confirmations = (f: Fixture): number =>
+  f.network.questions.filter(({ what }) => what === 'confirm').length;
+const codeOf = (error: unknown): string => HeraldClientError.from(error).code;
+
 test('P4: verify asks the elector of the leader, and marks the result as verified', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   lead(f, 7);
@@ -328,4 +332,68 @@ test('verify fails with a HeraldClientError if the record becomes untrusted duri
   assert.equal(f.client.leader, undefined);
   await f.clock.advance(200);
   assert.ok((await failure) instanceof HeraldClientError);
+});
+
+test('P5.13: calls that begin together share one confirmation, and each logs it', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7);
+  await f.client.getLeader();
+  const calls = Array.from({ length: 100 }, () => f.client.getLeader({ verify: true }));
+  for (const { attempts, verified } of await Promise.all(calls))
+    assert.deepEqual([verified, attempts.map(({ outcome }) => outcome)], [true, ['leading']]);
+  assert.deepEqual([confirmations(f), f.client.stats().confirms], [1, 1]);
+});
+
+test('P5.13: a call does not use a confirmation that was sent before it began', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7);
+  await f.client.getLeader();
+  const elector = f.network.at(electorOf(7));
+  elector.latencyMs = 10;
+  const early = f.client.getLeader({ verify: true });
+  await f.clock.advance(5);
+  const late = f.client.getLeader({ verify: true, timeoutMs: 100 }).catch(codeOf);
+  await f.clock.advance(5);
+  elector.behaviour = 'hangs';
+  await f.clock.advance(100);
+  assert.equal((await early).verified, true);
+  assert.equal(await late, 'DEADLINE_EXCEEDED');
+});
+
+test('P5.13: each call that shares a confirmation keeps its own time limit and abort', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7);
+  await f.client.getLeader();
+  f.network.at(electorOf(7)).latencyMs = 100;
+  const aborting = new AbortController();
+  const ends: string[] = [];
+  for (const options of [{ signal: aborting.signal }, { timeoutMs: 50 }, {}]) {
+    void f.client
+      .getLeader({ verify: true, ...options })
+      .then(() => 'verified', codeOf)
+      .then((end) => ends.push(`${end} at ${String(f.clock.nowMs())}`));
+  }
+  await f.clock.advance(10);
+  aborting.abort();
+  await f.clock.advance(100);
+  assert.deepEqual(ends, ['ABORTED at 10', 'DEADLINE_EXCEEDED at 50', 'verified at 100']);
+  assert.equal(confirmations(f), 1);
+});
+
+test('P5.13: all calls ask again if their shared confirmation fails', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7);
+  await f.client.getLeader();
+  const elector = Object.assign(f.network.at(electorOf(7)), { behaviour: 'refuses' });
+  const calls = [1, 2].map(() => f.client.getLeader({ verify: true }));
+  await f.clock.advance(0);
+  elector.behaviour = 'answers';
+  await f.clock.advance(1_000);
+  for (const { attempts } of await Promise.all(calls)) {
+    const own = attempts.filter(({ what }) => what === 'confirm');
+    assert.deepEqual(
+      own.map(({ outcome }) => outcome),
+      ['unreachable', 'leading'],
+    );
+  }
 });

@@ -33,8 +33,8 @@ export async function confirm(
   call: PendingCall,
   known: KnownRecord,
 ): Promise<Confirmed | Retry> {
-  const { cache, hints, name: election, parts } = followed;
-  const { clock, counters, lists, adaptiveDelays, transport, trust } = parts;
+  const { cache, confirmations, hints, name: election, parts } = followed;
+  const { clock, lists, adaptiveDelays, trust } = parts;
   const { record } = known.sealed;
   const elector = record.kind === 'leader' ? record.leader.electorAddress : undefined;
   if (elector === undefined) throw foreignLeaderError(known, call);
@@ -48,7 +48,6 @@ export async function confirm(
     call.log.add({ ...facts, durationMs: 0, outcome: 'not-listed', ...why });
     return retry;
   }
-  counters.confirms++;
   const version = { ...record.version, renewal: 0 };
   using cancellation = untilSuccessorKnown(followed, call, known);
   const end = await ask({
@@ -58,7 +57,7 @@ export async function confirm(
     signal: cancellation.signal,
     log: call.log,
     ask: async (sent) => {
-      const answer = await transport.confirm(endpoint, { election, version }, sent);
+      const answer = await confirmations.ask(endpoint, { election, version }, sent.signal);
       checkTrusted(answer.best, trust);
       return answer;
     },

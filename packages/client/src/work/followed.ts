@@ -6,6 +6,7 @@ import type { HttpOptions } from '../options/http-options.ts';
 import type { Monitor } from '../discovery/monitor.ts';
 import type { DiscoveryParts } from '../discovery/parts.ts';
 import type { FailureClassifier } from '../call/work-failure.ts';
+import type { SharedConfirmations } from './shared-confirmations.ts';
 
 /** The dependencies and options that all elections of a client share. */
 export interface ClientParts extends DiscoveryParts {
@@ -24,6 +25,7 @@ export interface ElectionContext {
   readonly parts: ClientParts;
   readonly cache: LeaderCache;
   readonly monitor: Monitor;
+  readonly confirmations: SharedConfirmations;
   readonly hints: Hints;
 }
 

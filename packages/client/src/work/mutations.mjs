@@ -56,6 +56,19 @@ export const lists = [
     ],
   },
   {
+    file: 'shared-confirmations.ts',
+    tests: ['./confirm'],
+    edits: [
+      [
+        'P5.13',
+        'a call uses a confirmation that was sent before it began',
+        'if (this.#unsent?.controller === controller) this.#unsent = undefined;',
+        '',
+      ],
+      ['P5.13', 'one call cancels the confirmation of all', '--shared.waiting === 0', 'true'],
+    ],
+  },
+  {
     file: 'at-leader.ts',
     tests: ['./at-leader'],
     edits: [
