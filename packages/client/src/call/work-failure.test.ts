@@ -99,3 +99,15 @@ test('throwIfRefused throws only if the response is a 421 or an error with valid
   assert.doesNotThrow(check({ status: 200, headers }));
   assert.doesNotThrow(check({ status: 425, headers: { ...mark, 'herald-epoch': 'soon' } }));
 });
+
+test("undici's UND_ERR_INFO counts as a lost connection only if the server ended the stream", () => {
+  for (const [message, kind] of [
+    ['HTTP/2: "GOAWAY" frame received with code 0', 'lost'],
+    ['HTTP/2: stream half-closed (remote)', 'lost'],
+    ['HTTP/2: Extended CONNECT protocol not supported by server', undefined],
+    ['HTTP/1 Connection specific headers are forbidden: "te"', undefined],
+  ] as const) {
+    const error = Object.assign(new Error(message), { code: 'UND_ERR_INFO' });
+    assert.equal(readSocketFailure(error, at)?.kind, kind, message);
+  }
+});

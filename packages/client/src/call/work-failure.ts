@@ -207,10 +207,23 @@ const connectionLostCodes: ReadonlySet<unknown> = new Set([
   'UND_ERR_SOCKET',
   'UND_ERR_RES_CONTENT_LENGTH_MISMATCH',
   'ERR_HTTP2_GOAWAY_SESSION',
+  'ERR_HTTP2_INVALID_SESSION',
   'ERR_HTTP2_SESSION_ERROR',
   'ERR_HTTP2_STREAM_CANCEL',
+  'ERR_HTTP2_STREAM_ERROR',
+  'ERR_HTTP_CONTENT_LENGTH_MISMATCH',
+  'ERR_SOCKET_CLOSED_BEFORE_CONNECTION',
   'ERR_STREAM_PREMATURE_CLOSE',
+  'HTTP2WRAPPER_NOSETTINGS',
 ]);
+
+/** Lost connections that have no code, or one that is also used for a wrong request or a status of 500. */
+const connectionLostMessages = [
+  /^HTTP\/2: (?:stream (?:half-)?closed|"GOAWAY"|"PING")/, // undici
+  /^The (?:server aborted the HTTP\/2 stream|HTTP\/2 (?:stream has been early|session closed))/, // got
+  /^write ECANCELED/, // got 14, when a TLS handshake is cut
+  /^stream has been aborted$/, // axios
+];
 
 /** Classifies `NotLeaderError`, socket errors and the errors of HTTP libraries, anywhere in the `cause` chain. */
 export const readSocketFailure: FailureClassifier = (thrown) => {
@@ -248,9 +261,9 @@ function readRefusal(refusal: NotLeaderError): ClassifiedFailure {
 }
 
 function isConnectionLost({ code, message }: Fields): boolean {
-  // axios also uses this code for a status of 500 or more, so the message has to be checked.
-  if (code === 'ERR_BAD_RESPONSE') return message === 'stream has been aborted';
-  return connectionLostCodes.has(code);
+  const matches = (pattern: RegExp): boolean =>
+    typeof message === 'string' && pattern.test(message);
+  return connectionLostCodes.has(code) || connectionLostMessages.some(matches);
 }
 
 /** The addresses in a connect error, or an empty list if it has none. `undefined` if `error` is not a connect error. */

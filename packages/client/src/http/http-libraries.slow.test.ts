@@ -1,16 +1,34 @@
 /** `withLeader` reads the errors that real HTTP libraries throw. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import type { RequestListener } from 'node:http';
+import { constants, type ServerHttp2Stream } from 'node:http2';
+import { createRequire } from 'node:module';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { temporaryFolder } from '@herald/testbed';
 import { HeraldClientError } from '../errors.ts';
 import { atSuccessor, closedPort, failOver, startServer } from '../test-support/http-leaders.ts';
+import { nodeMajor, pem, serveTls } from '../test-support/https-service.ts';
 import { NotLeaderError, type HttpResponseHead } from '../call/work-failure.ts';
 
 /** Sends a POST, follows redirects, and reads the whole answer. */
 type Post = (url: string, signal: AbortSignal) => Promise<unknown>;
 
+type Library = Record<string, unknown>;
+
 /** Untyped, because the libraries' declarations would slow down every build. */
-const load = (name: string) => import(name) as Promise<Record<string, unknown>>;
+const load = (name: string) => import(name) as Promise<Library>;
+
+/** These need Node 22.19. As dependencies of this package, they would make `npm ci` warn on Node 20. */
+async function loadCurrentMajors(): Promise<Record<'got' | 'undici', Library> | undefined> {
+  if (nodeMajor < 24) return undefined;
+  const { path } = await temporaryFolder('herald-libraries');
+  const flags = ['--prefer-offline', '--no-audit', '--ignore-scripts', '--prefix', path];
+  await promisify(execFile)('npm', ['install', ...flags, 'got@16.3.2', 'undici@8.14.1']);
+  const find = createRequire(`${path}/`).resolve;
+  return { got: await load(find('got')), undici: await load(find('undici')) };
+}
 
 const postWith =
   (send: unknown): Post =>
@@ -24,21 +42,55 @@ type Send = (url: string, options: object) => Promise<HttpResponseHead>;
 const axios = (await load('axios'))['default'] as Send;
 const got = (await load('got'))['default'] as Send;
 const undici = await load('undici');
+const current = await loadCurrentMajors();
 
-const libraries: Record<string, Post> = {
-  fetch: postWith(fetch),
-  'fetch of undici': postWith(undici['fetch']),
-  'node-fetch 2': postWith((await load('node-fetch-2'))['default']),
-  'node-fetch 3': postWith((await load('node-fetch'))['default']),
-  axios: (url, signal) => axios(url, { method: 'POST', data: '100', proxy: false, signal }),
-  got: (url, signal) => got(url, { method: 'POST', body: '100', signal }),
-  'request of undici': async (url, signal) => {
-    const options = { method: 'POST', body: '100', signal };
-    const response = await (undici['request'] as Send)(url, options);
+const withAxios =
+  (more = {}): Post =>
+  (url, signal) =>
+    axios(url, { method: 'POST', data: '100', proxy: false, signal, ...more });
+
+const withGot =
+  (send: unknown, more = {}): Post =>
+  (url, signal) =>
+    (send as Send)(url, { method: 'POST', body: '100', signal, ...more });
+
+const withRequest =
+  ({ Agent, request }: Library): Post =>
+  async (url, signal) => {
+    const dispatcher = new (Agent as new (options: object) => unknown)({ allowH2: true });
+    const options = { method: 'POST', body: '100', signal, dispatcher };
+    const response = await (request as Send)(url, options);
     const text = await (response as unknown as { body: Response }).body.text();
     NotLeaderError.throwIfRefused(response);
     return text;
-  },
+  };
+
+const libraries: Record<string, Post> = {
+  fetch: postWith(fetch),
+  'fetch of undici 7': postWith(undici['fetch']),
+  'node-fetch 2': postWith((await load('node-fetch-2'))['default']),
+  'node-fetch 3': postWith((await load('node-fetch'))['default']),
+  axios: withAxios(),
+  'got 14': withGot(got),
+  'request of undici 7': withRequest(undici),
+  ...(current && {
+    'fetch of undici 8': postWith(current.undici['fetch']),
+    'got 16': withGot(current.got['default']),
+    'request of undici 8': withRequest(current.undici),
+  }),
+};
+
+const gotOverHttp2 = { http2: true, https: { certificateAuthority: pem } };
+
+const overHttp2: Record<string, Post> = {
+  axios: withAxios({ httpVersion: 2 }),
+  'got 14': withGot(got, gotOverHttp2),
+  'request of undici 7': withRequest(undici),
+  ...(nodeMajor >= 26 && { fetch: postWith(fetch) }),
+  ...(current && {
+    'got 16': withGot(current.got['default'], gotOverHttp2),
+    'request of undici 8': withRequest(current.undici),
+  }),
 };
 
 const refuse =
@@ -125,7 +177,7 @@ for (const [name, post] of Object.entries(libraries)) {
   });
 
   // This library follows no redirects.
-  if (name === 'request of undici') continue;
+  if (name.startsWith('request of undici')) continue;
 
   test(`P5.3: ${name}: a POST that is refused after a redirect fails with mayHaveRun`, async () => {
     using standby = await startServer(refuse('payments'));
@@ -138,6 +190,39 @@ for (const [name, post] of Object.entries(libraries)) {
       answer(request, response);
     });
     assertMayHaveRun(await postAt(leader.address), 'UNREACHABLE', 'to the leader itself');
+  });
+}
+
+const resets: Record<string, (stream: ServerHttp2Stream) => void> = {
+  'without an error': (stream) => stream.destroy(),
+  INTERNAL_ERROR: (stream) => stream.destroy(new Error('dropped')),
+  CANCEL: (stream) => stream.close(constants.NGHTTP2_CANCEL),
+  'with its session': (stream) => stream.session?.destroy(),
+  'after a part of its answer': (stream) => {
+    stream.respond();
+    stream.write('part', () => stream.destroy(new Error('dropped')));
+  },
+};
+
+for (const [name, post] of Object.entries(overHttp2)) {
+  test(`P5.3: ${name}: only idempotent work is retried after a reset of HTTP/2`, async () => {
+    for (const [how, reset] of Object.entries(resets)) {
+      // In these cases axios throws nothing, and waits until its signal aborts.
+      if (name === 'axios' && !/INTERNAL_ERROR|part/.test(how)) continue;
+      // This version returns the part as if it were the whole answer.
+      if (name === 'got 14' && how.includes('part')) continue;
+      using leader = await serveTls('HTTP/2', ({ stream }) =>
+        reset(stream.on('error', () => undefined)),
+      );
+      const postAt = (idempotent: boolean): Promise<unknown> =>
+        failOver(
+          leader.address,
+          (_leader, { signal }) => post(`https://${leader.address}/`, signal),
+          idempotent,
+        );
+      assertMayHaveRun(await postAt(false), 'UNREACHABLE', how);
+      assert.equal(await postAt(true), atSuccessor, how);
+    }
   });
 }
 

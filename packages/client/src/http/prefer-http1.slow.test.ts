@@ -1,0 +1,94 @@
+/** The protocol of `client.fetch` over TLS. Before Node 26, the default agent knows only HTTP/1.1. */
+import assert from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
+import { test, type TestContext } from 'node:test';
+import { patienceMs } from '@herald/testbed';
+import { createTestTier } from '../memory/index.ts';
+import type { FetchDispatcher } from '../options/http-options.ts';
+import { nodeMajor, serveTls, type TlsServer } from '../test-support/https-service.ts';
+
+const knowsHttp2 = nodeMajor >= 26;
+const globals = globalThis as Partial<Record<symbol, FetchDispatcher>>;
+const defaultAgent = Symbol.for(`undici.globalDispatcher.${knowsHttp2 ? '2' : '1'}`);
+new Headers(); // creates the default agent
+const Agent = globals[defaultAgent]?.constructor as new (options: object) => FetchDispatcher;
+
+/** The leader answers with the protocol and the body of each request. */
+async function setUp(t: TestContext, kind: TlsServer) {
+  const ran: string[] = [];
+  const leader = await serveTls(kind, (request, response) => {
+    void text(request).then((body) => {
+      ran.push(body);
+      response.end(`${request.httpVersion} ${body}`);
+    });
+  });
+  const tier = createTestTier({ election: 'payments' });
+  tier.elect({ address: leader.address });
+  const client = tier.createClient({ timeoutMs: patienceMs, http: { scheme: 'https' } });
+  t.after(() => client.close());
+  t.after(() => leader[Symbol.dispose]());
+  const post = async (body: string | ReadableStream, more = {}): Promise<string> =>
+    (await client.fetch('/', { method: 'POST', body, ...more })).text();
+  return { client, leader, post, ran };
+}
+
+for (const kind of ['both protocols', 'HTTP/1.1 without ALPN'] as const) {
+  test(`P5.14: a leader with ${kind} gets HTTP/1.1, on connections that are reused`, async (t) => {
+    const { client, leader, post, ran } = await setUp(t, kind);
+    for (let count = 0; count < 20; count++) assert.equal(await post('a'), '1.1 a');
+    assert.deepEqual([ran.length, client.stats().runs], [20, 20]);
+    assert.ok(leader.connections <= 3, `${String(leader.connections)} connections`);
+  });
+}
+
+for (const kind of ['HTTP/2', 'HTTP/2, ignoring the offer', 'HTTP/2, closing'] as const) {
+  test(`P5.14: a leader with only ${kind} is reached wherever the standard fetch reaches it`, async (t) => {
+    const { client, leader, post, ran } = await setUp(t, kind);
+    if (!knowsHttp2) {
+      const both = [fetch(`https://${leader.address}/`), client.fetch('/', { timeoutMs: 200 })];
+      const reached = both.map((sent) =>
+        sent.then(
+          ({ ok }) => ok,
+          () => false,
+        ),
+      );
+      assert.deepEqual(await Promise.all(reached), [false, false]);
+      return;
+    }
+    const answers = await Promise.all([post('a'), post(new Blob(['b']).stream()), post('c')]);
+    assert.deepEqual(answers, ['2.0 a', '2.0 b', '2.0 c']);
+    const { connections } = leader;
+    assert.equal(await post('d'), '2.0 d');
+    assert.deepEqual([ran.toSorted().join(''), client.stats().runs], ['abcd', 4]);
+    assert.equal(leader.connections - connections, kind === 'HTTP/2, closing' ? 1 : 0);
+  });
+}
+
+test('P5.5: a POST that loses its connection is not sent again with the other offer', async () => {
+  let runs = 0;
+  using leader = await serveTls('both protocols', () => {
+    runs++;
+    leader.reset();
+  });
+  const tier = createTestTier({ election: 'payments' });
+  tier.elect({ address: leader.address });
+  await using client = tier.createClient({ timeoutMs: patienceMs, http: { scheme: 'https' } });
+  await assert.rejects(client.fetch('/', { method: 'POST' }), { mayHaveRun: true });
+  assert.deepEqual([runs, leader.connections], [1, 1]);
+});
+
+test("P5.14: a program's own agent keeps its protocol", async (t) => {
+  const { post } = await setUp(t, 'both protocols');
+  const usual = knowsHttp2 ? '2.0 a' : '1.1 a';
+  assert.equal(await post('a', { dispatcher: new Agent({}) }), usual);
+  const before = globals[defaultAgent];
+  t.after(() => (globals[defaultAgent] = before));
+  for (const [options, expected] of [
+    [{ allowH2: true }, '2.0 a'],
+    [{ connections: 1 }, usual],
+    [{ keepAliveTimeout: 1_000 }, '1.1 a'],
+  ] as const) {
+    globals[defaultAgent] = new Agent(options);
+    assert.equal(await post('a'), expected, JSON.stringify(options));
+  }
+});
