@@ -2,6 +2,8 @@
 # Shared by the scripts of CI: runs steps, and prints their times when the script ends, also after a failure.
 exec </dev/null
 work=$(mktemp -d)
+# Some tests start the Node in this folder as another user.
+chmod go+rx "$work"
 times=()
 # Brings up a Docker engine, builds base images where none can be pulled, and prints the variables that name them.
 # shellcheck disable=SC2034
@@ -18,6 +20,14 @@ step() {
   printf '=== %s\n' "${times[-1]}"
   return "$code"
 }
+
+# `on_node 26 COMMAND` runs the command with the newest Node 26, which it installs if it has not yet.
+on_node() (
+  package=node-linux-$(node --print process.arch)
+  [[ -d $work/node-$1 ]] || npm install --prefix "$work/node-$1" --no-audit --ignore-scripts "$package@$1" || return
+  PATH=$work/node-$1/node_modules/$package/bin:$PATH
+  node --version | grep "^v$1\." && "${@:2}"
+)
 
 finish() {
   local code=$? verdict=passed
