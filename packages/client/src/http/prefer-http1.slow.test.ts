@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
-import { patienceMs } from '@herald/testbed';
+import { eventually, patienceMs } from '@herald/testbed';
 import { createTestTier } from '../memory/index.ts';
 import type { FetchDispatcher } from '../options/http-options.ts';
+import { closedPort } from '../test-support/http-leaders.ts';
 import { nodeMajor, serveTls, type TlsServer } from '../test-support/https-service.ts';
 
 const knowsHttp2 = nodeMajor >= 26;
@@ -14,14 +15,20 @@ new Headers(); // creates the default agent
 const Agent = globals[defaultAgent]?.constructor as new (options: object) => FetchDispatcher;
 
 /** The leader answers with the protocol and the body of each request. */
-async function setUp(t: TestContext, kind: TlsServer) {
+async function setUp(t: TestContext, kind: TlsServer, port?: number) {
   const ran: string[] = [];
-  const leader = await serveTls(kind, (request, response) => {
-    void text(request).then((body) => {
-      ran.push(body);
-      response.end(`${request.httpVersion} ${body}`);
-    });
-  });
+  const leader = await serveTls(
+    kind,
+    (request, response) => {
+      void text(request).then((body) => {
+        ran.push(body);
+        response.statusCode =
+          request.url === '/strict' && request.httpVersion !== '2.0' ? 505 : 200;
+        response.end(`${request.httpVersion} ${body}`);
+      });
+    },
+    port,
+  );
   const tier = createTestTier({ election: 'payments' });
   tier.elect({ address: leader.address });
   const client = tier.createClient({ timeoutMs: patienceMs, http: { scheme: 'https' } });
@@ -57,12 +64,47 @@ for (const kind of ['HTTP/2', 'HTTP/2, ignoring the offer', 'HTTP/2, closing'] a
     }
     const answers = await Promise.all([post('a'), post(new Blob(['b']).stream()), post('c')]);
     assert.deepEqual(answers, ['2.0 a', '2.0 b', '2.0 c']);
-    const { connections } = leader;
     assert.equal(await post('d'), '2.0 d');
     assert.deepEqual([ran.toSorted().join(''), client.stats().runs], ['abcd', 4]);
-    assert.equal(leader.connections - connections, kind === 'HTTP/2, closing' ? 1 : 0);
+    assert.equal(leader.connections, 2, 'only one call of a burst wastes a handshake');
   });
 }
+
+test('P5.14: a leader that accepts HTTP/1.1 but does not speak it fails only its first call', async (t) => {
+  const { post, ran } = await setUp(t, 'HTTP/2, accepting the offer');
+  await assert.rejects(post('a'), { code: 'UNREACHABLE', mayHaveRun: true });
+  assert.equal(await post('b').catch(() => 'failed'), knowsHttp2 ? '2.0 b' : 'failed');
+  assert.ok(!ran.includes('a'));
+});
+
+test('P5.14: after a 505, later calls get the usual offer', async (t) => {
+  const { client } = await setUp(t, 'both protocols');
+  assert.equal((await client.fetch('/strict')).status, 505);
+  assert.equal((await client.fetch('/strict')).status, knowsHttp2 ? 200 : 505);
+});
+
+test('P5.14: a leader that has answered keeps HTTP/1.1 after a lost connection', async (t) => {
+  const { leader, post } = await setUp(t, 'both protocols');
+  assert.equal(await post('a'), '1.1 a');
+  const body = new ReadableStream({ pull: () => leader.reset() }, { highWaterMark: 0 });
+  await assert.rejects(post(body), { code: 'UNREACHABLE' });
+  assert.equal(await post('b', { idempotent: true }), '1.1 b');
+});
+
+test('P5.14: a server that follows another at its address is offered HTTP/1.1 again', async (t) => {
+  const port = await closedPort();
+  const former = await setUp(t, 'HTTP/1.1 without ALPN', port);
+  assert.equal(await former.post('a'), '1.1 a');
+  former.leader[Symbol.dispose]();
+  await eventually('a refusal', () =>
+    former.post('b', { timeoutMs: 100 }).then(
+      () => false,
+      (error: unknown) => String(error).includes('ECONNREFUSED'),
+    ),
+  );
+  const next = await setUp(t, 'both protocols', port);
+  assert.equal(await next.post('c'), '1.1 c');
+});
 
 test('P5.5: a POST that loses its connection is not sent again with the other offer', async () => {
   let runs = 0;

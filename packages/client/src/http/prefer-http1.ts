@@ -3,25 +3,38 @@
  * requests share a connection. A lost machine then leaves all of them in doubt, and a GOAWAY fails some that did not run.
  *
  * Rule P5.14: Without a dispatcher of its own, `client.fetch` offers a leader only HTTP/1.1. If the TLS handshake does
- * not agree on that, nothing is written, and the request is dispatched again with undici's usual offer.
+ * not agree on that, nothing is written, and the request is dispatched again with undici's usual offer. If the leader
+ * agrees, but then fails its first request, only later requests get that offer.
  */
+import { AsyncResource } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
-import type { TLSSocket } from 'node:tls';
 import { dropOldest } from '@herald/wire';
 import { fieldsOf } from '../base/thrown.ts';
 import { clientLimits } from '../base/tuning.ts';
+import { readSocketFailure } from '../call/work-failure.ts';
 import type { FetchDispatcher } from '../options/http-options.ts';
+import { intercept } from './intercept.ts';
 import { agentOptions } from './plain-agent.ts';
 
 /** The methods of undici's second generation of handlers that are called before anything is written. */
 interface Handler {
-  onRequestStart(controller: { abort(reason: unknown): void }, ...rest: unknown[]): unknown;
+  onRequestStart(controller: { abort(reason: unknown): unknown }, ...rest: unknown[]): unknown;
   onResponseError(controller: unknown, error: unknown): unknown;
 }
 
-/** The origins whose handshake did not agree on HTTP/1.1. */
-const withoutHttp1 = new Set<string>();
+interface Request {
+  readonly origin: string;
+  readonly handler: Handler;
+  /** Dispatches it, with these options added. */
+  readonly send: (more?: object) => boolean;
+}
+
+/** Whether an origin answers HTTP/1.1. It is forgotten when it accepts no connection, because another server may follow. */
+const speaksHttp1 = new Map<string, boolean>();
+/** The requests that wait for the first handshake with an origin. Otherwise each call of a burst could waste one. */
+const held = new Map<string, (() => void)[]>();
 const notAgreed = new Error('the server did not agree on HTTP/1.1');
+const versionNotSupported = 505;
 let isSubscribed = false;
 
 export function dispatchPreferringHttp1(
@@ -30,35 +43,74 @@ export function dispatchPreferringHttp1(
   handler: Handler,
 ): boolean {
   const { origin } = options;
-  const dispatch = (given: object): boolean => agent.dispatch(given as never, handler as never);
-  if (!origin.startsWith('https:') || withoutHttp1.has(origin) || reliesOnHttp2(agent))
-    return dispatch(options);
+  const send = (more = {}) => agent.dispatch({ ...options, ...more } as never, handler as never);
+  if (!origin.startsWith('https:') || reliesOnHttp2(agent)) return send();
   if (!isSubscribed) subscribe('undici:client:connected', noteHandshake);
   isSubscribed = true;
+  intercept(handler, 'onResponseError', ([, error]) => {
+    if (readSocketFailure(error, origin)?.kind === 'not-sent') speaksHttp1.delete(origin);
+  });
+  const request = { origin, handler, send };
+  if (speaksHttp1.has(origin)) return offer(request);
+  if (held.get(origin)?.push(AsyncResource.bind(() => offer(request)))) return true;
+  const waiting: (() => void)[] = [];
+  held.set(origin, waiting);
+  return offer(request, () => {
+    held.delete(origin);
+    // In a microtask, so that undici is not entered from one of its own callbacks.
+    void Promise.resolve().then(() => waiting.forEach((release) => release()));
+  });
+}
+
+/** @param onHandshake Called once, when the request has a connection or has failed to get one. */
+function offer({ handler, origin, send }: Request, onHandshake?: () => void): boolean {
+  if (speaksHttp1.get(origin) === false) return send();
   const original = {
     onRequestStart: handler.onRequestStart.bind(handler),
     onResponseError: handler.onResponseError.bind(handler),
   };
-  handler.onRequestStart = (controller, ...rest) =>
-    withoutHttp1.has(origin)
-      ? controller.abort(notAgreed)
-      : Object.assign(handler, original).onRequestStart(controller, ...rest);
-  handler.onResponseError = (controller, error) => {
+  const endHandshake = (): void => {
     Object.assign(handler, original);
-    const { code } = fieldsOf(error);
-    const isRejected = code === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
-    if (isRejected) remember(origin);
-    // Some servers reject the offer by closing the connection. So does one that crashes, so that is not remembered.
-    const isOfferToBlame = isRejected || error === notAgreed || code === 'ECONNRESET';
-    return isOfferToBlame ? dispatch(options) : original.onResponseError(controller, error);
+    onHandshake?.();
   };
-  return dispatch({ ...options, allowH2: false });
+  handler.onRequestStart = (controller, ...rest) => {
+    if (speaksHttp1.get(origin) === false) return controller.abort(notAgreed);
+    endHandshake();
+    if (!speaksHttp1.has(origin)) learnFromAnswer(origin, handler);
+    return original.onRequestStart(controller, ...rest);
+  };
+  handler.onResponseError = (controller, error) => {
+    endHandshake();
+    const { code, syscall } = fieldsOf(error);
+    const isRejected =
+      error === notAgreed || code === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
+    // Some servers reject the offer by closing the connection. So does an overloaded one, which has answered before.
+    const isClosed = code === 'ECONNRESET' && syscall !== 'connect';
+    if (isRejected || (isClosed && !speaksHttp1.has(origin))) remember(origin, false);
+    return isRejected || isClosed ? send() : original.onResponseError(controller, error);
+  };
+  return send({ allowH2: false });
 }
 
-/** A program can replace the default agent. With few connections, its calls would wait for each other over HTTP/1.1. */
+/** A server can accept the offer although it speaks only HTTP/2. */
+function learnFromAnswer(origin: string, handler: Handler): void {
+  intercept(handler, 'onResponseStart', ([, status]) =>
+    remember(origin, status !== versionNotSupported),
+  );
+  intercept(handler, 'onResponseError', ([, error]) => {
+    const isLost = readSocketFailure(error, origin)?.kind === 'lost';
+    const isGarbled = fieldsOf(error)['name'] === 'HTTPParserError';
+    if ((isLost || isGarbled) && !speaksHttp1.has(origin)) remember(origin, false);
+  });
+}
+
+/**
+ * A program can replace the default agent. With few connections, its calls would wait for each other over HTTP/1.1, and
+ * its own `connect` makes its own offer.
+ */
 function reliesOnHttp2(agent: object): boolean {
-  const { allowH2, connections } = agentOptions(agent);
-  return Boolean(allowH2) || Boolean(connections);
+  const { allowH2, connect, connections } = agentOptions(agent);
+  return Boolean(allowH2) || Boolean(connections) || typeof connect === 'function';
 }
 
 /**
@@ -67,12 +119,12 @@ function reliesOnHttp2(agent: object): boolean {
  */
 function noteHandshake(message: unknown): void {
   const { connectParams, socket } = fieldsOf(message);
-  if ((socket as Partial<TLSSocket>).alpnProtocol !== false) return;
+  if (fieldsOf(socket)['alpnProtocol'] !== false) return;
   // An agent that resolves names itself connects to an IP address, and keeps the name in `servername`.
   const { host = '', port, servername } = connectParams as Partial<Record<string, string>>;
-  remember(`https://${servername ? servername + (port ? `:${port}` : '') : host}`);
+  remember(`https://${servername ? servername + (port ? `:${port}` : '') : host}`, false);
 }
 
-function remember(origin: string): void {
-  dropOldest(withoutHttp1.add(origin), clientLimits.electionsMax);
+function remember(origin: string, doesSpeak: boolean): void {
+  dropOldest(speaksHttp1.set(origin, doesSpeak), clientLimits.electionsMax);
 }
