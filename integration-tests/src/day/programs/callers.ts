@@ -50,7 +50,11 @@ async function answerIn(response: Response): Promise<string> {
 /** A pool of its own, so that a rare caller does not borrow the connections of a busy one. */
 function newDispatcher(): never {
   new Headers(); // Node creates its dispatcher on first use.
-  const shared = Reflect.get(globalThis, Symbol.for('undici.globalDispatcher.1')) as object;
+  // On Node 26, the first key has only a wrapper.
+  const [first, second] = [1, 2].map((key): unknown =>
+    Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${key}`)),
+  );
+  const shared = (second ?? first) as object;
   return new (shared.constructor as new () => never)();
 }
 
