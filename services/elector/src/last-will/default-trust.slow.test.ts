@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -86,7 +86,7 @@ function isRunning(pid: number): boolean {
 async function callsWith(
   way: string,
   ttlMs: number,
-  { ca = '', guardians = 1 } = {},
+  { ca = '', guardians = 1, gone = '' } = {},
 ): Promise<string[]> {
   const calls = new Set<string>();
   let connections = 0;
@@ -111,6 +111,7 @@ async function callsWith(
     process.kill(Number(line['guardian']), 'SIGKILL');
     line = await leader.logged(`guardian ${count}`);
   }
+  if (gone) await rm(join(folder.path, gone));
   connections = 0;
   leader.signal('SIGKILL');
   await eventually(
@@ -131,6 +132,12 @@ describe('the guardian', { concurrency: 3 }, () => {
     test(`distrusts etcd as its elector does, with ${way}`, async () => {
       assert.deepEqual(await callsWith(way, 500), []);
     });
+
+  test("falls back on the default CAs if grpc-js's file has gone", async () => {
+    await writeFile(join(folder.path, 'copy.pem'), await read('etcd.pem'));
+    const way = 'GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=copy.pem NODE_EXTRA_CA_CERTS=etcd.pem';
+    assert.deepEqual(await callsWith(way, 60_000, { gone: 'copy.pem' }), ['Status', 'LeaseRevoke']);
+  });
 
   test('gets the CAs again if it is replaced', async () => {
     const way = trusting.findLast((each) => each.includes('set-etcd')) ?? trusting[0]!;

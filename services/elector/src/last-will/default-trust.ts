@@ -29,7 +29,8 @@ const { getCACertificates: list } = ('Bun' in globalThis || 'Deno' in globalThis
 /** The option that gives a new process these CAs; undefined if the program has replaced them. */
 function nodeOption(): string | undefined {
   const comeFrom = (...sources: string[]): boolean =>
-    !list || isDeepStrictEqual(list('default'), [...sources, 'extra'].flatMap(list));
+    // The copy is for Jest, whose arrays have another prototype than Node's.
+    !list || isDeepStrictEqual([...list('default')], [...sources, 'extra'].flatMap(list));
   const given = [...process.execArgv, process.env['NODE_OPTIONS']].join();
   // Node does not show the options of its config file, but it lists no bundled CAs while it uses OpenSSL's store.
   if (/--(use.openssl.ca|[\w-]*config.file)/.test(given) && comeFrom()) return '--use-openssl-ca';

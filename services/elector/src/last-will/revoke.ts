@@ -54,7 +54,7 @@ export async function revokeLeases(will: Will): Promise<void> {
       return { endpoint, lookup, token: will.token, signInCount: 0 };
     }),
   );
-  const ca = will.tls.ca ?? will.caList ?? (will.caFile && readFileSync(will.caFile));
+  const ca = will.tls.ca ?? will.caList ?? (will.caFile && readIfThere(will.caFile));
   const untilMs = performance.now() + will.ttlMs;
   while (performance.now() < untilMs) {
     for (const member of members) {
@@ -189,4 +189,13 @@ function readTextField(message: Buffer, field: number): string {
     at += length;
   }
   return '';
+}
+
+/** The elector has read the file at its start. If it has gone since, the default CAs may still do. */
+function readIfThere(path: string): Buffer | undefined {
+  try {
+    return readFileSync(path);
+  } catch {
+    return undefined;
+  }
 }
