@@ -20,10 +20,13 @@ const logger = pino({ level: setting('LOG_LEVEL', 'info') });
 const loggerInstance: FastifyBaseLogger = logger;
 // While the server closes, late callers need the guard's 421, because they do not repeat a 503.
 const app = Fastify({ loggerInstance, return503OnClosing: false });
-let uploads: ServerResponse[] = []; // polled, because Node warns of a response's eleventh listener
+const uploads = new Set<ServerResponse>(); // polled, because Node warns of a response's eleventh listener
 const isArriving = ({ req, writableEnded }: ServerResponse): boolean =>
   !(req.complete || req.destroyed || writableEnded);
-app.server.on('request', (_, response) => (uploads = [...uploads.filter(isArriving), response]));
+app.server.on('request', (_, response) => uploads.add(response));
+setInterval(() => {
+  for (const each of uploads) if (!isArriving(each)) uploads.delete(each);
+}, 100).unref();
 
 function openPool(max: number): pg.Pool {
   const pool = new pg.Pool({
@@ -76,7 +79,7 @@ await elector.close({ graceful: true });
 const cut = setTimeout(() => app.server.closeAllConnections(), 2_000).unref();
 // An upload has to arrive before the guard can refuse it.
 setInterval(() => {
-  if (uploads.some(isArriving) && performance.now() + 2_000 < deadline) cut.refresh();
+  if ([...uploads].some(isArriving) && performance.now() + 2_000 < deadline) cut.refresh();
 }, 50).unref();
 await Promise.all([working, app.close()]);
 await Promise.all([pool.end(), healthPool.end()]);
