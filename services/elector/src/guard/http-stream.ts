@@ -1,4 +1,5 @@
 /** How server-sent events and upgraded connections are muted and cut. `term/stream-ending.ts` decides when. */
+import { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Readable } from 'node:stream';
@@ -53,13 +54,18 @@ export function eventStream(
  * Cuts an HTTP/2 response. The error makes Node send INTERNAL_ERROR, because callers take NO_ERROR and CANCEL for the end of
  * the body. An ended response first gets a few turns of the event loop, which HTTP/2 needs to send what HTTP/1 sends at once.
  */
-function reset(response: ServerResponse & { readonly stream?: object }, turns = 10): void {
+function reset(response: ServerResponse & { readonly stream?: EventEmitter }, turns = 10): void {
   if (response.writableEnded && turns > 0) return void setImmediate(reset, response, turns - 1);
+  const { stream = new EventEmitter() } = response;
   const isSent = response.writableEnded && response.writableLength === 0;
+  const error = new Error('the leadership has ended');
+  // The error is only for the caller. In the handler it would reject `once(request.socket, 'close')`.
+  const emit = stream.emit.bind(stream);
+  stream.emit = (name, ...args: unknown[]) => args[0] !== error && emit(name, ...args);
   // Not `stream.close(code)`, which can hang Node 20.
-  response.destroy(isSent ? undefined : new Error('the leadership has ended'));
+  response.destroy(isSent ? undefined : error);
   // After an error Node leaves this false, so a call of `end` that is under way would never call back.
-  Reflect.defineProperty(response.stream ?? {}, 'writableEnded', { value: true });
+  Reflect.defineProperty(stream, 'writableEnded', { value: true });
 }
 
 /**

@@ -439,6 +439,14 @@ describe('P12.8: over HTTP/2', () => {
     });
   }
 
+  it("a cut is no error for a handler that waits for its caller's end", async () => {
+    const call = await newCall();
+    const closed = once(call.response.req.socket, 'close');
+    await call.handOver();
+    await closed;
+    assert.equal((await call.outcome).code, constants.NGHTTP2_INTERNAL_ERROR);
+  });
+
   it('a response that ends just before the cut is complete', async () => {
     // The caller keeps its side open, so only the reset closes the stream.
     const call = await newCall({ method: 'POST' });
