@@ -69,6 +69,8 @@ interface Ran {
 export interface Cluster {
   readonly network: MemoryNetwork;
   readonly operator: Omit<OperatorTransport, keyof AsyncDisposable>;
+  /** Variables beside `HERALD_INSECURE`. */
+  readonly env?: Readonly<Record<string, string>>;
   readonly probes?: Pick<CommandIo, 'findStalledStage' | 'openPorts'>;
 }
 
@@ -105,7 +107,7 @@ export function cluster(): Cluster {
 }
 
 export async function run(
-  { network, operator, probes }: Cluster,
+  { env, network, operator, probes }: Cluster,
   argv: readonly string[],
   onOutput: (text: string, end: () => void) => void = () => undefined,
   onNote: typeof onOutput = () => undefined,
@@ -116,7 +118,7 @@ export async function run(
   const program = createProgram({ ...probes, transport, timeOfDay: () => '12:00:00', screen });
   const code = await runCommandLine(program, {
     argv,
-    env: { HERALD_INSECURE: 'true' },
+    env: { HERALD_INSECURE: 'true', ...env },
     print: (text) => {
       printed.stdout += text;
       onOutput(printed.stdout, () => {
