@@ -160,6 +160,7 @@ export const raiseJson: ToJson<RaiseFacts> = selecting({
   raisedTo: true,
   waitMs: true,
   waitFor: true,
+  restsOnStateFolder: false,
 });
 
 export const handOverJson: ToJson<HandOver> = selecting({
@@ -171,6 +172,7 @@ export const handOverJson: ToJson<HandOver> = selecting({
 export const conditionJson: ToJson<MemberCondition> = selecting({
   member: true,
   code: true,
+  variant: false,
   severity: true,
   elections: true,
   text: true,

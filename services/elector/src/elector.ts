@@ -77,6 +77,11 @@ export class Elector implements AsyncDisposable {
     return this.#runtime.lineageTracker;
   }
 
+  /** @internal The cause of `history.refusal`. */
+  get loss(): EtcdHistory['loss'] {
+    return this.#runtime.lineageTracker.loss;
+  }
+
   /**
    * @internal Registers a command that must not outlive this elector's leases. If this process
    *   dies, the command is terminated before the leases are revoked. Requires `lastWill`.

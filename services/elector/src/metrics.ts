@@ -114,7 +114,7 @@ function exposeCandidacies(metrics: Metrics, candidacies: readonly Candidacy[]):
   addBooleanGauge(
     'trouble',
     '1 while this elector has a problem; "herald status" shows it',
-    ({ trouble }) => trouble !== '',
+    ({ problem }) => problem !== undefined,
   );
 }
 

@@ -72,7 +72,7 @@ export class ElectorRuntime implements AsyncDisposable {
     return this.#closing.signal;
   }
 
-  get lineageTracker(): Pick<LineageTracker, 'lineage' | 'refusal' | 'refusedLineage'> {
+  get lineageTracker(): Pick<LineageTracker, 'lineage' | 'loss' | 'refusal' | 'refusedLineage'> {
     return this.#context.lineageTracker;
   }
 

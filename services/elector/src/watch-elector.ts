@@ -5,7 +5,6 @@
 import { hostOf, type Leader, type Warn } from '@herald/core';
 import { isLoopback } from '@herald/program/embedding';
 import {
-  notReady,
   conditionKinds,
   type ConditionCode,
   type Conditions,
@@ -23,19 +22,12 @@ interface WatchOptions {
   readonly warn: Warn;
 }
 
-const portOnlyWarning = 'a service that hangs keeps the leadership, since only its port is checked';
-// The advice is to wait rather than step down, because a successor would have to start the same command.
-const slowStartRemedy =
-  'wait, or find the cause in the log of the command. It is killed after --start-timeout, and then a standby leads';
-const duplicateAddressRemedy =
-  'start one of the two with an --advertise of its own (advertise in the library)';
-
 export function watchElector(
   elector: Elector,
   conditions: Conditions,
   options: WatchOptions,
 ): void {
-  const { elections, history, member } = elector;
+  const { elections, member } = elector;
   const setOrClear = (
     code: ConditionCode,
     text: string | undefined,
@@ -47,33 +39,38 @@ export function watchElector(
   const serviceHostOwners = new Map<Candidacy, Leader>();
   let hasWarnedOfDuplicate = false;
   conditions.watch(() => {
-    // The condition shows only the first sentence of `history.refusal`, which states the cause, and adds this remedy.
-    const remedy = conditionKinds.HISTORY_LOST.remedy.replace('ADDRESS', member.address);
-    setOrClear('HISTORY_LOST', history.refusal?.split('. ', 1)[0], { remedy });
+    const { loss } = elector;
+    const variant = loss?.restsOnStateFolder ? 'state-folder' : undefined;
+    setOrClear('HISTORY_LOST', loss?.text, { address: member.address, variant });
     for (const candidacy of elections) {
-      const { double, election, idleBecause, profile, refusals } = candidacy;
+      const { double, election, idleBecause, isStarting, profile } = candidacy;
       const scope = { election };
-      const { byEtcd } = refusals;
+      const { byCluster, byEtcd } = candidacy.eligibility;
       setOrClear('ETCD_REFUSED', byEtcd, {
         election,
         topic: 'keys',
         remedy: byEtcd && remedyOfRefusal(byEtcd),
       });
-      setOrClear('CLUSTER_REFUSES', refusals.byCluster, scope);
-      const hasSameId = double?.id === profile.id;
-      setOrClear(
-        'TWIN',
-        describeDuplicateElector(candidacy),
-        hasSameId ? scope : { election, remedy: duplicateAddressRemedy },
-      );
+      setOrClear('CLUSTER_REFUSES', byCluster, scope);
+      setOrClear('TWIN', describeDuplicateElector(candidacy), {
+        election,
+        variant: double?.id === profile.id ? undefined : 'same-address',
+      });
       setOrClear(
         'LEADER_IDLE',
         idleBecause && `it leads, but might not be working: ${idleBecause}`,
-        idleBecause === notReady ? { election, remedy: slowStartRemedy } : scope,
+        {
+          election,
+          variant: isStarting ? 'starting' : undefined,
+        },
       );
       // If no service address was configured, `address` defaults to the elector's address, and no port is checked.
       const isPortOnly = options.checksPortOnly && profile.address !== profile.electorAddress;
-      setOrClear('CHECKS_PORT_ONLY', isPortOnly ? portOnlyWarning : undefined, scope);
+      setOrClear(
+        'CHECKS_PORT_ONLY',
+        isPortOnly ? conditionKinds.CHECKS_PORT_ONLY.text : undefined,
+        scope,
+      );
       const owner = ownerOfService(candidacy, serviceHostOwners.get(candidacy));
       if (owner !== undefined) serviceHostOwners.set(candidacy, owner);
       setOrClear(

@@ -18,7 +18,7 @@ import {
   type ParsedOptions,
 } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import type { MemberList, RaiseLineageResponse } from '@herald/wire';
+import { blamesStateFolder, type MemberList, type RaiseLineageResponse } from '@herald/wire';
 import { raiseJson, type RaiseFacts } from '../json-fields.ts';
 import { formatFacts, toLine } from '../output.ts';
 import { hasFlag } from '../remembered.ts';
@@ -39,7 +39,7 @@ import {
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 import { formatRoute, throughElector, type Route } from './route.ts';
-import { adviseOnStateFolder, restsOnStateFolder } from './state-folder.ts';
+import { adviseOnStateFolder } from './state-folder.ts';
 import { namesEtcd, storedOptions } from './stored.ts';
 
 /** Added to the remaining validity of a leader's record, so that the record has certainly expired after the wait. */
@@ -199,16 +199,17 @@ async function raiseAtElector(io: CommandIo, context: RaiseContext): Promise<num
 }
 
 /** A leader that goes on renewing has an etcd that works, so the mistake may be that of the elector which refuses. */
-function adviseOnLeader({ electorId, trouble }: RaiseLineageResponse): string {
-  const steps = restsOnStateFolder(trouble, electorId)
-    ? [
-        adviseOnStateFolder(electorId),
-        'If they differ, see "Electors with different etcds" in docs/TROUBLE.md',
-      ]
-    : [
-        `If those of ${electorId} are wrong, correct them, and do not raise the lineage`,
-        'Only if that leader uses an old or wrong etcd or prefix, stop it and its standbys, and try again',
-      ];
+function adviseOnLeader({ electorId, restsOnStateFolder, trouble }: RaiseLineageResponse): string {
+  const steps =
+    (restsOnStateFolder ?? blamesStateFolder(trouble, electorId))
+      ? [
+          adviseOnStateFolder(electorId),
+          'If they differ, see "Electors with different etcds" in docs/TROUBLE.md',
+        ]
+      : [
+          `If those of ${electorId} are wrong, correct them, and do not raise the lineage`,
+          'Only if that leader uses an old or wrong etcd or prefix, stop it and its standbys, and try again',
+        ];
   return [
     `compare the --etcd and --prefix of ${electorId} with those of that leader`,
     ...steps,
@@ -341,7 +342,7 @@ function formatRaise(found: RaiseFacts): string {
   const amongMembers = isDirect ? '' : `, ${tierLineage} among the members`;
   const head = `${isDirect ? '' : `elector ${electorId}, `}etcd cluster ${clusterId} at revision ${revision}\n`;
   const rows: (readonly [string, string])[] = [
-    ['found', found.trouble === '' ? 'nothing wrong' : found.trouble],
+    ['found', found.trouble || 'nothing wrong'],
     ['lineage', `${lineageBefore ?? 'none'} in etcd${amongMembers}`],
   ];
   if (found.waitMs > 0) {

@@ -24,7 +24,7 @@ export const lists = [
     tests: ['./trial'],
     edits: [
       ['K11', 'a trial spans two leaderships', 'status.epoch === epoch', 'true'],
-      ['K11', 'a canary of 0.8.0 needs no pass', ' || status.idleBecause === notReady', ''],
+      ['K11', 'a canary of 0.8.0 needs no pass', ' || isStarting(status)', ''],
       [
         'K11',
         'a canary that has lost its pass keeps leading',

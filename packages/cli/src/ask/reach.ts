@@ -12,7 +12,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator, type Client, type Operator, type OperatorTransport } from '@herald/client';
 import { parseAddress, type Address } from '@herald/core';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
-import { isElectorStarting, type ElectionStatus, type StatusResponse } from '@herald/wire';
+import {
+  isInTrouble,
+  isElectorStarting,
+  type ElectionStatus,
+  type StatusResponse,
+} from '@herald/wire';
 import type { Connection } from './command-io.ts';
 
 /** The advertised address gets this head start, because an address in `--join` may be a balancer. */
@@ -134,8 +139,8 @@ function ignoreStart(error: unknown): undefined {
 }
 
 /** An elector answers before its first health check has a result. Until then, a broken one looks like a healthy one. */
-function hasStarted({ state, trouble }: ElectionStatus): boolean {
-  return state !== 'joining' || trouble !== '';
+function hasStarted(status: ElectionStatus): boolean {
+  return status.state !== 'joining' || isInTrouble(status);
 }
 
 /** K3: the result keeps the one connection on which the elector has given its id. */

@@ -1,10 +1,4 @@
 /** Advice for an elector that refuses etcd only because of its state folder. */
-import { stateFolderWording } from '@herald/wire';
-
-/** @param refusal The whole refusal, or its first sentence without the full stop. */
-export function restsOnStateFolder(refusal: string, electorId: string): boolean {
-  return `${refusal}. `.includes(`${stateFolderWording(electorId)}. `);
-}
 
 /** Give this only while another elector leads. Otherwise the folder may be the last witness of a real loss. */
 export function adviseOnStateFolder(ids: string): string {

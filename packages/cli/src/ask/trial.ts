@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
-  notReady,
+  isStarting,
   type ElectionStatus,
   type LeadershipEnd,
   type ListedLeadership,
@@ -24,7 +24,7 @@ const provisionalCauses = ['unknown', 'vanished'];
 
 export type CanaryStatus = Pick<
   ElectionStatus,
-  'awaitsCheck' | 'epoch' | 'handOver' | 'idleBecause' | 'state'
+  'awaitsCheck' | 'epoch' | 'handOver' | 'idleBecause' | 'isStarting' | 'state'
 >;
 
 export interface Canary {
@@ -82,7 +82,7 @@ export async function runTrial(
       // The cause is recorded when the hand-over ends, for which the canary has its own time limit.
       if (!wasHandingOver) report(`waiting for ${id} to finish a hand-over`);
       wasHandingOver = true;
-    } else if (status.awaitsCheck === true || status.idleBecause === notReady) {
+    } else if (status.awaitsCheck === true || isStarting(status)) {
       if (passedMs !== undefined && status.awaitsCheck === true)
         return dismiss(canary, 'it passed its check, and then failed it');
       // 0.8.0 leads for a moment before it reports a start, which looks like a pass.

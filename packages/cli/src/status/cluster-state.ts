@@ -8,6 +8,7 @@ import { compareVersions, limits, messageOf, type LeaderClaim, type Vacancy } fr
 import { visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import {
+  conditionsOf,
   electorIsStarting,
   type Condition,
   type ConvergenceAnswer,
@@ -24,7 +25,6 @@ import { membersState, standingOf, type MembersState } from '../ask/members.ts';
 import { mapped, reachElector, seedsOf } from '../ask/reach.ts';
 import { keyFailureOf, type KeyFailure } from '../key-remedies.ts';
 import { askCertificates, type CertificatesState } from './certificates.ts';
-import { conditionsFromTexts } from './earlier-builds.ts';
 import { settleLeaderships, type ReportedLeadership, type Report } from './leaderships.ts';
 import { askOtherGroups, type OtherGroup } from './other-groups.ts';
 
@@ -299,7 +299,7 @@ function conditionsOfElector({ state, status }: ElectorAnswer, only?: string): M
     const elections = condition.elections.filter((each) => each === only);
     return elections.length === 0 ? [] : [{ ...condition, elections }];
   };
-  return (status?.conditions ?? conditionsFromTexts(state))
+  return (status ? conditionsOf(status) : [])
     .flatMap(narrowed)
     .map((each) => ({ member: state.electorId, ...each }));
 }

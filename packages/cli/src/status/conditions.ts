@@ -2,6 +2,8 @@
 import { visibleText } from '@herald/program';
 import {
   groupConditions,
+  kindOf,
+  remedyOf,
   type ConditionCode,
   type ConditionGroup,
   type MemberCondition,
@@ -9,8 +11,10 @@ import {
 } from '@herald/wire';
 import { listNames } from '../output.ts';
 import { isReportedAsCertificate } from './certificate-problems.ts';
-import type { CandidacyState, ClusterState, ElectorState } from './cluster-state.ts';
+import type { ClusterState } from './cluster-state.ts';
 import type { Note, Problem } from './problem.ts';
+import { releasedLines } from './released-lines.ts';
+import { adviseAgainstRaise } from './split-elections.ts';
 
 export function conditionProblems(state: ClusterState, nowMs: number): readonly Problem[] {
   return groupsOf(state, 'problem', nowMs).map((group) => describe(group, state));
@@ -49,7 +53,7 @@ function groupsOf(
   );
   const holders = new Map<string, Set<string>>();
   for (const { code, member } of shown) {
-    if (releasedWordings.has(code)) holders.set(code, (holders.get(code) ?? new Set()).add(member));
+    if (releasedLines.has(code)) holders.set(code, (holders.get(code) ?? new Set()).add(member));
   }
   const hasOwnLine = ({ code }: MemberCondition): boolean =>
     (holders.get(code)?.size ?? Infinity) <= ownLinesMax;
@@ -62,59 +66,29 @@ function groupsOf(
   ];
 }
 
-interface Line {
-  readonly id: string;
-  readonly elections: string;
-  readonly text: string;
-  readonly elector: ElectorState;
-  /** The elector's state in the first of the elections. */
-  readonly candidacy: CandidacyState | undefined;
-}
-
-/** The sentences that earlier releases printed for these codes, and that scripts may look for. */
-const releasedWordings = new Map<string, (line: Line) => Partial<Problem>>(
-  Object.entries({
-    UNHEALTHY: ({ elections, id, text }) => ({
-      problem: `${id} cannot lead ${elections}: ${text}`,
-    }),
-    CRASH_LOOP: ({ candidacy, elections, id, text }) => ({
-      problem:
-        candidacy?.state === 'leading' || candidacy?.state === 'waiting'
-          ? `${id} stands for ${elections}, but ${text}`
-          : `${id} cannot lead ${elections}: ${text}`,
-    }),
-    JOB_BLOCKED: ({ elections, id, text }) => ({
-      problem: `${id} runs no job in ${elections}: ${text}`,
-    }),
-    TWIN: ({ elector, id, text }) => ({ problem: `${id} at ${elector.address}: ${text}` }),
-    LEADER_IDLE: ({ candidacy, elections, id, text }) => ({
-      problem: `${id} leads ${elections}, but might not be working: ${candidacy?.idleBecause ?? text}`,
-    }),
-    NO_LAST_WILL: ({ elector, id, text }) => ({
-      problem: `${id} has no last will (${elector.noLastWillBecause ?? text})`,
-      remedy:
-        'if it is killed, a successor has to wait for its lease, and a command of herald run ' +
-        "keeps running beside the successor's. Remove the cause, and restart the elector if this note stays",
-    }),
-  } satisfies Partial<Record<ConditionCode, (line: Line) => Partial<Problem>>>),
-);
-
-function describe(group: ConditionGroup, { electors }: ClusterState): Problem {
+function describe(group: ConditionGroup, state: ClusterState): Problem {
   const { code, members, otherTexts, text } = group;
   const [election] = group.elections;
-  const elector = electors.find(({ electorId }) => electorId === members[0]);
+  const elector = state.electors.find(({ electorId }) => electorId === members[0]);
   const candidacy = elector?.elections.find((each) => each.election === election);
-  const [ids, elections] = [listNames(members), listNames(group.elections)];
+  const [id, elections] = [listNames(members), listNames(group.elections)];
   const where = election === undefined || withOneCause.has(code) ? '' : ` in ${elections}`;
-  const usual = {
-    problem: `${ids}${where}: ${text}`,
-    remedy: group.remedy
-      .replaceAll(/(?<= )ADDRESS\b/g, (word) => elector?.address ?? word)
-      .replaceAll(/(?<= )ELECTION\b/g, (word) => election ?? word),
+  const line = members.length === 1 && elector && { id, elections, text, elector, candidacy };
+  const { problem, remedy } = {
+    problem: `${id}${where}: ${text}`,
+    remedy: remedyFor(group, state, elector?.address),
+    ...(line && releasedLines.get(code)?.(line)),
   };
-  const line = elector && { id: ids, elections, text, elector, candidacy };
-  const released = line && members.length === 1 ? releasedWordings.get(code)?.(line) : undefined;
-  const { problem, remedy } = { ...usual, ...released };
   const more = otherTexts === 0 ? '' : ` (and ${otherTexts} similar reports)`;
   return { problem: visibleText(`${problem}${more}`), remedy: visibleText(remedy) };
+}
+
+/** A member cannot know which election this line names first, so a remedy with arguments is written here. */
+function remedyFor(group: ConditionGroup, state: ClusterState, address?: string): string {
+  const { code, elections, remedy, variant } = group;
+  const kind = kindOf(code);
+  const advice = code === 'HISTORY_LOST' ? adviseAgainstRaise(state) : undefined;
+  return (
+    advice ?? (kind ? remedyOf(kind, { address, election: elections[0], variant }, remedy) : remedy)
+  );
 }

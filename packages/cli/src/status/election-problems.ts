@@ -1,6 +1,7 @@
 /** Checks that each election has one leader and a standby, that its job runs, and that the members know the leader. */
 import { counted, limits } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
+import { isInTrouble } from '@herald/wire';
 import { isOverdue } from '../ask/job-result.ts';
 import { adviseOnUnheard } from '../ask/known-elections.ts';
 import { listNames } from '../output.ts';
@@ -109,7 +110,7 @@ function remedyOfVacancy(
   if (first !== undefined && paused.length === standings.length) {
     return `let a paused elector stand for election again: herald resume ${first.elector.electorId}`;
   }
-  const next = standings.some(({ state, trouble }) => trouble !== '' || state === 'refusing')
+  const next = standings.some((each) => isInTrouble(each) || each.state === 'refusing')
     ? 'the reasons follow below'
     : 'none reports trouble, so ask again in a few seconds';
   return `none of its electors is on standby (${idsOf(standings)}): ${next}`;
@@ -122,8 +123,7 @@ function remedyWithStandbys(
 ): string {
   if (vacantForMs <= takeoverMs)
     return `wait: a standby takes over when the lease of the last leader ends, usually within ${takeoverMs / 1_000} s`;
-  if (standbys.some(({ trouble }) => trouble !== ''))
-    return 'no standby has taken over: the reasons follow below';
+  if (standbys.some(isInTrouble)) return 'no standby has taken over: the reasons follow below';
   if (hasKeyFailure(state)) return keysFirst;
   return (
     'no standby has taken over, so etcd does not answer, or an earlier candidate has died or hangs, and keeps its place until its --ttl has passed. ' +
@@ -162,8 +162,7 @@ export function withoutSuccessor(state: ClusterState): readonly Problem[] {
   );
   const paused = others.find((each) => each.state === 'paused');
   const isMendable =
-    others.some(({ trouble }) => trouble !== '') ||
-    state.electors.some(({ silence }) => silence !== undefined);
+    others.some(isInTrouble) || state.electors.some(({ silence }) => silence !== undefined);
   const remedy =
     paused !== undefined
       ? `end the pause when the work is done: herald resume ${paused.elector.electorId}`

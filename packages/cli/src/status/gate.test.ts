@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HeraldClientError } from '@herald/client';
 import { exitCodes } from '@herald/program';
-import { conditionKinds, electorIsStarting, type ConditionCode } from '@herald/wire';
+import { conditionKinds, remedyOf, electorIsStarting, type ConditionCode } from '@herald/wire';
 import {
   clusterOf,
   election,
@@ -15,7 +15,8 @@ import {
 
 function clusterWith(code: ConditionCode): Cluster {
   const { network, operator } = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
-  const { meaning: text, remedy, severity } = conditionKinds[code];
+  const { meaning: text, severity } = conditionKinds[code];
+  const remedy = remedyOf(conditionKinds[code], { election });
   const condition = { code, severity, text, remedy, elections: [election], forMs: 60_000 };
   const status: typeof operator.status = async (...args) => {
     const answer = await operator.status(...args);

@@ -4,8 +4,8 @@ export const lists = [
     file: 'verdict.ts',
     tests: ['./gate'],
     edits: [
-      ['K9', 'the gate ignores shutsGate', 'kinds[code]?.shutsGate', 'false'],
-      ['K9', 'the gate shuts for every warning', 'kinds[code]?.shutsGate', 'true'],
+      ['K9', 'the gate ignores shutsGate', 'kindOf(code)?.shutsGate', 'false'],
+      ['K9', 'the gate shuts for every warning', 'kindOf(code)?.shutsGate', 'true'],
       ['K9', 'the gate is open before the first pass', 'each.awaitsCheck', 'false'],
       ['K9', 'the gate shuts for every idle leader', 'each.awaitsCheck', 'each.idleBecause'],
     ],

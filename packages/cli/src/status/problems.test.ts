@@ -2,9 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
-import type { JobInfo, JobRun, MemberCondition } from '@herald/wire';
+import {
+  conditionKinds,
+  remedyOf as remedyIn,
+  type ConditionCode,
+  type JobInfo,
+  type JobRun,
+  type MemberCondition,
+} from '@herald/wire';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
-import { conditionsFromTexts } from './earlier-builds.ts';
 import type { ReportedLeadership } from './leaderships.ts';
 import { judges, problemsOf } from './problems.ts';
 import { verdictOn } from './verdict.ts';
@@ -70,14 +76,33 @@ const withElection = (changed: Partial<ElectionState>): ClusterState => ({
   ...well,
   elections: [{ ...payments, ...changed }],
 });
-/** The electors are of an earlier build, so their conditions come from their texts. */
 const withElectors = (...electors: readonly ElectorState[]): ClusterState => ({
   ...well,
   electors,
-  conditions: electors.flatMap((each) =>
-    conditionsFromTexts(each).map((condition) => ({ member: each.electorId, ...condition })),
-  ),
 });
+
+/** A condition in `payments`, as a current elector sends it. */
+function conditionOf(
+  member: string,
+  code: ConditionCode,
+  text: string,
+  more: Partial<MemberCondition> = {},
+): MemberCondition {
+  const kind = conditionKinds[code];
+  const remedy = remedyIn(kind, { election: 'payments', variant: more.variant });
+  const elections = [parseElectionName('payments')];
+  return { member, code, severity: kind.severity, elections, text, remedy, forMs: 0, ...more };
+}
+
+const reporting = (
+  state: ClusterState,
+  ...conditions: readonly MemberCondition[]
+): ClusterState => ({ ...state, conditions });
+
+const portOnly = reporting(
+  well,
+  conditionOf('b', 'CHECKS_PORT_ONLY', conditionKinds.CHECKS_PORT_ONLY.text),
+);
 const withB = (changed: Partial<CandidacyState>): ClusterState =>
   withElectors(a, elector('b', changed));
 
@@ -90,10 +115,14 @@ const leadershipOf = (
 });
 
 /** `a` leads, and `b` has refused etcd for this long. */
-function withRefusal(forMs: number, source = ''): ClusterState {
-  const state = withB({ state: 'refusing', trouble: `etcd's history was lost${source}. Raise` });
-  const conditions = state.conditions.map((each) => ({ ...each, forMs }));
-  return { ...state, conditions, leaderships: [leadershipOf('a')] };
+function withRefusal(forMs: number, variant?: string): ClusterState {
+  const refusal = conditionOf('b', 'HISTORY_LOST', 'it was lost', {
+    elections: [],
+    forMs,
+    variant,
+  });
+  const state = reporting(withB({ state: 'refusing', trouble: 'any words' }), refusal);
+  return { ...state, leaderships: [leadershipOf('a')] };
 }
 
 function withExpiry(inMs: number, file = 'etcd-cert'): ClusterState {
@@ -192,11 +221,13 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
       withRefusal(4_000),
       /^a at a:7400 leads payments, .* by b: .* etcd or prefix -> .*--elector b:7400 /,
     ],
-    [withRefusal(4_000, ', according to the state folder of b'), /stop b, empty that folder/],
-    [withRefusal(4_000, ', according to the state folder of b2'), /^(?!.*folder).* differ /],
+    [withRefusal(4_000, 'state-folder'), /stop b, empty that folder/],
+    [withRefusal(4_000), /^(?!.*folder).* differ /],
     [
       {
-        ...withElectors({ ...a, ...silent }, elector('b', { state: 'refusing', trouble: 'lost' })),
+        ...withRefusal(0),
+        electors: [{ ...a, ...silent }, elector('b', { state: 'refusing' })],
+        leaderships: [],
       },
       /^a at a:7400 leads payments, .* by b -> .*ask again/,
     ],
@@ -236,34 +267,33 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
     ],
   ],
   conditionProblems: [
+    [withRefusal(0), /lost -> .*lineage raise --elector b:7400 /],
+    [reporting(well, conditionOf('b', 'TWIN', 'why')), /^b at b:7400: why -> .*--id/],
     [
-      withB({ state: 'refusing', trouble: "etcd's history was lost. Raise" }),
-      /lost -> .*lineage raise --elector b:7400 /,
+      reporting(well, conditionOf('b', 'TWIN', 'why', { variant: 'same-address' })),
+      /^b at b:7400: why -> .*--advertise/,
     ],
     [
-      withB({ trouble: 'another elector has the id b, too, and answers at c:7400' }),
-      /^b at b:7400: another elector has the id b, .* c:7400 -> .*--id/,
+      reporting(well, conditionOf('b', 'UNHEALTHY', 'why')),
+      /^b cannot lead payments: why .* service/,
     ],
     [
-      withB({ trouble: 'another elector, c, advertises the address of this one, b:7400' }),
-      /^b at b:7400: another elector, c, advertises .* -> .*--advertise/,
-    ],
-    [withB({ trouble: 'the health check returned false' }), /^b cannot lead payments: .* service/],
-    [
-      withB({ trouble: 'its command is crash-looping (exit code 1 within 10 s of its start)' }),
-      /^b stands for payments, but .* log of its command$/,
+      reporting(well, conditionOf('b', 'CRASH_LOOP', 'why')),
+      /^b stands for payments, but why .* log of its command$/,
     ],
     [
-      withElectors(
-        a,
-        b,
-        elector('c', { state: 'joining', trouble: 'its command is crash-looping' }),
+      reporting(
+        withB({ state: 'joining' }),
+        conditionOf('b', 'CRASH_LOOP', 'why', { variant: 'paused' }),
       ),
-      /^c cannot lead payments: .* log of its command/,
+      /^b cannot lead payments: why .* after the pause$/,
     ],
-    [withB({ trouble: 'see "herald runs payments"' }), /^b runs no job in payments/],
-    [withB({ trouble: 'the cluster refuses this elector: wrong' }), /^b: .*: wrong -> .*--join/],
-    [withB({ trouble: 'connection refused' }), /^b: connection refused -> .*--etcd/],
+    [
+      reporting(well, conditionOf('b', 'JOB_BLOCKED', 'why')),
+      /^b runs no job in payments: why .*herald runs payments$/,
+    ],
+    [reporting(well, conditionOf('b', 'CLUSTER_REFUSES', 'why')), /^b: why -> .*--join/],
+    [reporting(well, conditionOf('b', 'ETCD_UNREACHABLE', 'why')), /^b: why -> .*--etcd/],
   ],
   withoutSuccessor: [
     [
@@ -312,7 +342,10 @@ test('a restore or a raise that one side has not noticed yet is not taken for di
   assert.doesNotMatch(textOf(withRefusal(4_000)), raise);
   // The record of the last leader outlasts its leadership.
   const refusing = ['a', 'b'].map((id) => elector(id, { state: 'refusing', trouble: 'lost' }));
-  assert.deepEqual(judges.ledBesideRefusal(withElectors(...refusing)), []);
+  assert.deepEqual(
+    judges.ledBesideRefusal({ ...withRefusal(4_000), electors: refusing, leaderships: [] }),
+    [],
+  );
 });
 
 test('a healthy cluster has no problems and no notes', () => {
@@ -408,7 +441,7 @@ test('a leader that is known only from its record is not reported if it is a mem
 test('electors that advertise the same address are reported once', () => {
   const trouble = 'another elector, b, advertises the address of this one, a:7400';
   const state: ClusterState = {
-    ...withElectors(elector('a', { state: 'leading', trouble })),
+    ...reporting(withElectors(a), conditionOf('a', 'TWIN', trouble, { variant: 'same-address' })),
     members: { ...members, sharedAddresses: [{ address: 'a:7400', members: ['a', 'b'] }] },
   };
   assert.deepEqual(problemsOf(state, nowMs), judges.conditionProblems(state, nowMs));
@@ -424,7 +457,7 @@ test('an election whose informed members were not counted is not a problem', () 
 });
 
 test('a health check that tests only the port is a note, not a problem', () => {
-  const state = withB({ checksPortOnly: true });
+  const state = portOnly;
   assert.deepEqual(problemsOf(state, nowMs), []);
   assert.match(
     notesOf(state).join('\n'),
@@ -452,7 +485,10 @@ test('all is well only if each election has been seen to work', () => {
     [restarted, /leader of payments reports that it does not lead/],
     [withExpiry(29_000), /expires in 29 s/],
     [
-      withElectors(elector('a', { state: 'leading', idleBecause: 'x' }), b),
+      reporting(
+        withElectors(elector('a', { state: 'leading', idleBecause: 'x' }), b),
+        conditionOf('a', 'LEADER_IDLE', 'why'),
+      ),
       /might not be working: x/,
     ],
   ] as const) {
@@ -466,8 +502,8 @@ test('all is well only if each election has been seen to work', () => {
     ran('running'),
     ran('failed', { hold: { by: 'alice', atMs: nowMs } }),
     foreignLeader,
-    withB({ checksPortOnly: true }),
-    withElectors(a, { ...b, noLastWillBecause: 'no shell' }),
+    portOnly,
+    reporting(well, conditionOf('b', 'NO_LAST_WILL', 'no shell')),
   ]) {
     assert.equal(verdictOn(state, nowMs).kind, 'well');
   }
@@ -516,8 +552,9 @@ test("a certificate is reported once, unless the member's clock disagrees", () =
 
 test('a few electors with one condition keep a sentence each, and many share a line', () => {
   const linesFor = (...ids: string[]): readonly string[] => {
-    const ill = ids.map((id) => elector(id, { trouble: 'the health check failed' }));
-    return problemsOf(withElectors(a, ...ill), nowMs).map(({ problem }) => problem);
+    const conditions = ids.map((id) => conditionOf(id, 'UNHEALTHY', 'the health check failed'));
+    const state = withElectors(a, ...ids.map((id) => elector(id, {})));
+    return problemsOf(reporting(state, ...conditions), nowMs).map(({ problem }) => problem);
   };
   assert.deepEqual(
     linesFor('b', 'c', 'd'),

@@ -22,7 +22,7 @@ import {
   unreachableMembers,
 } from './member-problems.ts';
 import type { Problem } from './problem.ts';
-import { ledBesideRefusal, ledInTwoGroups, withoutFutileRaise } from './split-elections.ts';
+import { ledBesideRefusal, ledInTwoGroups } from './split-elections.ts';
 import { strangeLeaders } from './strange-leaders.ts';
 
 type ClusterCheck = (state: ClusterState, nowMs: number) => readonly Problem[];
@@ -49,6 +49,5 @@ export const judges = {
 } satisfies Readonly<Record<string, ClusterCheck>>;
 
 export function problemsOf(state: ClusterState, nowMs: number): readonly Problem[] {
-  const advised = withoutFutileRaise(state);
-  return Object.values<ClusterCheck>(judges).flatMap((judge) => judge(advised, nowMs));
+  return Object.values<ClusterCheck>(judges).flatMap((judge) => judge(state, nowMs));
 }

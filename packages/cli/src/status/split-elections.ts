@@ -4,7 +4,7 @@
  */
 import { shellWord } from '@herald/core';
 import type { MemberCondition } from '@herald/wire';
-import { adviseOnStateFolder, restsOnStateFolder } from '../ask/state-folder.ts';
+import { adviseOnStateFolder } from '../ask/state-folder.ts';
 import { listNames } from '../output.ts';
 import type { ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import { rivalsByElection } from './leaderships.ts';
@@ -72,12 +72,12 @@ export function ledBesideRefusal(state: ClusterState): readonly Problem[] {
 }
 
 /** An elector that refuses etcd advises a raise, which cannot succeed while the other side leads. */
-export function withoutFutileRaise(state: ClusterState): ClusterState {
-  const split = splitsOf(state).find(({ hasLasted }) => hasLasted);
-  if (split === undefined) return state;
-  const remedy = `do not raise the lineage while ${split.leader.electorId} leads: first compare the two sides, as described above`;
-  const conditions = state.conditions.map((each) => (isRefusal(each) ? { ...each, remedy } : each));
-  return { ...state, conditions };
+export function adviseAgainstRaise(state: ClusterState): string | undefined {
+  const leader = splitsOf(state).find(({ hasLasted }) => hasLasted)?.leader.electorId;
+  return (
+    leader &&
+    `do not raise the lineage while ${leader} leads: first compare the two sides, as described above`
+  );
 }
 
 /** Elections with the same two sides share one entry. */
@@ -116,9 +116,7 @@ function splitOf(
     leader,
     standbys: inState('waiting'),
     refusing,
-    remembering: refusing.filter((each) =>
-      restsOnStateFolder(refusalOf(each)?.text ?? '', each.electorId),
-    ),
+    remembering: refusing.filter((each) => refusalOf(each)?.variant === 'state-folder'),
     hasLasted: refusing.some((each) => Math.min(refusalOf(each)?.forMs ?? 0, ledForMs) > leaseMs),
   };
 }

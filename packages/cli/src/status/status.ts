@@ -2,6 +2,7 @@
 import { assertNever, counted } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { durationMs, exitCodes, onOff } from '@herald/program';
+import { isInTrouble } from '@herald/wire';
 import {
   askCommand,
   connect,
@@ -213,11 +214,9 @@ function formatElectors(electors: readonly ElectorState[], screen: Screen): stri
   return formatTable(['ELECTOR', 'STATE', 'ELECTION', 'ADDRESS'], rows, screen);
 }
 
-function formatCandidacy(
-  { handOver, place, state, trouble }: CandidacyState,
-  { tone }: Screen,
-): string {
-  const hint = trouble === '' || state === 'refusing' ? '' : ', in trouble';
+function formatCandidacy(candidacy: CandidacyState, { tone }: Screen): string {
+  const { handOver, place, state } = candidacy;
+  const hint = isInTrouble(candidacy) ? ', in trouble' : '';
   switch (state) {
     case 'leading':
       return `${tone(handOver === undefined ? 'leading' : 'handing over', 'good')}${hint}`;

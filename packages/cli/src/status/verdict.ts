@@ -7,7 +7,7 @@
  * deployments are gated on it.
  */
 import { counted } from '@herald/core';
-import { conditionKinds, type ConditionKind } from '@herald/wire';
+import { kindOf } from '@herald/wire';
 import type { ClusterState } from './cluster-state.ts';
 import { notesOf } from './notes.ts';
 import type { Note, Problem } from './problem.ts';
@@ -39,10 +39,9 @@ export function verdictOn(state: ClusterState, nowMs = new Date().getTime()): Ve
  * can have it too: one whose check cannot be started, or a Node program that has left its loop.
  */
 export function isGateOpen({ electors }: ClusterState, { problems, warnings }: Verdict): boolean {
-  const kinds: Readonly<Record<string, ConditionKind | undefined>> = conditionKinds;
   return (
     problems.length === 0 &&
-    !warnings.some(({ code = '' }) => kinds[code]?.shutsGate) &&
+    !warnings.some(({ code = '' }) => kindOf(code)?.shutsGate) &&
     !electors.some(({ elections }) => elections.some((each) => each.awaitsCheck))
   );
 }

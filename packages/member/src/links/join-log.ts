@@ -3,7 +3,6 @@
  * again only if the cause has changed, or a connection has succeeded in between. Each outcome also goes to `Acceptance`.
  */
 import {
-  idTakenWording,
   limits,
   type Address,
   type CloseCause,
@@ -13,6 +12,7 @@ import {
 } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import {
+  isIdTaken,
   dropOldest,
   readableReason,
   failureIn,
@@ -158,7 +158,8 @@ export class JoinLog {
   }
 
   /** Records that a dialled peer refused the link. Routine reasons, such as `full`, are logged only at debug level. */
-  refused({ address, reason, detail }: Extract<Effect, { kind: 'refused' }>): void {
+  refused(refusal: Extract<Effect, { kind: 'refused' }>): void {
+    const { address, reason, detail } = refusal;
     for (const [link, dialled] of this.#pendingDials)
       if (dialled === address) this.#pendingDials.delete(link);
     if (['full', 'duplicate', 'self', 'superseded'].includes(reason)) {
@@ -172,7 +173,7 @@ export class JoinLog {
         : `refused (${reason}): ${detail}`;
     if (reason === 'cluster-mismatch') this.#acceptance.rejected(address, cause);
     // A node id conflict still counts as accepted, because the peer would admit this member under another id.
-    if (detail.includes(idTakenWording)) this.#acceptance.admitted();
+    if (isIdTaken(refusal)) this.#acceptance.admitted();
     else if (this.#configuredAddresses.has(address)) this.#acceptance.refused(address, cause);
     this.#logCause(address, cause);
   }

@@ -5,10 +5,17 @@
  * Its timer keeps no process alive, and starts only for `watch` or for a warning that has to wait. An elector in the
  * simulator or in memory needs neither, so it keeps to its own clock.
  */
-import type { AllowUndefined, ElectionName, Warn } from '@herald/core';
+import type { ElectionName, Warn } from '@herald/core';
 import { LogThrottle } from '../base/log-throttle.ts';
 import type { Condition } from '../messages/condition-messages.ts';
-import { conditionKinds, type ConditionCode, type ConditionKind } from './table.ts';
+import { groupedBy } from './groups.ts';
+import {
+  conditionKinds,
+  remedyOf,
+  type ConditionCode,
+  type ConditionKind,
+  type Variant,
+} from './table.ts';
 
 /** An activity that is retried. It has one condition at a time, whose code depends on the last error. */
 export type Activity = 'campaigning' | 'checking health' | 'running a job';
@@ -22,9 +29,19 @@ interface ConditionScope {
   readonly topic?: string | undefined;
 }
 
-type TableOverrides = AllowUndefined<Partial<Pick<ConditionKind, 'patienceMs' | 'remedy'>>>;
+/** One problem as a value. Only people read its text. */
+export interface Finding {
+  readonly code: ConditionCode;
+  readonly text: string;
+}
 
-export interface ConditionReport extends ConditionScope, TableOverrides {
+export interface ConditionReport extends ConditionScope {
+  readonly variant?: Variant | undefined;
+  /** The member's own address, for a remedy that names it. */
+  readonly address?: string | undefined;
+  /** These two replace the values in the table. */
+  readonly remedy?: string | undefined;
+  readonly patienceMs?: number | undefined;
   /** Leave the election's name out, so that elections with the same trouble share a line. */
   readonly text: string;
   /** The bare cause, for the fields of `Status` that earlier builds read. */
@@ -109,7 +126,10 @@ export class Conditions implements Disposable {
   }
 
   /** One present condition. Unlike `list`, this runs no checks. */
-  find(what: ConditionCode | Activity, election?: ElectionName): ConditionReport | undefined {
+  find(
+    what: ConditionCode | Activity,
+    election?: ElectionName,
+  ): (ConditionReport & Finding) | undefined {
     const entry = this.#sources.get(what)?.entries.get(election);
     return entry?.isExcused?.() === true ? undefined : entry;
   }
@@ -127,22 +147,27 @@ export class Conditions implements Disposable {
       .filter(({ election = only }) => only === undefined || election === only)
       .filter(({ isExcused }) => isExcused?.() !== true)
       .sort((a, b) => a.sinceMs - b.sinceMs);
-    const alike = new Map<string, Condition & { readonly elections: ElectionName[] }>();
-    for (const { code, election, remedy, sinceMs, text, topic = text } of shown) {
+    const keyOf = ({ code, election, text, topic = text }: Entry): string =>
+      `${code} ${election === undefined ? 'member' : 'election'} ${topic}`;
+    return groupedBy(shown, keyOf).map((alike): Condition => {
+      const [{ address, code, remedy, sinceMs, text, variant }] = alike;
+      const elections = alike.flatMap(({ election }) => election ?? []);
+      const given = {
+        address,
+        variant,
+        election: elections.length === 1 ? elections[0] : undefined,
+      };
       const kind = kindOf(code);
-      const key = `${code} ${election === undefined ? 'member' : 'election'} ${topic}`;
-      const condition = alike.get(key) ?? {
+      return {
         code,
+        variant,
         severity: kind.severity,
-        elections: [],
+        elections,
         text,
-        remedy: remedy ?? kind.remedy,
+        remedy: remedy ?? remedyOf(kind, given),
         forMs: nowMs - sinceMs,
       };
-      alike.set(key, condition);
-      if (election !== undefined) condition.elections.push(election);
-    }
-    return Array.from(alike.values(), namingElection);
+    });
   }
 
   /** Ends the warnings. A last write may still fail, because the program has removed its folder. */
@@ -207,10 +232,4 @@ const kindOf = (code: ConditionCode): ConditionKind => conditionKinds[code];
 function messageOf({ code, text }: Entry): string | undefined {
   const { begins, ends } = kindOf(code);
   return begins ?? (ends === undefined ? undefined : text);
-}
-
-function namingElection(condition: Condition): Condition {
-  const [election, other] = condition.elections;
-  if (election === undefined || other !== undefined) return condition;
-  return { ...condition, remedy: condition.remedy.replace(/\bELECTION\b/g, election) };
 }

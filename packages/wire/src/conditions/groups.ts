@@ -6,7 +6,10 @@ export interface MemberCondition extends Condition {
   readonly member: string;
 }
 
-export interface ConditionGroup extends Pick<Condition, 'code' | 'severity' | 'text' | 'remedy'> {
+export interface ConditionGroup extends Pick<
+  Condition,
+  'code' | 'severity' | 'text' | 'remedy' | 'variant'
+> {
   /** The first member, and its first election, are those that the text and the remedy come from. */
   readonly members: readonly string[];
   readonly elections: readonly string[];
@@ -68,8 +71,8 @@ function merged(
   alike: [MemberCondition, ...MemberCondition[]],
   otherTexts: number,
 ): ConditionGroup {
-  const [{ code, remedy, severity, text }] = alike;
+  const [{ code, remedy, severity, text, variant }] = alike;
   const members = [...new Set(alike.map(({ member }) => member))];
   const elections = [...new Set(alike.flatMap((each) => each.elections))];
-  return { code, severity, members, elections, text, remedy, otherTexts };
+  return { code, variant, severity, members, elections, text, remedy, otherTexts };
 }

@@ -3,6 +3,7 @@
  * `doctor`, the web UI and the reference all read this table, so a new condition needs one entry here, one call of
  * `Conditions.set`, and a scene in the elector's `command/conditions.test.ts`.
  */
+import type { AllowUndefined } from '@herald/core';
 
 /**
  * - `problem`: something is wrong, and `herald status` ends with 5.
@@ -11,12 +12,21 @@
  */
 export type Severity = 'problem' | 'warning' | 'info';
 
+/** Tells the forms of one code apart. It travels on the wire, so no program has to read the condition's text. */
+export type Variant = 'paused' | 'same-address' | 'starting' | 'state-folder';
+
+/** What a remedy's command needs. `address` is that of the member which has the condition. */
+type RemedyArguments = Readonly<Record<'address' | 'election', string>>;
+
 export interface ConditionKind {
   readonly severity: Severity;
   /** What the code means, for the reference. */
   readonly meaning: string;
-  /** The word ELECTION is replaced with the name, if the condition concerns a single election. */
-  readonly remedy: string;
+  /** Its text, if that never varies. */
+  readonly text?: string;
+  readonly remedy: string | ((given: RemedyArguments) => string);
+  /** For the variants that need another remedy. */
+  readonly remedies?: Readonly<Partial<Record<Variant, string>>>;
   /** The anchor of its section in docs/TROUBLE.md. */
   readonly section: string;
   /** The message of the log when it begins. Default: its text if there is `ends`. Without both, the caller of `set` logs it. */
@@ -61,8 +71,8 @@ export const conditionKinds = {
   HISTORY_LOST: {
     severity: 'problem',
     meaning: 'etcd was restored, wiped or replaced',
-    remedy:
-      'if this is the right etcd and prefix, let all electors continue with it: herald lineage raise --elector ADDRESS --yes; if not, correct --etcd or --prefix',
+    remedy: ({ address }) =>
+      `if this is the right etcd and prefix, let all electors continue with it: herald lineage raise --elector ${address} --yes; if not, correct --etcd or --prefix`,
     section: 'etcd-was-restored-or-wiped',
   },
   UNHEALTHY: {
@@ -79,13 +89,16 @@ export const conditionKinds = {
     severity: 'problem',
     meaning: 'the command keeps failing soon after its start',
     remedy: 'find the cause in the log of its command',
+    remedies: {
+      paused: 'find the cause in the log of its command. The elector tries again after the pause',
+    },
     section: 'nobody-leads',
   },
   JOB_BLOCKED: {
     severity: 'problem',
     meaning: 'a job cannot run, because Herald cannot add to the record of its runs',
-    remedy:
-      'check the times of the last runs, and add --forget if they are wrong: herald runs ELECTION',
+    remedy: ({ election }) =>
+      `check the times of the last runs, and add --forget if they are wrong: herald runs ${election}`,
     section: 'heraldjoboverdue',
   },
   TWIN: {
@@ -93,6 +106,10 @@ export const conditionKinds = {
     meaning: 'another elector has the same id or address',
     remedy:
       'start one of the two with an --id of its own (id in the library), or with other --keys (keys) if its certificate names the id',
+    remedies: {
+      'same-address':
+        'start one of the two with an --advertise of its own (advertise in the library)',
+    },
     section: 'two-members-have-the-same-id',
   },
   CLUSTER_REFUSES: {
@@ -112,13 +129,18 @@ export const conditionKinds = {
   LEADER_IDLE: {
     severity: 'warning',
     meaning: 'a leader is elected, but it might not be working',
-    remedy: 'to let a standby lead: herald step-down --election ELECTION',
+    remedy: ({ election }) => `to let a standby lead: herald step-down --election ${election}`,
+    remedies: {
+      // A step-down would not help, because a successor has to start the same command.
+      starting:
+        'wait, or find the cause in the log of the command. It is killed after --start-timeout, and then a standby leads',
+    },
     section: 'the-leader-does-no-work',
   },
   LEADER_FLAPPING: {
     severity: 'warning',
     meaning: 'the leader has failed over three times within 15 minutes',
-    remedy: 'to see each cause: herald history ELECTION',
+    remedy: ({ election }) => `to see each cause: herald history ${election}`,
     section: 'heraldleaderflapping',
   },
   COMMAND_MISSING: {
@@ -168,6 +190,7 @@ export const conditionKinds = {
   CHECKS_PORT_ONLY: {
     severity: 'info',
     meaning: "only the service's port is checked",
+    text: 'a service that hangs keeps the leadership, since only its port is checked',
     remedy:
       "to check more: --check http://HOST:PORT/PATH, or --check-command with the service's own probe",
     section: 'a-protection-is-missing',
@@ -287,3 +310,23 @@ export const conditionKinds = {
 } as const satisfies Readonly<Record<string, ConditionKind>>;
 
 export type ConditionCode = keyof typeof conditionKinds;
+
+/** Undefined for a code of a later build. */
+export function kindOf(code: string): ConditionKind | undefined {
+  return Object.hasOwn(conditionKinds, code) ? conditionKinds[code as ConditionCode] : undefined;
+}
+
+/**
+ * An argument that is not given is shown as a placeholder, which released commands fill in.
+ *
+ * @param sent What a member has sent. It stands unless the remedy takes arguments.
+ */
+export function remedyOf(
+  kind: ConditionKind,
+  given: AllowUndefined<Partial<RemedyArguments & { readonly variant: string }>>,
+  sent?: string,
+): string {
+  const { address = 'ADDRESS', election = 'ELECTION', variant } = given;
+  const remedy = kind.remedies?.[variant as Variant] ?? kind.remedy;
+  return typeof remedy === 'string' ? (sent ?? remedy) : remedy({ address, election });
+}

@@ -1,7 +1,7 @@
 /** A member's conditions on the wire (`node.proto`). */
 import { limits } from '@herald/core';
 import { cappedNumber, choice, detail, electionName } from '../codec/fields.ts';
-import { converted, listOf, message, type ValueOf } from '../codec/schema.ts';
+import { converted, listOf, message, optional, sparse, type ValueOf } from '../codec/schema.ts';
 
 const knownSeverity = choice(['problem', 'warning', 'info']);
 /** A later build may add one. As a warning it neither fails a deployment nor passes for "All is well." */
@@ -10,17 +10,21 @@ const severity: typeof knownSeverity = {
   read: (raw: unknown) => (raw === 'PROBLEM' ? 'problem' : raw === 'INFO' ? 'info' : 'warning'),
 };
 
-const condition = message({
-  /** Such as `ETCD_UNREACHABLE`. Later builds may add codes. */
-  code: detail,
-  severity,
-  /** Empty if it concerns the whole member. */
-  elections: listOf(electionName, limits.electionsMax),
-  text: detail,
-  remedy: detail,
-  /** How long it has lasted, in milliseconds. */
-  forMs: cappedNumber(Number.MAX_SAFE_INTEGER),
-});
+const condition = sparse(
+  message({
+    /** Such as `ETCD_UNREACHABLE`. Later builds may add codes. */
+    code: detail,
+    /** Such as `state-folder`. Absent for the usual form of a code, and from an earlier build. */
+    variant: optional(detail, ''),
+    severity,
+    /** Empty if it concerns the whole member. */
+    elections: listOf(electionName, limits.electionsMax),
+    text: detail,
+    remedy: detail,
+    /** How long it has lasted, in milliseconds. */
+    forMs: cappedNumber(Number.MAX_SAFE_INTEGER),
+  }),
+);
 export type Condition = ValueOf<typeof condition>;
 
 /** At 1.2 kB each, they fit into an answer beside the largest status. */

@@ -161,12 +161,6 @@ const handOver = message({
 });
 export type HandOver = ValueOf<typeof handOver>;
 
-/**
- * The `idleBecause` of a leader whose command is starting. Do not reword it: `herald step-down --trial` compares it,
- * because 0.8.0 has no `awaitsCheck`, and that field also turns false if the check cannot be started.
- */
-export const notReady = 'its command has not passed its --check yet';
-
 const electionStatus = sparse(
   message({
     election: electionName,
@@ -206,6 +200,8 @@ const electionStatus = sparse(
     idleBecause: optional(detail, ''),
     /** It leads, but its command has not passed a check yet. An elector of an earlier build does not report that. */
     awaitsCheck: asIs<boolean | undefined>(),
+    /** True if `idleBecause` is about a command that is starting. An elector of an earlier build does not report that. */
+    isStarting: optional(asIs<boolean>(), false),
   }),
 );
 export type ElectionStatus = ValueOf<typeof electionStatus>;
@@ -267,33 +263,37 @@ const lineageMark = converted(
   ({ lineage }) => lineage,
 );
 
-export const raiseLineageResponse = message({
-  electorId: nodeId,
-  /**
-   * - `would-raise`: the lineage would have been raised, but this was a dry run.
-   * - `not-needed`: etcd's history is intact, and no higher lineage is known.
-   * - `leader-lives`: a leader of the lost history may still lead, so the lineage cannot be raised
-   *   until its record has expired.
-   */
-  outcome: choice(['raised', 'would-raise', 'not-needed', 'leader-lives']),
-  /** Why the elector rejects etcd's data; empty if it does not. */
-  trouble: detail,
-  /** etcd's cluster id, in decimal. */
-  clusterId: line(limits.nameBytesMax),
-  /** etcd's current revision. */
-  revision,
-  /** The lineage that is stored in etcd; undefined if it is missing or cannot be read. */
-  lineageBefore: named('before', optional(lineageMark)),
-  /** The highest lineage that the elector and its caller know of. */
-  tierLineage: uint32,
-  /** The new lineage; 0 when none is needed. */
-  raisedTo: uint32,
-  /**
-   * The longest that a leader of the lost history may still lead, in milliseconds; 0 if there is
-   * none.
-   */
-  waitMs: cappedNumber(limits.validityMsMax),
-  /** A human-readable description of that leader. */
-  waitFor: detail,
-});
+export const raiseLineageResponse = sparse(
+  message({
+    electorId: nodeId,
+    /**
+     * - `would-raise`: the lineage would have been raised, but this was a dry run.
+     * - `not-needed`: etcd's history is intact, and no higher lineage is known.
+     * - `leader-lives`: a leader of the lost history may still lead, so the lineage cannot be raised
+     *   until its record has expired.
+     */
+    outcome: choice(['raised', 'would-raise', 'not-needed', 'leader-lives']),
+    /** Why the elector rejects etcd's data; empty if it does not. */
+    trouble: detail,
+    /** etcd's cluster id, in decimal. */
+    clusterId: line(limits.nameBytesMax),
+    /** etcd's current revision. */
+    revision,
+    /** The lineage that is stored in etcd; undefined if it is missing or cannot be read. */
+    lineageBefore: named('before', optional(lineageMark)),
+    /** The highest lineage that the elector and its caller know of. */
+    tierLineage: uint32,
+    /** The new lineage; 0 when none is needed. */
+    raisedTo: uint32,
+    /**
+     * The longest that a leader of the lost history may still lead, in milliseconds; 0 if there is
+     * none.
+     */
+    waitMs: cappedNumber(limits.validityMsMax),
+    /** A human-readable description of that leader. */
+    waitFor: detail,
+    /** True if the elector's state folder is its only evidence of the loss. An elector of an earlier build does not report that. */
+    restsOnStateFolder: optional(asIs<boolean>(), false),
+  }),
+);
 export type RaiseLineageResponse = ValueOf<typeof raiseLineageResponse>;

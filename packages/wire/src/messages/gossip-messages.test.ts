@@ -402,6 +402,7 @@ describe('the size of a frame', () => {
       kind: 'refuse',
       reason: 'full',
       detail: 'd'.repeat(limits.detailBytesMax),
+      isIdTaken: true,
       contacts: Array<Contact>(limits.contactsPerFrameMax).fill(longContact),
     };
     assert.deepStrictEqual(decodeFrame(encodeFrame(refuse)), refuse);

@@ -39,7 +39,7 @@ import { ownedCopy } from '../base/owned-copy.ts';
 import { codecOf, rawCodec, type Malformed } from '../codec/proto.ts';
 import { RecentlyDecoded } from '../codec/recently-decoded.ts';
 import { carriedRecord, version } from './record-messages.ts';
-import { converted, kind, listOf, message, optional, type Field } from '../codec/schema.ts';
+import { converted, kind, listOf, message, optional, sparse, type Field } from '../codec/schema.ts';
 
 export const contact: Field<Contact, ProtoMessages['Contact']> = message({
   nodeId,
@@ -273,7 +273,15 @@ const frames: {
     member: contact,
     sentAtMs: word,
   }),
-  refuse: message({ kind: kind('refuse'), reason: refuseReason, detail, contacts }),
+  refuse: sparse(
+    message({
+      kind: kind('refuse'),
+      reason: refuseReason,
+      detail,
+      contacts,
+      isIdTaken: optional(asIs<boolean>(), false),
+    }),
+  ),
   push,
   prune: message({ kind: kind('prune') }),
   graft: message({ kind: kind('graft') }),

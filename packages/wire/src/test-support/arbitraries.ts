@@ -273,6 +273,7 @@ export const frame: fc.Arbitrary<Frame> = fc.oneof(
     ),
     detail: printable(limits.detailBytesMax),
     contacts,
+    isIdTaken: optional(fc.constant(true)),
   }),
   push,
   frameOf('prune', {}),
@@ -361,6 +362,7 @@ export const conditions = optional(
   fc.array(
     plain({
       code: printable(limits.detailBytesMax),
+      variant: optional(fc.constant('state-folder')),
       severity: fc.constantFrom('problem', 'warning', 'info'),
       elections: fc.array(electionName, { maxLength: 3 }),
       text: printable(limits.detailBytesMax),

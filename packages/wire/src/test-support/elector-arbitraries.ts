@@ -109,6 +109,7 @@ const electionStatus = plain({
   job: optional(job),
   candidates: optional(fc.integer({ min: 1, max: 2 ** 32 - 1 })),
   awaitsCheck: fc.boolean(),
+  isStarting: optional(fc.constant(true)),
   checksPortOnly: fc.boolean(),
   handOver: optional(
     plain({
@@ -157,4 +158,5 @@ export const raiseResponse = plain({
   raisedTo: uint32,
   waitMs: measure(limits.validityMsMax),
   waitFor: printable(limits.detailBytesMax),
+  restsOnStateFolder: optional(fc.constant(true)),
 });

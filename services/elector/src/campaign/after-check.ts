@@ -16,7 +16,7 @@ export const kinds = ['failure', 'own-timeout', 'timeout', 'inconclusive', 'not-
 
 export interface FailedCheck {
   readonly kind: (typeof kinds)[number];
-  /** The text that follows "the health check " in messages. Older versions of `herald status` match on this text. */
+  /** The text that follows "the health check " in messages. */
   readonly what: string;
   readonly detail: string;
   readonly isMistake?: boolean;

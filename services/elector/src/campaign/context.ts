@@ -23,7 +23,7 @@ export interface ElectorContext {
   readonly etcd: Pick<Etcd, 'change' | 'getAll' | 'putIf' | 'remove' | typeof Symbol.dispose>;
   readonly lineageTracker: Pick<
     LineageTracker,
-    'accepted' | 'lineage' | 'markKey' | 'refusal' | 'refusedLineage' | 'remember'
+    'accepted' | 'lineage' | 'loss' | 'markKey' | 'refusal' | 'refusedLineage' | 'remember'
   >;
   readonly pauseKey: PauseKey;
   readonly gossip: Gossip;

@@ -21,6 +21,7 @@ import type { Profile } from './candidate.ts';
 import type { LoopContext } from './context.ts';
 import { isUrgent } from './decide.ts';
 import { ElectionReader, type ElectionsRead } from './election-reader.ts';
+import { eligibilityOf, type Eligibility } from './eligibility.ts';
 import { ElectorSeeds } from './elector-seeds.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import type { Lease } from '../term/lease.ts';
@@ -31,13 +32,6 @@ import { Renewer, type RenewerParts } from './renewer.ts';
 import { Strangers } from './strangers.ts';
 import { takeOver } from './takeover.ts';
 import { Vouching, type SilentLeader } from './vouching.ts';
-
-export interface Refusals {
-  /** Why etcd refuses the keys of one election. */
-  readonly byEtcd?: string | undefined;
-  /** Why the cluster refuses this elector, or another candidate. */
-  readonly byCluster?: string | undefined;
-}
 
 export class ControlLoop implements LoopHandle {
   readonly campaigns: ReadonlyMap<ElectionName, Campaign>;
@@ -123,26 +117,18 @@ export class ControlLoop implements LoopHandle {
     });
   }
 
-  /** Describes the problem with etcd or cluster membership that affects this election; empty if there is none. */
-  troubleIn(election: ElectionName): string {
-    const shared =
-      this.#context.lineageTracker.refusal ?? this.#membership.refusal ?? this.#trouble.text;
-    return shared || (this.#etcdRefusalIn(election) ?? this.#strangers.refusalIn(election) ?? '');
-  }
-
-  refusalsIn(campaign: Campaign): Refusals {
+  eligibilityIn(campaign: Campaign): Eligibility {
     const { election } = campaign;
-    const byCluster =
-      this.#membership.refusal ?? this.#strangers.refusalIn(election) ?? this.strangerIn(campaign);
-    return { byCluster, byEtcd: this.#etcdRefusalIn(election) };
-  }
-
-  strangerIn(campaign: Campaign): string | undefined {
-    return this.#strangers.warningIn(campaign);
-  }
-
-  #etcdRefusalIn(election: ElectionName): string | undefined {
-    return this.#reader.setAside.get(election) ?? this.#keeper.refusalOf(election);
+    return eligibilityOf({
+      isPaused: this.#context.pauseKey.isSet,
+      historyLost: this.#context.lineageTracker.refusal,
+      notAdmitted: this.#membership.refusal,
+      yielding: this.#strangers.refusalIn(election),
+      stranger: this.#strangers.warningIn(campaign),
+      unreadable: this.#reader.setAside.get(election),
+      unwritable: this.#keeper.refusalOf(election),
+      failure: this.#trouble.current,
+    });
   }
 
   /** See `Renewer.inProgress`. */
@@ -220,16 +206,16 @@ export class ControlLoop implements LoopHandle {
     });
     const failure = await this.#release();
     cancelRetraction();
-    if (failure) for (const campaign of ending.splice(0)) campaign.leave(false);
+    if (failure) for (const campaign of ending) campaign.leave(false);
     if (failure && this.#awaitsEtcd(failure.error)) throw failure.error;
     try {
       await this.#readAndAct();
     } finally {
-      for (const campaign of ending) campaign.leave(!this.#isSetAside(campaign));
+      if (!failure) for (const campaign of ending) campaign.leave(!this.#isSetAside(campaign));
     }
     const nowMs = this.#context.clock.nowMs();
     const isCreated = await this.#keeper.createKeys(() =>
-      this.#mayCampaign ? this.#all.filter((each) => this.#campaignAtMs(each) <= nowMs) : [],
+      this.#all.filter((each) => this.#campaignAtMs(each) <= nowMs),
     );
     if (isCreated) this.#timer.request();
   }
@@ -332,14 +318,10 @@ export class ControlLoop implements LoopHandle {
   #reviewStrangers(election: ElectionName): void {
     const campaign = this.campaigns.get(election);
     if (campaign === undefined) return;
-    this.#strangers.review(campaign);
+    const isYielding = this.#strangers.review(campaign);
     // An elector that withdraws in favour of a candidate from another cluster (`strangers.ts`) keeps its key for a
     // while. Keep the election due, so that a later iteration deletes the key.
-    if (this.#isYielding(campaign) && campaign.ticket !== undefined) this.#due.add(election);
-  }
-
-  #isYielding({ election }: Campaign): boolean {
-    return this.#strangers.refusalIn(election) !== undefined;
+    if (isYielding && campaign.ticket !== undefined) this.#due.add(election);
   }
 
   /**
@@ -357,17 +339,15 @@ export class ControlLoop implements LoopHandle {
   }
 
   #campaignAtMs(campaign: Campaign): number {
-    const isExcluded = this.#isSetAside(campaign) || this.#isYielding(campaign);
-    return isExcluded ? Infinity : this.#keeper.campaignAtMs(campaign);
+    const atMs = this.#keeper.campaignAtMs(campaign);
+    return atMs < Infinity && this.eligibilityIn(campaign).mayCampaign ? atMs : Infinity;
   }
 
   /** When the next key has to be released or created. */
   #nextKeyEditAtMs(): number {
     const nowMs = this.#context.clock.nowMs();
     if (this.#all.some(({ isLeaving }) => isLeaving)) return nowMs;
-    const campaignAtMs = earliest(this.#mayCampaign ? this.#all : [], (each) =>
-      this.#campaignAtMs(each),
-    );
+    const campaignAtMs = earliest(this.#all, (each) => this.#campaignAtMs(each));
     return Math.min(campaignAtMs, nowMs + (this.#keeper.releaseInMs ?? Infinity));
   }
 
@@ -394,7 +374,7 @@ export class ControlLoop implements LoopHandle {
   get #hasWork(): boolean {
     return (
       this.#due.size > 0 ||
-      this.#trouble.text !== '' ||
+      this.#trouble.current !== undefined ||
       this.#membership.refusal !== undefined ||
       this.#context.gossip.signingKeyId !== this.#signingKeyId
     );
@@ -433,11 +413,5 @@ export class ControlLoop implements LoopHandle {
       // must not stop the elector.
       this.#context.etcd.distrust();
     }
-  }
-
-  get #mayCampaign(): boolean {
-    const { lineageTracker, pauseKey } = this.#context;
-    if (pauseKey.isSet || lineageTracker.refusal !== undefined) return false;
-    return this.#membership.refusal === undefined;
   }
 }

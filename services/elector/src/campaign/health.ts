@@ -4,7 +4,7 @@
  * Rule K1: `herald elector` leads only while its service passes its health check.
  */
 import { isInstance, tryRead, type ElectionName } from '@herald/core';
-import type { Conditions } from '@herald/wire';
+import { releasedTexts, type Conditions } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage, ElectorError } from '../errors.ts';
@@ -105,7 +105,7 @@ interface HealthContext {
 /** Why the service is unhealthy; undefined while it is healthy. */
 export function problemOf({ isHealthy, lastFailure }: Health): CheckError | undefined {
   const { detail, isHang, what } = lastFailure;
-  return isHealthy ? undefined : new CheckError(`the health check ${what}`, detail, isHang);
+  return isHealthy ? undefined : new CheckError(releasedTexts.healthCheck(what), detail, isHang);
 }
 
 /**
@@ -128,7 +128,10 @@ export async function* healthOf(
     if (signal.aborted) break;
     health = afterCheck(health, result, checker.failuresMax);
     if (result.kind === 'not-started') {
-      conditions?.set('CHECK_NOT_STARTED', { election, text: `the health check ${result.what}` });
+      conditions?.set('CHECK_NOT_STARTED', {
+        election,
+        text: releasedTexts.healthCheck(result.what),
+      });
       continue;
     }
     conditions?.clear('CHECK_NOT_STARTED', election);

@@ -8,6 +8,24 @@ const simulationTests = [
 
 export const lists = [
   {
+    file: 'eligibility.ts',
+    tests: ['./eligibility'],
+    edits: [
+      [
+        'P2.4',
+        'an elector campaigns in a lost history',
+        '(historyLost ?? notAdmitted',
+        '(notAdmitted',
+      ],
+      [
+        'P1.13',
+        'an elector that yields campaigns',
+        ' ?? yielding) === undefined',
+        ') === undefined',
+      ],
+    ],
+  },
+  {
     file: 'control-loop.ts',
     tests: ['../../simulation/return-of-etcd'],
     edits: [
@@ -137,12 +155,7 @@ export const lists = [
         "this.#keeper.lease?.end('lease-lost');",
         ';',
       ],
-      [
-        'P1.13',
-        'a refused elector stands',
-        'return this.#membership.refusal === undefined;',
-        'return true;',
-      ],
+      ['P1.13', 'a refused elector stands', 'notAdmitted: this.#membership.refusal,', ''],
       ['P1.13', 'a refused elector keeps its lease', "this.#keeper.lease?.end('refused');", ';'],
       [
         'P2.4',

@@ -67,8 +67,10 @@ export class Strangers {
   /**
    * Decides whether to withdraw in favour of a candidate with another CA or cluster name. Call this after a read has
    * shown this elector's key, and before starting to lead.
+   *
+   * @returns whether this elector yields
    */
-  review(campaign: Campaign): void {
+  review(campaign: Campaign): boolean {
     const { clock, gossip, logger } = this.#options;
     const { election, ticket } = campaign;
     const isAccepted = gossip.acceptance?.isAccepted === true;
@@ -77,7 +79,7 @@ export class Strangers {
       if (this.#yielding.size === 0) logger.info('stands for election: it yields to nobody');
       this.#lastWarning = '';
     }
-    if (ticket === undefined || ticket.epoch === 0n) return;
+    if (ticket === undefined || ticket.epoch === 0n) return this.#yielding.has(election);
 
     const strangers = this.#strangersAmong(others);
     const ahead = strangers.find(({ key }) => key.createRevision < ticket.epoch);
@@ -91,11 +93,12 @@ export class Strangers {
     if (yielding === undefined) {
       const [stranger] = strangers;
       if (stranger) this.#warn('a candidate is not a member of this cluster', stranger.text);
-      return;
+      return false;
     }
     this.#warn('stays out of the election: the cluster refuses this elector', yielding.reason);
     const wouldLead = campaign.candidates[0]?.createRevision === ticket.epoch;
     if (wouldLead || clock.nowMs() - yielding.sinceMs >= findableMs) ticket.end('refused');
+    return true;
   }
 
   #strangersAmong(keys: readonly CandidateKey[]): readonly { key: CandidateKey; text: string }[] {
@@ -114,7 +117,7 @@ export class Strangers {
   }
 }
 
-/** The other candidates that have a gossip address. The rest, such as `herald once`, cannot refuse a connection. */
+/** Leaves out candidates without a gossip address, such as `herald once`. Nobody dials those, so they are never strangers. */
 function otherElectorsIn({ candidates, profile }: Campaign): readonly CandidateKey[] {
   return candidates.filter(({ proposal }) => {
     const { electorAddress } = proposal.leader;

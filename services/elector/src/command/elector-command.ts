@@ -180,7 +180,8 @@ function describeReadiness(elector: Elector): Readiness {
   // A paused elector is ready even if its service is down, because a pause is meant for
   // maintenance.
   if (elector.isPaused) return { ready: true, reason: 'paused, until "herald resume"' };
-  const troubled = elector.elections.filter(({ trouble }) => trouble !== '');
-  const reason = troubled.map(({ election, trouble }) => `${election}: ${trouble}`).join('; ');
-  return { ready: troubled.length === 0, reason: reason === '' ? 'in every election' : reason };
+  const reasons = elector.elections.flatMap(({ election, problem }) =>
+    problem ? `${election}: ${problem.text}` : [],
+  );
+  return { ready: reasons.length === 0, reason: reasons.join('; ') || 'in every election' };
 }

@@ -11,7 +11,7 @@
  */
 import { assertNever, Backoff, isInstance, type NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import type { JobInfo } from '@herald/wire';
+import type { Finding, JobInfo } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import { runAs, type Work } from '../term/work.ts';
@@ -136,9 +136,9 @@ export class Job {
       obstacle && new WorkCheck({ clock: context.clock, hasStandby, logger, obstacle });
   }
 
-  /** Describes what keeps runs from beginning; empty if nothing does. */
-  get trouble(): string {
-    return this.#trouble.text;
+  /** What keeps runs from beginning. */
+  get problem(): Finding | undefined {
+    return this.#trouble.current;
   }
 
   /** The last run and the next one, as far as this elector knows. */

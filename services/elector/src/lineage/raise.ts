@@ -97,13 +97,14 @@ function describe(
   { knownLineage, atLeast }: RaiseLineageRequest,
 ): RaiseAnswer {
   const { lineageTracker } = context;
-  const { refusal = '', refusedLineage = 0 } = lineageTracker;
+  const { loss, refusal = '', refusedLineage = 0 } = lineageTracker;
   const lineageBefore = markKey === undefined ? undefined : readMark(markKey.value)?.lineage;
   const tierLineage = Math.max(knownLineage, lineageTracker.newestInGossip()?.lineage ?? 0);
   const raisedTo = Math.max(atLeast, 1 + Math.max(lineageBefore ?? 0, tierLineage, refusedLineage));
-  const living = refusal === '' ? undefined : lastLeader(context);
+  const living = loss && lastLeader(context);
   const facts = {
     trouble: refusal,
+    restsOnStateFolder: loss?.restsOnStateFolder,
     clusterId,
     revision,
     lineageBefore,
@@ -116,7 +117,7 @@ function describe(
     throw new ElectorError('LINEAGE_EXHAUSTED', `there is no lineage above ${lineageMax}`);
   }
   const isWanted = atLeast > (lineageBefore ?? 0) || tierLineage > (lineageBefore ?? 0);
-  if (refusal === '' && !isWanted) return { outcome: 'not-needed', ...facts, raisedTo: 0 };
+  if (!loss && !isWanted) return { outcome: 'not-needed', ...facts, raisedTo: 0 };
   return { outcome: living === undefined ? 'would-raise' : 'leader-lives', ...facts };
 }
 

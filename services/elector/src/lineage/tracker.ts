@@ -12,7 +12,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { compareVersions, type ElectionName, type NodeId, type Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import { conditionKinds, stateFolderWording, type Conditions } from '@herald/wire';
+import { blamesStateFolder, conditionKinds, releasedTexts, type Conditions } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey, LineageRead, KeyHead } from '../etcd/etcd.ts';
@@ -128,11 +128,19 @@ export class LineageTracker {
     return this.#accepted?.lineage ?? 0;
   }
 
+  /** Why this elector refuses etcd. A loss can come from etcd's mark, which stores only its text. */
+  get loss(): { readonly text: string; readonly restsOnStateFolder: boolean } | undefined {
+    if (this.#refusal === undefined) return undefined;
+    const text = `etcd's history was lost: ${this.#refusal.detail}`;
+    return { text, restsOnStateFolder: blamesStateFolder(text, this.#options.id) };
+  }
+
   /** Tells operators why this elector neither campaigns nor publishes, and how to recover. */
   get refusal(): string | undefined {
-    if (this.#refusal === undefined) return undefined;
+    const { loss } = this;
+    if (loss === undefined) return undefined;
     return (
-      `etcd's history was lost: ${this.#refusal.detail}. This elector neither campaigns nor publishes. ` +
+      `${loss.text}. This elector neither campaigns nor publishes. ` +
       `To continue with this etcd, run: herald lineage raise ${this.#options.raiseFlags()} --yes`
     );
   }
@@ -395,13 +403,13 @@ export class LineageTracker {
 
   /**
    * Mentions the state folder in the message if it is the only evidence of the loss, because the folder may have been
-   * written for a different etcd. `herald status` and `herald lineage raise` look for these words.
+   * written for a different etcd.
    */
   #withStateFolderHint(loss: LineageLoss, read: LineageRead, before: KnownBefore): LineageLoss {
     if (this.#savedState === undefined || before.accepted !== this.#savedState) return loss;
     const isLost = (known: KnownBefore): boolean => judgeLineage(read, known).kind === 'lost';
     if (!isLost(before) || isLost({ ...before, accepted: undefined })) return loss;
-    const detail = `${loss.detail}, ${stateFolderWording(this.#options.id)}`;
+    const detail = `${loss.detail}, ${releasedTexts.stateFolder(this.#options.id)}`;
     return { ...loss, detail };
   }
 

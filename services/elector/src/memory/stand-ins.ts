@@ -76,6 +76,7 @@ export function etcdOver(keys: MemoryKeys): Needs['etcd'] {
 export const intactLineage: Needs['lineageTracker'] = {
   lineage: 0,
   refusal: undefined,
+  loss: undefined,
   refusedLineage: undefined,
   markKey: 'mark',
   mark: { key: 'mark', modRevision: 0n },

@@ -59,7 +59,8 @@ export class TestElection {
       wake: () => void Promise.resolve().then(() => this.#pass()),
       inBackground: () => undefined,
     });
-    this.candidacy = new Candidacy(this.campaign, { troubleIn: () => '' }, options.jobs, options);
+    const loop = { eligibilityIn: () => ({ mayCampaign: true }) };
+    this.candidacy = new Candidacy(this.campaign, loop, options.jobs, options);
     this.#pass();
   }
 

@@ -21,9 +21,9 @@ test('an etcd outage logs one line for each kind of error, however many retries 
     trouble.report(new ElectorError('ETCD_UNREACHABLE', `refused ${retry}`));
     trouble.report(new ElectorError('ETCD_TIMEOUT', `late ${retry}`));
   }
-  assert.equal(trouble.text, 'late 9');
+  assert.equal(trouble.current?.text, 'late 9');
   trouble.clear();
-  assert.equal(trouble.text, '');
+  assert.equal(trouble.current, undefined);
   // A watch that breaks again and again, while all else works.
   for (let time = 0; time < 10; time++) {
     trouble.report(new ElectorError('ETCD_TIMEOUT', 'late'));

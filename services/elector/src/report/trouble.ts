@@ -1,6 +1,6 @@
 /** Turns the errors of an activity that is retried into its condition, and into its lines in the log. */
 import type { Logger } from '@herald/program/log';
-import type { Activity, ConditionCode, Conditions, ConditionReport } from '@herald/wire';
+import type { Activity, ConditionCode, Conditions, ConditionReport, Finding } from '@herald/wire';
 import { oneLineMessage, isElectorError } from '../errors.ts';
 import { isOutOfSpace, remedyOfRefusal } from '../etcd/etcd-errors.ts';
 
@@ -17,9 +17,9 @@ export class Trouble {
     this.#logger = logger;
   }
 
-  /** The last trouble; empty when all is well. */
-  get text(): string {
-    return this.#conditions.find(this.#about.activity, this.#about.election)?.text ?? '';
+  /** The last trouble, unless it has ended. */
+  get current(): Finding | undefined {
+    return this.#conditions.find(this.#about.activity, this.#about.election);
   }
 
   report(

@@ -32,7 +32,7 @@ function reportsAfter(...runs: readonly (readonly [lastedMs: number, exitCode?: 
   const loop = new CrashLoop({ nowMs: () => 0, sleep: () => Promise.resolve() });
   return runs.map(([ms, code]) => {
     loop.pauseAfter({ begunMs: -ms, exitCode: code ?? 143, hasEndedItself: code !== undefined });
-    return loop.trouble !== '';
+    return loop.report !== undefined;
   });
 }
 const slowCrash = [9_999, 1] as const;
@@ -52,7 +52,7 @@ test('a report outlasts the next failing run, and ends without a further run her
   const run = { begunMs: -3_000, exitCode: 1, hasEndedItself: true };
   assert.deepEqual([loop.pauseAfter(run), loop.pauseAfter(run)], [0, 0]);
   nowMs = 11_000;
-  assert.match(loop.trouble, /crash-looping \(exit code 1 /);
+  assert.match(loop.report ?? '', /crash-looping \(exit code 1 /);
   nowMs = 12_000;
-  assert.equal(loop.trouble, '');
+  assert.equal(loop.report, undefined);
 });

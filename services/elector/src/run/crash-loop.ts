@@ -38,19 +38,19 @@ export class CrashLoop {
     this.#clock = clock;
   }
 
-  /** For `herald status`, which recognizes the word "crash-looping" in every release. Empty if there is no loop. */
-  get trouble(): string {
+  /** Undefined if there is no loop. Before 0.7, `herald status` looks for the word "crash-looping". */
+  get report(): string | undefined {
     const { endedMs, exitCode } = this.#last;
-    if (this.#reportedCount < 2 || this.#clock.nowMs() >= endedMs + reportMs) return '';
+    if (this.#reportedCount < 2 || this.#clock.nowMs() >= endedMs + reportMs) return undefined;
     return `its command is crash-looping (exit code ${exitCode} within ${reportedBelowMs / 1_000} s of its start)`;
   }
 
-  showIn(candidacy: Pick<Candidacy, 'conditions' | 'election' | 'trouble'>): void {
+  showIn(candidacy: Pick<Candidacy, 'conditions' | 'election' | 'problem'>): void {
     const { conditions, election } = candidacy;
     conditions.watch(() => {
-      const text = this.trouble;
+      const text = this.report;
       // A pause is reported by itself.
-      if (text === '' || candidacy.trouble !== '') conditions.clear('CRASH_LOOP', election);
+      if (text === undefined || candidacy.problem) conditions.clear('CRASH_LOOP', election);
       else conditions.set('CRASH_LOOP', { election, text });
     });
   }

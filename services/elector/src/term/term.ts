@@ -97,6 +97,8 @@ export class Term {
   readonly held: Leadership;
   /** Why the leader is idle, for `herald status`; undefined if it is not known to be idle. */
   idleBecause: string | undefined;
+  /** Whether the command of `herald run` has yet to pass its first check. */
+  isStarting = false;
   /** The response streams that end with this leadership. */
   readonly streams = new Streams();
   readonly #options: TermOptions;

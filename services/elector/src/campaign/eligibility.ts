@@ -1,0 +1,54 @@
+/** Decides whether this elector may campaign in one election, and if not, why. Pure: `control-loop.ts` collects the facts. */
+import type { Finding } from '@herald/wire';
+
+/** Each text is a reason, and is absent if it does not apply. */
+export interface Circumstances {
+  readonly isPaused: boolean;
+  /** etcd was restored, wiped or replaced (P2.4). */
+  readonly historyLost?: string | undefined;
+  /** All members that answered have refused this elector (P1.13). */
+  readonly notAdmitted?: string | undefined;
+  /** This elector yields to a candidate of another cluster (`strangers.ts`). */
+  readonly yielding?: string | undefined;
+  /** A candidate of another cluster stands beside this elector. */
+  readonly stranger?: string | undefined;
+  /** etcd does not let this elector read the election. */
+  readonly unreadable?: string | undefined;
+  /** etcd has refused a write in the election. */
+  readonly unwritable?: string | undefined;
+  /** The last call to etcd has failed. */
+  readonly failure?: Finding | undefined;
+}
+
+export interface Eligibility {
+  /** A failed call or a refused write does not forbid a campaign, because only another try shows that it is over. */
+  readonly mayCampaign: boolean;
+  /** The cause that an operator has to remove first. A pause and a stranger are no fault of this elector. */
+  readonly problem?: Finding | undefined;
+  /** Why etcd refuses the election's keys. */
+  readonly byEtcd?: string | undefined;
+  /** Why the cluster refuses this elector, or another candidate. */
+  readonly byCluster?: string | undefined;
+  readonly stranger?: string | undefined;
+}
+
+export function eligibilityOf(facts: Circumstances): Eligibility {
+  const { failure, historyLost, isPaused, notAdmitted, stranger, unreadable, yielding } = facts;
+  const byEtcd = unreadable ?? facts.unwritable;
+  return {
+    mayCampaign: !isPaused && (historyLost ?? notAdmitted ?? unreadable ?? yielding) === undefined,
+    problem:
+      found('HISTORY_LOST', historyLost) ??
+      found('CLUSTER_REFUSES', notAdmitted) ??
+      failure ??
+      found('ETCD_REFUSED', byEtcd) ??
+      found('CLUSTER_REFUSES', yielding),
+    byEtcd,
+    byCluster: notAdmitted ?? yielding ?? stranger,
+    stranger,
+  };
+}
+
+function found(code: Finding['code'], text: string | undefined): Finding | undefined {
+  return text === undefined ? undefined : { code, text };
+}
