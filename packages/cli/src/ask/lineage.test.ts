@@ -73,6 +73,14 @@ test('lineage raise waits for the last leader, and gives up on one that is renew
   assert.equal(patient.code, exitCodes.ok);
   assert.equal(asked, 3);
   assert.match(patient.stderr, /z may lead payments; waiting for 1 ms/);
+  const look = await run(until(Infinity), argv.slice(0, -1));
+  assert.equal(look.code, exitCodes.ok);
+  assert.match(
+    look.stderr,
+    /^cluster .*\nnote: the raise fails if that leader goes on renewing its record\. In that case, compare .*\n$/,
+  );
+  const json = await run(until(Infinity), [...argv.slice(0, -1), '--json']);
+  assert.deepEqual([json.code, json.stderr], [exitCodes.ok, '']);
   const late = await run(until(Infinity), [...argv, '--timeout', '200ms']);
   assert.equal(late.code, exitCodes.failed);
   assert.match(late.stderr, /after 200 ms z may lead payments: somebody renews that record/);

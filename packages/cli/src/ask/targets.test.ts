@@ -199,3 +199,15 @@ test('P11.6: if the answer to --now is lost, the order is not repeated at the ne
   assert.deepEqual([exit, orders], [3, ['p:1']]);
   assert.match(stderr, /the run may have been ordered/);
 });
+
+test('lineage raise changes nothing if --join or --cluster names another cluster', async () => {
+  for (const [flag, named] of [
+    ['--join p:1', '--join names cluster prod'],
+    ['--cluster prod', '--cluster names prod'],
+  ]) {
+    const { herald, orders } = world();
+    const { exit, stderr } = await herald(`lineage raise --yes --elector ${local} ${flag}`);
+    const reason = `the elector at ${local} belongs to cluster here, but ${named}: nothing was changed`;
+    assert.deepEqual([exit, orders, stderr], [1, [], `herald lineage raise: ${reason}`]);
+  }
+});

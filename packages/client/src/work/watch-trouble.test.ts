@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HeraldClientError } from '../errors.ts';
-import { claim, fixture, revocable, vacancy } from '../test-support/fixture.ts';
+import { claim, failureOf, fixture, revocable, vacancy } from '../test-support/fixture.ts';
 
 const mistakes = [
   ['refuses', 'UNREACHABLE', /check the seeds/],
@@ -77,4 +77,16 @@ test('closing the client cancels the onTrouble timers', async () => {
   await f.clock.advance(2_500);
   await f.client.close();
   assert.equal(f.clock.pendingTimers, 0);
+});
+
+test('onTrouble gets the error that a call of 2 s would throw, with the attempts', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  f.network.at('a:1').behaviour = 'refuses';
+  const errors: HeraldClientError[] = [];
+  f.client.watchLeader({ onTrouble: (error) => errors.push(error) });
+  const thrown = failureOf(f.client.getLeader({ timeoutMs: 2_000 }));
+  await f.clock.advance(2_001);
+  const { attempts, cause, mayHaveRun, message } = errors[0]!;
+  assert.equal(message, (await thrown).message);
+  assert.deepEqual([attempts[0]?.outcome, cause, mayHaveRun], ['unreachable', undefined, false]);
 });
