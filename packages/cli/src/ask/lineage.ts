@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator, HeraldClientError, type Transport } from '@herald/client';
-import { assertNever, parseAddress, type ElectionName } from '@herald/core';
+import { assertNever, parseAddress } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { etcdOptions, etcdProblems } from '@herald/elector/command';
 import { raiseInEtcd } from '@herald/elector/raise-in-etcd';
@@ -18,7 +18,12 @@ import {
   type ParsedOptions,
 } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import { blamesStateFolder, type MemberList, type RaiseLineageResponse } from '@herald/wire';
+import {
+  blamesStateFolder,
+  type ElectionStatus,
+  type MemberList,
+  type RaiseLineageResponse,
+} from '@herald/wire';
 import { raiseJson, type RaiseFacts } from '../json-fields.ts';
 import { formatFacts, toLine } from '../output.ts';
 import { hasFlag } from '../remembered.ts';
@@ -98,6 +103,8 @@ const etcdVariables = new Set<string>(
 
 type RaiseOptions = ParsedOptions<typeof raiseOptions>;
 type RaiseContext = CommandContext<typeof raiseOptions>;
+/** A member that has answered, with its list of members. */
+type Witness = MemberList & { readonly endpoint: string };
 
 export const raiseLineageCommand = (io: CommandIo) =>
   askCommand({
@@ -121,7 +128,8 @@ export const raiseLineageCommand = (io: CommandIo) =>
       namesEtcd(context.options) ? raiseDirectly(context) : raiseAtElector(io, context),
   });
 
-async function raiseDirectly({ flags, note, options, print }: RaiseContext): Promise<number> {
+async function raiseDirectly(context: RaiseContext): Promise<number> {
+  const { flags, options } = context;
   const other = ['--elector', '--join'].find((flag) => flags.has(flag));
   if (other !== undefined) {
     throw new ProcessError('BAD_CONFIGURATION', `--etcd: cannot be combined with ${other}`);
@@ -130,72 +138,68 @@ async function raiseDirectly({ flags, note, options, print }: RaiseContext): Pro
   if (problem !== undefined) {
     throw new ProcessError('BAD_CONFIGURATION', `${problem.field}: ${problem.message}`);
   }
-  const { cluster, endpoint: address, found: answer } = await raiseInEtcd(options, options);
-  const found = { electorId: undefined, ...answer };
-  const route: Route = { cluster, via: { kind: 'etcd', address } };
-  if (!options.json) note(formatRoute(route));
-  print(options.json ? toLine({ ...raiseJson(found), ...route }) : formatRaise(found));
+  const { cluster, endpoint: address, found } = await raiseInEtcd(options, options);
+  report(context, { electorId: undefined, ...found }, { cluster, via: { kind: 'etcd', address } });
   return exitCodes.ok;
 }
 
 async function raiseAtElector(io: CommandIo, context: RaiseContext): Promise<number> {
-  const { flags, note, options, print, signal: stopped } = context;
-  const { alone, atLeast, json: isJson, timeoutMs, yes } = options;
-  using limit = timeLimit(timeoutMs, stopped);
+  const { note, options } = context;
+  const { atLeast, timeoutMs, yes } = options;
+  using limit = timeLimit(timeoutMs, context.signal);
   const { signal } = limit;
   const asked = options.elector ?? (await chooseElector(io, options, signal));
   const [own, witnesses] = await Promise.all([
     membersAt(asked, io, options, signal),
     askWitnesses(io, context, signal),
   ]);
-  const endpoints = [asked, ...witnesses.map(({ endpoint }) => endpoint)];
-  const lists = [own, ...witnesses.map(({ list }) => list)];
-  const [cluster, ...witnessed] = lists.map((list) => list.cluster);
-  const other = witnessed.find((each) => each !== cluster);
-  if (other !== undefined) {
-    const message = `the elector at ${asked} belongs to cluster ${cluster}, but --join names cluster ${other}: nothing was changed`;
-    throw new ProcessError('FAILED', message);
-  }
-  if (flags.has('--cluster') && options.cluster !== cluster) {
-    const message = `the elector at ${asked} belongs to cluster ${cluster}, but --cluster names ${options.cluster}: nothing was changed`;
-    throw new ProcessError('FAILED', message);
-  }
-  // A witness that was left out may be the only member that knows the newest leaders.
-  const isWitnessed = witnesses.length > 0 && witnesses.length === options.join.length;
-  if (yes && !alone && !isWitnessed && lists.every(isAlone)) {
-    throw new ProcessError(
-      'FAILED',
-      `the elector at ${asked} knows of no other live member, so the newest leaders cannot be ` +
-        'checked: name a member with --join, or give --alone if none is left',
-    );
-  }
+  const objection = objectionTo(own, witnesses, context);
+  if (objection !== undefined)
+    throw new ProcessError('FAILED', `the elector at ${asked} ${objection}`);
   const { transport, trustedKeys } = connect(io, options);
   await using operator = createOperator({ elector: asked, transport, trustedKeys });
-  const status = await operator.status({ signal, timeoutMs });
-  const elections = status.elections.map((each) => each.election);
-  const call = {
-    signal,
-    timeoutMs,
-    dryRun: !yes,
-    knownLineage: await highestLineage(transport, endpoints, elections, signal),
-    ...(atLeast !== undefined && { atLeast }),
-  };
+  const { elections } = await operator.status({ signal, timeoutMs });
+  const knownLineage = await highestLineage(transport, [own, ...witnesses], elections, signal);
+  const call = { signal, timeoutMs, dryRun: !yes, knownLineage, atLeast };
   const found = await raiseWhenFree(note, () => operator.raiseLineage(call), yes, signal);
-  const route = throughElector(cluster, asked);
-  if (!isJson) note(formatRoute(route));
-  print(isJson ? toLine({ ...raiseJson(found), ...route }) : formatRaise(found));
-  if (found.outcome !== 'leader-lives') return exitCodes.ok;
-  if (!yes) {
-    if (!isJson)
-      note(
-        `note: the raise fails if that leader goes on renewing its record. In that case, ${adviseOnLeader(found)}\n`,
-      );
-    return exitCodes.ok;
+  report(context, found, throughElector(own.cluster, asked));
+  if (found.outcome === 'leader-lives') reportLiveLeader(context, found);
+  return exitCodes.ok;
+}
+
+/** Why the elector must not be asked to raise the lineage. The text completes "the elector at … ". */
+function objectionTo(
+  own: Witness,
+  witnesses: readonly Witness[],
+  { flags, options }: RaiseContext,
+): string | undefined {
+  const but = `belongs to cluster ${own.cluster}, but`;
+  const other = witnesses.find(({ cluster }) => cluster !== own.cluster);
+  if (other !== undefined)
+    return `${but} --join names cluster ${other.cluster}: nothing was changed`;
+  if (flags.has('--cluster') && options.cluster !== own.cluster)
+    return `${but} --cluster names ${options.cluster}: nothing was changed`;
+  // A witness that was left out may be the only member that knows the newest leaders.
+  const isWitnessed = witnesses.length > 0 && witnesses.length === options.join.length;
+  if (options.yes && !options.alone && !isWitnessed && [own, ...witnesses].every(isAlone))
+    return 'knows of no other live member, so the newest leaders cannot be checked: name a member with --join, or give --alone if none is left';
+  return undefined;
+}
+
+function report({ note, options, print }: RaiseContext, found: RaiseFacts, route: Route): void {
+  if (!options.json) note(formatRoute(route));
+  print(options.json ? toLine({ ...raiseJson(found), ...route }) : formatRaise(found));
+}
+
+/** @throws ProcessError with `--yes`, because the raise has waited for that leader and given up */
+function reportLiveLeader({ note, options }: RaiseContext, found: RaiseLineageResponse): void {
+  const advice = adviseOnLeader(found);
+  if (options.yes) {
+    const message = `after ${formatSpan(options.timeoutMs)} ${found.waitFor}: somebody renews that record. If it still leads after one lease, ${advice}`;
+    throw new ProcessError('FAILED', message);
   }
-  throw new ProcessError(
-    'FAILED',
-    `after ${formatSpan(timeoutMs)} ${found.waitFor}: somebody renews that record. If it still leads after one lease, ${adviseOnLeader(found)}`,
-  );
+  const risk = 'the raise fails if that leader goes on renewing its record';
+  if (!options.json) note(`note: ${risk}. In that case, ${advice}\n`);
 }
 
 /** A leader that goes on renewing has an etcd that works, so the mistake may be that of the elector which refuses. */
@@ -275,30 +279,26 @@ async function chooseElector(
  */
 async function askWitnesses(
   io: CommandIo,
-  context: RaiseContext,
+  { note, options }: RaiseContext,
   signal: AbortSignal,
-  mayLeaveOut = context.options.join.length > 1,
-): Promise<readonly { readonly endpoint: string; readonly list: MemberList }[]> {
-  const { note, options } = context;
+): Promise<readonly Witness[]> {
+  const askAll = async (timeoutMs: number) => {
+    const silences: HeraldClientError[] = [];
+    const answers = options.join.map((endpoint) =>
+      membersAt(endpoint, io, { ...options, timeoutMs }, signal).catch((error: unknown) => {
+        if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;
+        silences.push(error);
+        return [];
+      }),
+    );
+    return { witnesses: (await Promise.all(answers)).flat(), silences };
+  };
   // Half of the time is left for the raise. A single witness has no stand-in, so it gets all of it.
   const shareMs = Math.min(answerMs, Math.ceil(options.timeoutMs / 2));
-  const limited = mayLeaveOut ? { ...options, timeoutMs: shareMs } : options;
-  const silences: HeraldClientError[] = [];
-  const answers = options.join.map(async (endpoint) => {
-    try {
-      return [{ endpoint, list: await membersAt(endpoint, io, limited, signal) }];
-    } catch (error) {
-      if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;
-      silences.push(error);
-      return [];
-    }
-  });
-  const witnesses = (await Promise.all(answers)).flat();
-  if (silences[0] !== undefined && witnesses.length === 0) {
-    // All of them may only be slow, for example because a name server has failed.
-    if (mayLeaveOut) return askWitnesses(io, context, signal, false);
-    throw silences[0];
-  }
+  const quick = options.join.length > 1 ? await askAll(shareMs) : undefined;
+  // If none has answered, all may only be slow, for example because a name server has failed.
+  const { silences, witnesses } = quick?.witnesses[0] ? quick : await askAll(options.timeoutMs);
+  if (silences[0] !== undefined && witnesses.length === 0) throw silences[0];
   for (const error of silences) note(`note: a member is left out: ${describeClientError(error)}\n`);
   return witnesses;
 }
@@ -308,9 +308,9 @@ async function membersAt(
   io: CommandIo,
   options: RaiseOptions,
   signal: AbortSignal,
-): Promise<MemberList> {
+): Promise<Witness> {
   await using client = await openClient(io, { ...options, join: [endpoint] });
-  return await client.listMembers({ signal, timeoutMs: options.timeoutMs });
+  return { ...(await client.listMembers({ signal, timeoutMs: options.timeoutMs })), endpoint };
 }
 
 function isAlone({ members }: MemberList): boolean {
@@ -320,12 +320,12 @@ function isAlone({ members }: MemberList): boolean {
 /** The highest lineage among the records that these members hold for these elections. */
 async function highestLineage(
   transport: Transport,
-  endpoints: readonly string[],
-  elections: readonly ElectionName[],
+  members: readonly Witness[],
+  elections: readonly ElectionStatus[],
   signal: AbortSignal,
 ): Promise<number> {
-  const answers = endpoints.flatMap((endpoint) =>
-    elections.map((election) =>
+  const answers = members.flatMap(({ endpoint }) =>
+    elections.map(({ election }) =>
       transport.lookup(parseAddress(endpoint), { election, minVersion: undefined }, { signal }),
     ),
   );
