@@ -309,10 +309,14 @@ export function askCommand<const Table extends OptionTable & typeof security>(
       } catch (error) {
         if (!(error instanceof HeraldClientError)) throw error;
         if (context.signal.aborted) throw context.signal.reason;
-        throw new ProcessError(processErrors[error.code], describeClientError(error));
+        throw toProcessError(error);
       }
     },
   };
+}
+
+export function toProcessError(error: HeraldClientError): ProcessError {
+  return new ProcessError(processErrors[error.code], describeClientError(error));
 }
 
 /** Formats a client error, with the number of its attempts. */

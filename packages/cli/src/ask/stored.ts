@@ -13,19 +13,26 @@ import {
 } from '@herald/core';
 import { askEtcdDirectly, type StoredInEtcd } from '@herald/elector/ask-etcd';
 import { etcdOptions } from '@herald/elector/command';
-import { httpEndpoint, listOf, parsedBy, ProcessError, type CommandContext } from '@herald/program';
+import {
+  httpEndpoint,
+  listOf,
+  parsedBy,
+  ProcessError,
+  visibleText,
+  type CommandContext,
+} from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import { isUnimplemented, type History } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import {
   connect,
-  describeClientError,
   join,
   joinOverrides,
   json,
   openClient,
   security,
   timeout,
+  toProcessError,
   type CommandIo,
 } from './command-io.ts';
 import { formatKnown, runningElections } from './known-elections.ts';
@@ -86,22 +93,18 @@ export async function askStored<Answer>(
   context: StoredContext,
   question: Question<Answer>,
 ): Promise<Answered<Answer>> {
-  const { options } = context;
+  const { options, signal } = context;
   if (namesEtcd(options)) return askEtcd(options, question);
-  if (options.join.length > 0) return askElectors(io, context, question);
-  try {
-    return await askElectors(io, context, question);
-  } catch (error) {
-    // If an elector has refused the request, do not bypass it through etcd.
-    const isAway = error instanceof HeraldClientError && !isRefusal(error);
-    if (!isAway || context.signal.aborted) throw error;
-    const etcd = etcdOptions.etcd.default;
-    return askEtcd({ ...options, etcd }, question).catch((cause: unknown) => {
-      if (cause instanceof ProcessError && cause.code === 'FAILED') throw cause;
-      const message = `${describeClientError(error)}; nor is there an etcd: name it with --etcd`;
-      throw new ProcessError('DEPENDENCY_UNAVAILABLE', message, { cause });
-    });
-  }
+  const asked = await askElectors(io, context, question).catch(unlessRefused);
+  if (!(asked instanceof ProcessError)) return asked;
+  signal.throwIfAborted();
+  if (options.join.length > 0) throw asked;
+  const etcd = etcdOptions.etcd.default;
+  return askEtcd({ ...options, etcd }, question).catch((cause: unknown) => {
+    if (cause instanceof ProcessError && cause.code === 'FAILED') throw cause;
+    const message = `${asked.message}; nor is there an etcd: name it with --etcd`;
+    throw new ProcessError('DEPENDENCY_UNAVAILABLE', message, { cause });
+  });
 }
 
 /** The hint for an election about which nothing is stored. It is empty if the names cannot be read, since the answer stands without them. */
@@ -119,19 +122,19 @@ function askEtcd<Answer>(
   }));
 }
 
-/** Tries the live electors in turn, and returns the first answer. */
+/** Tries the live electors in turn. Returns the first answer, or the reason why there is none. */
 async function askElectors<Answer>(
   io: CommandIo,
   { options, signal }: StoredContext,
   question: Question<Answer>,
-): Promise<Answered<Answer>> {
+): Promise<Answered<Answer> | ProcessError> {
   const call = { signal, timeoutMs: options.timeoutMs };
   const connection = connect(io, options);
   await using client = await openClient(io, options, connection);
   const { cluster, members } = await client.listMembers(call);
   if (options.cluster !== undefined && options.cluster !== cluster) {
     const message = `the member that answered belongs to cluster ${cluster}, but --cluster names ${options.cluster}`;
-    throw new HeraldClientError('UNREACHABLE', message);
+    return noElector(message);
   }
   const electors = members
     .filter((member) => member.contact.role === 'elector' && standingOf(member) === 'live')
@@ -142,18 +145,19 @@ async function askElectors<Answer>(
         (b.facts?.build ?? '').localeCompare(a.facts?.build ?? '', 'en', { numeric: true }) ||
         Number(b.self) - Number(a.self),
     );
-  let last = new HeraldClientError('UNREACHABLE', 'the cluster has no elector that could be asked');
+  let last = noElector('the cluster has no elector that could be asked');
   for (const { contact } of electors) {
     const { address, nodeId: id } = contact;
     const addressee = { address, cluster, id, seeds: seedsOf(client) };
     try {
       await using reached = await reachElector(addressee, connection, call);
       const { operator } = reached;
-      const route = await routeTo(addressee, reached, connection, call).catch((error: unknown) => {
-        // Another process answered at this address. Nothing has been requested of it yet, so it
-        // is safe to try the next elector.
-        throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
-      });
+      const route = await routeTo(addressee, reached, connection, call).catch(messageOf);
+      if (typeof route === 'string') {
+        // Another process has this address. It got no request, so the next elector may be tried.
+        last = noElector(route);
+        continue;
+      }
       const answer = await question({
         // Without the names of jobs, because an elector reads every job's record to list them.
         elections: () => runningElections({ client, connection, ...call }),
@@ -166,11 +170,10 @@ async function askElectors<Answer>(
       return { answer, route };
     } catch (error) {
       if (error instanceof ProcessError) throw error;
-      last = HeraldClientError.from(error);
-      if (isRefusal(last)) throw last;
+      last = unlessRefused(HeraldClientError.from(error));
     }
   }
-  throw last;
+  return last;
 }
 
 async function historyAt(
@@ -197,7 +200,14 @@ async function historyAt(
   }
 }
 
-/** UNIMPLEMENTED does not count as a refusal, because it only means that the elector is of an earlier build. */
-function isRefusal(error: HeraldClientError): boolean {
-  return error.code === 'REJECTED' && !isUnimplemented(error);
+/** Scripts may match the prefix, which a failed connection has too. */
+function noElector(reason: string): ProcessError {
+  return new ProcessError('DEPENDENCY_UNAVAILABLE', visibleText(`UNREACHABLE: ${reason}`));
+}
+
+/** Throws a refusal, which no other elector or etcd may bypass. UNIMPLEMENTED only shows an earlier build. */
+function unlessRefused(error: unknown): ProcessError {
+  if (!(error instanceof HeraldClientError)) throw error;
+  if (error.code === 'REJECTED' && !isUnimplemented(error)) throw error;
+  return toProcessError(error);
 }
