@@ -138,7 +138,7 @@ const innerLayers = {
     ['options'],
     ['discovery', 'grpc'],
     ['work'],
-    ['http'],
+    ['http', 'watch'],
     ['election.ts', 'opentelemetry.ts', 'operator.ts'],
     ['followed-election.ts'],
     ['client.ts'],

@@ -11,7 +11,8 @@ import {
   type AllowUndefined,
 } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
-import { atLeader, failedCall } from './work/at-leader.ts';
+import { atLeader } from './work/at-leader.ts';
+import { failedCall } from './call/failure.ts';
 import type { AttemptResult } from './call/retry-policy.ts';
 import {
   anyLeader,
@@ -41,7 +42,7 @@ import { checked, HeraldClientError } from './errors.ts';
 import { createFetch } from './http/fetch.ts';
 import type { LeaderFetch } from './http/request.ts';
 import { safeHook, type CallStart } from './hooks.ts';
-import { LeaderWatch } from './leader/leader-watch.ts';
+import { LeaderWatch } from './watch/leader-watch.ts';
 import { successorDueInMs } from './leader/signs-of-life.ts';
 import { Monitor } from './discovery/monitor.ts';
 import { onAbort } from './base/on-abort.ts';
@@ -57,7 +58,7 @@ import { TimeLimit } from './call/time-limit.ts';
 import type { TransportCall } from './transport.ts';
 import { clientLimits, convergenceTuning, defaults } from './base/tuning.ts';
 import { SharedConfirmations } from './work/shared-confirmations.ts';
-import { reportTrouble, warnIfNoRecord } from './work/watch-trouble.ts';
+import { noRecordWarning, reportTrouble } from './watch/watch-trouble.ts';
 import {
   observeRefusal,
   runAt,
@@ -100,6 +101,7 @@ export class FollowedElection implements Election {
   readonly fetch: LeaderFetch;
   readonly #followed: ElectionContext;
   readonly #parts: ClientParts;
+  readonly #warnIfNoRecord: () => CancelTimer;
   #watches = 0;
   /** A copy of `closing.aborted`. That getter is slower than all the rest of a cached `getLeader` call. */
   #isClosed = false;
@@ -110,6 +112,7 @@ export class FollowedElection implements Election {
     const monitor = new Monitor(name, parts, cache);
     const confirmations = new SharedConfirmations(parts);
     this.#followed = { name, parts, cache, monitor, confirmations, hints: {} };
+    this.#warnIfNoRecord = noRecordWarning(this.#followed);
     this.fetch = createFetch(
       (work, options, limit) => this.#work(work, options, limit),
       this.#followed,
@@ -223,7 +226,7 @@ export class FollowedElection implements Election {
         if (this.#isClosed) watch.end();
         else watch.offer();
       }),
-      onTrouble ? reportTrouble(this.#followed, onTrouble) : warnIfNoRecord(this.#followed),
+      onTrouble ? reportTrouble(this.#followed, onTrouble) : this.#warnIfNoRecord(),
     ];
     watch.onEnd = () => {
       this.#watches--;

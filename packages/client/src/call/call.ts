@@ -124,13 +124,6 @@ export class PendingCall implements Disposable {
     return leader;
   }
 
-  /** Creates an error that carries the attempts and counters of this call. */
-  error(code: ClientErrorCode, message: string, cause?: unknown): HeraldClientError {
-    const { attempts, redirects, retries } = this.log;
-    const details = { cause, attempts, redirects, retries, mayHaveRun: this.work.trace.mayHaveRun };
-    return new HeraldClientError(code, message, details);
-  }
-
   /** Runs `body`, and reports to the call's observer how it ended. */
   async observe<T>(body: () => Promise<T>): Promise<T> {
     const onEnd = this.observer?.onEnd;
@@ -169,4 +162,16 @@ export class PendingCall implements Disposable {
     this[Symbol.dispose]();
     for (const listener of this.#listeners) listener();
   }
+}
+
+/** Creates an error that carries the attempts and counters of a call. */
+export function errorOf(
+  { log, work }: { readonly log: AttemptLog; readonly work?: WorkProgress },
+  code: ClientErrorCode,
+  message: string,
+  cause?: unknown,
+): HeraldClientError {
+  const { attempts, redirects, retries } = log;
+  const details = { cause, attempts, redirects, retries, mayHaveRun: work?.trace.mayHaveRun };
+  return new HeraldClientError(code, message, details);
 }

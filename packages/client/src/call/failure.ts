@@ -7,41 +7,56 @@ import { ageMs, hostOf, type ElectionName } from '@herald/core';
 import { concernsCertificates } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import { connectionFailures } from './question.ts';
-import { unmetRequirement, type KnownRecord } from '../leader/leader-cache.ts';
-import { explainLeaderless, withRefusal, type RecordRefusal } from '../leader/record-refusal.ts';
-import { unansweredCheckDetail, type Attempt } from '../base/attempts.ts';
-import type { PendingCall } from './call.ts';
+import { unmetRequirement, type LeaderCache, type Requirement } from '../leader/leader-cache.ts';
+import { explainLeaderless, withRefusal } from '../leader/record-refusal.ts';
+import { unansweredCheckDetail, type Attempt, type AttemptLog } from '../base/attempts.ts';
+import type { Clock } from '../base/clock.ts';
+import { errorOf, type PendingCall } from './call.ts';
 import type { ClientErrorCode, HeraldClientError, OptionNames } from '../errors.ts';
 
-interface FailureContext {
+/** A pending call, or a watch that waits for a leader. A watch has only the fields that are declared here. */
+interface Wait extends Partial<Omit<PendingCall, 'limit'>> {
+  readonly log: AttemptLog;
+  readonly requirement: Requirement;
+  readonly limit: { readonly ms: number };
+}
+
+interface Followed {
+  readonly name: ElectionName;
+  readonly cache: LeaderCache;
+  readonly parts: { readonly clock: Clock; readonly optionNames: OptionNames | undefined };
+}
+
+interface FailureContext extends Pick<LeaderCache, 'known' | 'refusal'> {
   readonly election: ElectionName;
-  /** What was asked for, e.g. `the leader of payments`. */
   readonly question: string;
-  readonly call: PendingCall;
-  readonly known: KnownRecord | undefined;
-  readonly refusal: RecordRefusal | undefined;
+  readonly call: Wait;
   readonly nowMs: number;
   readonly optionNames: OptionNames | undefined;
 }
 
 type ErrorDescription = readonly [code: ClientErrorCode, message: string, cause?: unknown];
 
-export function failureOf(context: FailureContext): HeraldClientError {
-  const { call } = context;
+export function failedCall(
+  { cache: { known, refusal }, name: election, parts: { clock, optionNames } }: Followed,
+  call: Wait,
+  question = `the leader of ${election}`,
+): HeraldClientError {
+  const context = { election, question, call, known, refusal, nowMs: clock.nowMs(), optionNames };
   const [code, message, cause] = describeFailure(context);
   // Attempts of the user's work are skipped, because the work opens its own connections and does its own DNS lookups.
   const hosts = call.log.attempts
     .filter(({ what }) => what !== 'work')
     .map(({ endpoint }) => hostOf(endpoint));
   const isEndedByCaller = code === 'CLOSED' || code === 'ABORTED';
-  return call.error(code, isEndedByCaller ? message : withSlowName(message, hosts), cause);
+  return errorOf(call, code, isEndedByCaller ? message : withSlowName(message, hosts), cause);
 }
 
 function describeFailure(context: FailureContext): ErrorDescription {
   const { call, election, nowMs, question } = context;
   if (call.endReason === 'closed') return ['CLOSED', `the client of ${election} was closed`];
   if (call.endReason === 'aborted') {
-    const after = `after ${String(Math.round(nowMs - call.startedAtMs))} ms`;
+    const after = `after ${String(Math.round(nowMs - (call.startedAtMs ?? nowMs)))} ms`;
     const message = `the search for ${question}, or the work there, was aborted by its signal ${after}`;
     return ['ABORTED', message, call.callerSignal?.reason];
   }
@@ -63,7 +78,7 @@ function describeFromRecord(context: FailureContext): ErrorDescription {
   const last = call.log.attempts.at(-1);
   if (last?.what === 'work' && last.outcome === 'pending') {
     const work = `the work at the leader of ${election} at ${last.endpoint}`;
-    const effect = call.work.trace.mayHaveRun ? 'it may have run' : 'it was not sent';
+    const effect = call.work?.trace.mayHaveRun ? 'it may have run' : 'it was not sent';
     return ['DEADLINE_EXCEEDED', `${work} did not end ${within}: ${effect}`];
   }
   const record = known?.sealed.record;
@@ -108,7 +123,7 @@ function describeFromRecord(context: FailureContext): ErrorDescription {
 function describeLeaderFailure({ call, election }: FailureContext): ErrorDescription {
   const within = timeLimitPhrase(call);
   const last = call.log.attempts.findLast(({ what }) => what === 'confirm' || what === 'work');
-  const cause = call.work.lastFailure;
+  const cause = call.work?.lastFailure;
   if (last === undefined) {
     return ['DEADLINE_EXCEEDED', `the nodes did not confirm the leader of ${election} ${within}`];
   }
@@ -206,7 +221,7 @@ function lineageSuffix(lineage = 0): string {
   return lineage === 0 ? '' : ` of lineage ${String(lineage)}`;
 }
 
-function timeLimitPhrase({ limit }: PendingCall): string {
+function timeLimitPhrase({ limit }: Wait): string {
   return `within ${String(limit.ms)} ms`;
 }
 

@@ -9,8 +9,7 @@ import { unmetRequirement, type KnownRecord } from '../leader/leader-cache.ts';
 import type { PendingCall } from '../call/call.ts';
 import { sleep } from '../base/clock.ts';
 import { confirm, type Confirmed } from './confirm.ts';
-import type { HeraldClientError } from '../errors.ts';
-import { failureOf } from '../call/failure.ts';
+import { failedCall } from '../call/failure.ts';
 import type { ElectionContext } from './followed.ts';
 import { abort } from '../base/on-abort.ts';
 import { fromCache, leaderResult, type LeaderResult } from '../leader/results.ts';
@@ -92,18 +91,6 @@ async function sleepBeforeRetry(
   const cleanups = [call.onEnd(end), cache.onChange(() => shouldWake() && end())];
   await sleep(parts.clock, delayMs, waiting.signal);
   for (const cleanUp of cleanups) cleanUp();
-}
-
-/** The error for a call that ended without a result. */
-export function failedCall(
-  { cache, name, parts }: ElectionContext,
-  call: PendingCall,
-  question = `the leader of ${name}`,
-): HeraldClientError {
-  const nowMs = parts.clock.nowMs();
-  const { known, refusal } = cache;
-  const { optionNames } = parts;
-  return failureOf({ election: name, question, call, known, refusal, nowMs, optionNames });
 }
 
 /**

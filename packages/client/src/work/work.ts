@@ -13,7 +13,7 @@ import type { CarriedRecord } from '@herald/wire';
 import { retry, type AttemptResult } from '../call/retry-policy.ts';
 import type { KnownRecord } from '../leader/leader-cache.ts';
 import { unansweredCheckDetail, type AttemptOutcome } from '../base/attempts.ts';
-import type { PendingCall } from '../call/call.ts';
+import { errorOf, type PendingCall } from '../call/call.ts';
 import { startStallTolerantTimer } from '../base/clock.ts';
 import { checked, HeraldClientError } from '../errors.ts';
 import { withMayHaveRun } from '../call/may-have-run.ts';
@@ -128,7 +128,7 @@ export async function runAt<T>(
   const mayHaveRun = !(await provesNothingRan(call, failure, leader));
   if (mayHaveRun) call.work.trace.noteRun();
   const { final } = failure;
-  if (final !== undefined) throw call.error(final.code, final.message, final.cause);
+  if (final !== undefined) throw errorOf(call, final.code, final.message, final.cause);
   counters.repeats++;
   // If the call has already ended, skip this error, so that the caller sees the timeout, abort or close instead.
   if (mayHaveRun && !idempotent && call.endReason === undefined)
@@ -331,7 +331,8 @@ function notRetriedError(
     'not-sent': refused,
     'not-leader': refused,
   }[failure.kind];
-  return call.error(
+  return errorOf(
+    call,
     isReplaced ? 'ABORTED' : 'UNREACHABLE',
     `${what}; the work may have run and is not declared idempotent, so it is not repeated: find out whether it ran`,
     cause,

@@ -4,7 +4,7 @@ import { seededRandom } from '@herald/core';
 import { createClientOver } from '../client.ts';
 import { sleep, type Clock } from '../base/clock.ts';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
-import type { LeaderUpdate } from './results.ts';
+import type { LeaderUpdate } from '../leader/results.ts';
 import {
   claim,
   election,

@@ -5,7 +5,7 @@
  */
 import { isNewer, isSameChange, withJson } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
-import type { LeaderUpdate } from './results.ts';
+import type { LeaderUpdate } from '../leader/results.ts';
 
 type NextUpdate = IteratorResult<LeaderUpdate, undefined>;
 const done: NextUpdate = { done: true, value: undefined };
