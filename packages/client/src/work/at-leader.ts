@@ -16,7 +16,7 @@ import { fromCache, leaderResult, type LeaderResult } from '../leader/results.ts
 import { retry, RetryPolicy, type AttemptResult } from '../call/retry-policy.ts';
 
 /**
- * @param first The cached record, if it is fresh.
+ * @param cachedRecord The cached record, if it is fresh.
  * @throws HeraldClientError if the call ends before it has a result. Errors of `act` are passed on.
  */
 export async function atLeader<Result>(
@@ -31,14 +31,10 @@ export async function atLeader<Result>(
 ): Promise<Result> {
   const { cache, monitor, parts } = followed;
   const policy = new RetryPolicy(parts.delays, parts.random, call.log);
-  let opinion = monitor.winningOpinion;
+  const logSecondOpinion = monitor.secondOpinionsTo(call.log);
   let known = cachedRecord ?? (await monitor.wait(call));
   while (known !== undefined && call.endReason === undefined) {
-    if (opinion !== monitor.winningOpinion) {
-      // The monitor shares a lookup only with calls that still wait when it ends, and this one has ended the wait.
-      opinion = monitor.winningOpinion;
-      if (opinion && !call.log.attempts.includes(opinion)) call.log.note(opinion);
-    }
+    logSecondOpinion();
     const confirmed = isVerifying ? await confirm(followed, call, known) : undefined;
     let end: AttemptResult<Result> = retry;
     if (confirmed?.kind === 'retry') {
