@@ -1,7 +1,7 @@
 /** The tables that `herald runs` prints without `--json`. */
 import type { ElectionName } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
-import { describeMisdating } from '@herald/elector/command';
+import { misdatingOf } from '@herald/elector/command';
 import type { JobInfo, JobRun, ListedJob } from '@herald/wire';
 import { formatTable, formatTime, type Screen } from '../output.ts';
 import { formatNext, formatResult } from './job-result.ts';
@@ -26,7 +26,7 @@ export function formatJob(
     runs.length === 0 ? '' : table,
     `${election} is due at ${schedule} ${timezone}, ${next}\n`,
     orderedRun === undefined ? '' : `${orderedRun.by} has ordered a run, which has not begun yet\n`,
-    asLine(describeMisdating(election, job, nowMs)),
+    asLine(misdatingOf({ election, job }, nowMs)?.message),
   ].join('');
 }
 
@@ -44,13 +44,11 @@ export function formatJobList(jobs: readonly ListedJob[], nowMs: number, screen:
     ];
   });
   const table = formatTable(['JOB', 'LAST RUN', 'RESULT', 'NEXT', 'SCHEDULE'], rows, screen);
-  const notes = jobs.map(
-    (each) => each.trouble || describeMisdating(each.election, each.job, nowMs),
-  );
+  const notes = jobs.map((each) => each.trouble || misdatingOf(each, nowMs)?.message);
   return [table, ...notes.map(asLine)].join('');
 }
 
-function asLine(text: string): string {
+function asLine(text = ''): string {
   return text && `${text}\n`;
 }
 

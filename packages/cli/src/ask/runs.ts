@@ -1,7 +1,7 @@
 /** `herald runs` lists jobs, shows the last runs of a job, and sends an operator's requests about a job. */
 import { HeraldClientError } from '@herald/client';
 import { parseElectionName, type ElectionName } from '@herald/core';
-import { describeMisdating, etcdProblems } from '@herald/elector/command';
+import { etcdProblems, misdatingOf } from '@herald/elector/command';
 import type { StoredInEtcd } from '@herald/elector/ask-etcd';
 import { exitCodes, onOff, ProcessError, type CommandContext } from '@herald/program';
 import type { JobInfo, ListedJob } from '@herald/wire';
@@ -104,7 +104,7 @@ async function list(io: CommandIo, context: RunsContext): Promise<number> {
     election,
     ...jobJson(job),
     overdue: isOverdue(job, nowMs),
-    trouble: trouble || describeMisdating(election, job, nowMs),
+    trouble: trouble || (misdatingOf({ election, job }, nowMs)?.message ?? ''),
   }));
   print(
     options.json ? toLine({ isWell, jobs, ...route }) : formatJobList(listed, nowMs, io.screen),
@@ -119,7 +119,7 @@ async function list(io: CommandIo, context: RunsContext): Promise<number> {
 function needsAttention({ election, job, trouble }: ListedJob, nowMs: number): boolean {
   const { result } = job.runs.at(-1) ?? {};
   const hasFailed = job.hold === undefined && (result === 'failed' || result === 'cut-off');
-  const isBlocked = trouble !== '' || describeMisdating(election, job, nowMs) !== '';
+  const isBlocked = trouble !== '' || misdatingOf({ election, job }, nowMs) !== undefined;
   return isBlocked || hasFailed || job.holdIgnoredBy !== undefined || isOverdue(job, nowMs);
 }
 

@@ -9,4 +9,4 @@ export { etcdOptions, etcdProblems } from './etcd-options.ts';
 export { onceCommand } from './once-command.ts';
 export { runCommand } from './run-command.ts';
 export { createHealthCheck } from './service-check.ts';
-export { describeMisdating } from '../jobs/index.ts';
+export { misdatingOf } from '../jobs/index.ts';

@@ -8,12 +8,12 @@ import { candidatesPrefix, directlyBelow } from '../campaign/candidate.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { markKey } from '../lineage/index.ts';
 import { findOlder, readCandidates } from './candidates.ts';
-import { startOf } from './decide-run.ts';
+import { findMisdated, futureRunError, startOf } from './decide-run.ts';
 import { keysOfJob, readHeldJob, toHeldJob, type HeldJob, type JobRef } from './etcd-job-store.ts';
 import { nextDueMs } from './next-due.ts';
 import { ordersIn, type Orders } from './orders.ts';
 import { jobsPrefix, type JobRecord, type Run } from './record.ts';
-import type { DueTimes } from './schedule.ts';
+import { storedSchedule, type DueTimes } from './schedule.ts';
 
 export const noJob: JobInfo = {
   schedule: '',
@@ -99,6 +99,21 @@ export function toJobInfo(
     hold,
     orderedRun,
   };
+}
+
+/** P11.8: the error with which a leader refuses this job, if a wrong clock has blocked it. */
+export function misdatingOf(
+  { election, job }: Omit<ListedJob, 'trouble'>,
+  nowMs: number,
+): ElectorError | undefined {
+  const { hold, runs, startedMs = 0 } = job;
+  const { dueMs = 0, electorId: by } =
+    runs.findLast(({ orderedBy }) => orderedBy === undefined) ?? {};
+  if (hold !== undefined || Math.max(dueMs, startedMs) <= nowMs) return undefined;
+  const schedule = storedSchedule(job.schedule, job.timezone);
+  const last = by === undefined ? undefined : { by, dueMs };
+  const misdated = schedule && findMisdated(last, startedMs, schedule, nowMs);
+  return misdated && futureRunError(election, misdated, nowMs);
 }
 
 async function infoOf(where: JobRef, { orders, record }: HeldJob): Promise<JobInfo> {

@@ -102,6 +102,16 @@ export class Schedule implements DueTimes {
 const rule =
   'must be five fields, as in a crontab: minute hour day month weekday, such as 0 3 * * *';
 
+/** The schedule of a job's record. Undefined if it was written by a build that accepts other schedules. */
+export function storedSchedule(text: string, timezone: string): DueTimes | undefined {
+  try {
+    // Earlier builds accepted BST, and ran the job on Bangladesh time.
+    return new Schedule(text, timezone.toUpperCase() === 'BST' ? 'Asia/Dhaka' : timezone);
+  } catch {
+    return undefined;
+  }
+}
+
 /** The canonical name of the time zone. */
 function zoneNameOf(timezone: string): string {
   return new Intl.DateTimeFormat('en', { timeZone: timezone }).resolvedOptions().timeZone;
