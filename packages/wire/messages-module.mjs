@@ -69,7 +69,7 @@ export const services = (options) => ({${services}});
 }
 
 /**
- * The declarations of that module, and the types that the compiler checks the tables against (`src/schema.ts`).
+ * The declarations of that module, and the types that the compiler checks the tables against (`src/codec/schema.ts`).
  *
  * @param root the proto files, resolved
  */

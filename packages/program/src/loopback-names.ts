@@ -16,8 +16,8 @@ export interface RequestAddresses {
 }
 
 /**
- * Warns of each address to listen on that looks reachable, but binds a loopback address. A trial on
- * one machine gets no warning. Never rejects.
+ * Warns if a listener's host name resolves to a loopback address, because other machines then cannot
+ * connect. A trial on one machine needs no such connection, so it gets no warning. Never rejects.
  *
  * @param listeners The addresses, by the name of their option.
  */

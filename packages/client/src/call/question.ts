@@ -34,7 +34,7 @@ const outcomes: Readonly<Record<string, AttemptOutcome>> = {
   UNTRUSTED: 'untrusted',
 };
 
-/** Why each failed attempt failed. The code is no field of `Attempt`, because programs read and log those. */
+/** The cause of each failed attempt. It is kept outside `Attempt`, because a field would become public interface. */
 export const connectionFailures = new WeakMap<Attempt, ConnectionFailure>();
 
 /** Sends the request and logs its outcome. Never rejects. */

@@ -66,7 +66,7 @@ export class ConnectQueues {
     // Tracing reads the caller's asynchronous context when the request is dispatched.
     queue.waiting.set(request, AsyncResource.bind(send));
     onAbort(request, () => {
-      // The call first has to see that its request is still unsent.
+      // Fail later: the call reacts to the same abort, and only a pending request shows it that nothing was sent.
       if (queue.waiting.delete(request)) setImmediate(fail, request.reason);
     });
   }

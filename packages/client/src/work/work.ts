@@ -294,7 +294,8 @@ function readFailure(
       // Each library throws its own abort error, often without `signal.reason`, so match the error's text.
       return tryRead(() => causes.some(mentionsAbort)) ? { kind: 'cancelled' } : undefined;
     case 'not-leader':
-      // A refusal about another election comes from a call that the work made on its own.
+      // A refusal about another election answers some other request of the work. The work may have
+      // run up to that request, so the error counts as its own, and causes no retry.
       return (failure.election ?? name) === name || failure.final ? failure : undefined;
     case 'cancelled':
       // Herald caused the cancellation only if the leader was replaced or resigned. Otherwise the error is the work's

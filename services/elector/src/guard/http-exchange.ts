@@ -62,7 +62,8 @@ export function socketOf(request: AnyRequest, response: ServerResponse): Socket 
  * Wraps `writeHead` to detect server-sent events. Node emits no event when the headers are written,
  * and `getHeader` does not see those that were passed to `writeHead`.
  *
- * @param then Gets a function that tells whether a first `write` may be sending the headers just now.
+ * @param then Called for an event stream. Its `isWriting` returns true only during that call, and only if
+ *   the handler's first `write` may have caused it, because Node then calls `writeHead` itself.
  */
 export function onEventStream(
   response: ServerResponse,

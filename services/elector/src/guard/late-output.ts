@@ -128,7 +128,7 @@ export function guardLateOutput(
     if (isMuted) return;
     isMuted = true;
     if (isQueueing()) backlog = 'queued';
-    // `end` with data is a write too.
+    // A late `end` with data bypasses `write` above. Its error would crash the process without a listener.
     stream.on('error', () => undefined);
   };
   const abandon = (isNew = false): void => {

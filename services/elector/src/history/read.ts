@@ -17,7 +17,8 @@ interface AskedHistory {
 /** @throws ElectorError if etcd cannot be reached, or the key cannot be read */
 export async function readHistory(asked: AskedHistory, nowMs: number): Promise<History> {
   const key = historyKey(asked.clusterPath, asked.election);
-  // In this order, an entry without an end whose key is gone has certainly ended.
+  // The history is read first. Otherwise it could list a leader that was elected after the
+  // candidates were read, and that leader would seem to have lost its key.
   const stored = await asked.etcd.get(key);
   const leader = await readLeader(asked);
   const entries = stored === undefined ? [] : readEntries(stored.value);

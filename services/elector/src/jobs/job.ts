@@ -282,8 +282,8 @@ export class Job {
       const step = decideRun(held.record, self, nowMs, held.orders);
       switch (step.do) {
         case 'begin':
-          // A stale read can show a claim that a successor has closed. Writing the claim again
-          // fails in that case.
+          // A claim that was only read may be stale, because a successor may have closed it. So
+          // it is written again, which fails if the record has changed.
           if (held !== claimed) this.#report(await snapshot.write(step.claim, leadership));
           // This process may have been paused for any time since the run was claimed.
           if (!term.open.isLeader()) {

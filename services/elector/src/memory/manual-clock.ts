@@ -47,7 +47,10 @@ export class ManualClock extends Clock {
     return cancel;
   }
 
-  /** A hand-over waits for the program's work, so its limits follow the program's timers, whether real or fake. */
+  /**
+   * Time limits use the process's timers, whether real or fake. They limit a hand-over's wait for the program's work,
+   * which runs on those timers too.
+   */
   override timeout(delayMs: number, signal?: AbortSignal): Timeout {
     return processClock.timeout(delayMs, signal);
   }

@@ -39,7 +39,10 @@ import { noticeOf, prepareStandby, type Standby } from './standby.ts';
  * that the command's result still counts.
  */
 const backgroundMarginMs = 1_000;
-/** The longest wait for a command to install its handler, because an earlier signal of `--standby` is lost or fatal. */
+/**
+ * How long the signal of `--standby` waits for a new command to install a handler. Without one, the
+ * command would miss the signal, or be killed by it.
+ */
 const handlerMs = 2_000;
 const namesShownMax = 5;
 /** As in a shell, for a command that was found but could not be executed. */

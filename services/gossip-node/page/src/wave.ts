@@ -1,14 +1,14 @@
-/** How fast the news spread, and how slowly it is shown. */
+/** Measures how long a change of leader took to reach the members, and slows its replay so that people can follow it. */
 import { formatSpan } from '@herald/core/wording';
 import type { CensusEntry } from './contract.ts';
 
-/** How long the page takes to replay the spread of the news. */
+/** How long the page takes to replay the spread of a change. */
 const playMs = 2_600;
 
 export interface Wave {
   readonly halfMs: number;
   readonly allMs: number;
-  /** The factor by which the wave is slower than the news was. */
+  /** The factor by which the replay is slower than the real spread. */
   readonly slowedBy: number;
 }
 
