@@ -144,7 +144,7 @@ async function raiseDirectly(context: RaiseContext): Promise<number> {
 }
 
 async function raiseAtElector(io: CommandIo, context: RaiseContext): Promise<number> {
-  const { note, options } = context;
+  const { options } = context;
   const { atLeast, timeoutMs, yes } = options;
   using limit = timeLimit(timeoutMs, context.signal);
   const { signal } = limit;
@@ -161,7 +161,7 @@ async function raiseAtElector(io: CommandIo, context: RaiseContext): Promise<num
   const { elections } = await operator.status({ signal, timeoutMs });
   const knownLineage = await highestLineage(transport, [own, ...witnesses], elections, signal);
   const call = { signal, timeoutMs, dryRun: !yes, knownLineage, atLeast };
-  const found = await raiseWhenFree(note, () => operator.raiseLineage(call), yes, signal);
+  const found = await raiseWhenFree(context, () => operator.raiseLineage(call), signal);
   report(context, found, throughElector(own.cluster, asked));
   if (found.outcome === 'leader-lives') reportLiveLeader(context, found);
   return exitCodes.ok;
@@ -225,9 +225,8 @@ function adviseOnLeader({ electorId, restsOnStateFolder, trouble }: RaiseLineage
  * until `signal` aborts. A dry run asks only once.
  */
 async function raiseWhenFree(
-  note: RaiseContext['note'],
+  { note, options: { yes } }: RaiseContext,
   raise: () => Promise<RaiseLineageResponse>,
-  yes: boolean,
   signal: AbortSignal,
 ): Promise<RaiseLineageResponse> {
   for (;;) {
@@ -356,16 +355,12 @@ function formatRaise(found: RaiseFacts): string {
       return `${facts}nothing was changed: no elector needs a higher lineage\n`;
     case 'would-raise':
     case 'leader-lives':
-      return `${facts}nothing was changed. ${explainRaise(raisedTo)}`;
+      return (
+        `${facts}nothing was changed. With --yes, lineage ${raisedTo} is written to this etcd:\n` +
+        'every elector continues in it by itself, and every new leader counts as newer than all earlier ones.\n' +
+        'Make sure that this is the right etcd: a lineage can never be lowered.\n'
+      );
     default:
       return assertNever(outcome);
   }
-}
-
-function explainRaise(raisedTo: number): string {
-  return (
-    `With --yes, lineage ${raisedTo} is written to this etcd:\n` +
-    'every elector continues in it by itself, and every new leader counts as newer than all earlier ones.\n' +
-    'Make sure that this is the right etcd: a lineage can never be lowered.\n'
-  );
 }

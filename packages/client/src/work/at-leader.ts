@@ -36,20 +36,20 @@ export async function atLeader<Result>(
   while (known !== undefined && call.endReason === undefined) {
     logSecondOpinion();
     const confirmed = isVerifying ? await confirm(followed, call, known) : undefined;
-    let end: AttemptResult<Result> = retry;
-    if (confirmed?.kind === 'retry') {
-      end = confirmed;
-    } else {
-      const leader = resultOf(followed, call, confirmed);
-      if (leader !== undefined && cache.known !== undefined) {
-        known = cache.known;
-        end = await act(call.reportLeader(leader), known);
-      }
+    const leader = confirmed?.kind === 'retry' ? undefined : resultOf(followed, call, confirmed);
+    let end: AttemptResult<Result> = confirmed?.kind === 'retry' ? confirmed : retry;
+    if (leader !== undefined && cache.known !== undefined) {
+      known = cache.known;
+      end = await act(call.reportLeader(leader), known);
     }
     if (end.kind === 'done') return end.result;
     if (end.kind === 'waited') continue;
-    const tried = known;
-    const isReplaced = (): boolean => knowsLaterChange(followed, call, tried);
+    const tried = known.sealed.record.version;
+    // A renewal does not count, but another update from the same leader does.
+    const isReplaced = (): boolean => {
+      const newest = suitableRecord(followed, call);
+      return newest !== undefined && !isSameChange(newest.sealed.record.version, tried);
+    };
     const next = policy.next(end, isReplaced());
     if (next.kind === 'follow') {
       parts.counters.redirects++;
@@ -58,12 +58,8 @@ export async function atLeader<Result>(
     }
     // The node that reported this leader may have an outdated or false record.
     monitor.leaderFailed();
-    await sleepBeforeRetry(
-      followed,
-      call,
-      next.delayMs,
-      () => next.endsOnNewLeader && isReplaced(),
-    );
+    const shouldWake = (): boolean => next.endsOnNewLeader && isReplaced();
+    await sleepBeforeRetry(followed, call, next.delayMs, shouldWake);
     known = await monitor.wait(call);
     if (known !== undefined) call.log.retries++;
   }
@@ -81,9 +77,7 @@ async function sleepBeforeRetry(
   shouldWake: () => boolean,
 ): Promise<void> {
   const waiting = new AbortController();
-  const end = (): void => {
-    abort(waiting);
-  };
+  const end = (): void => abort(waiting);
   const cleanups = [call.onEnd(end), cache.onChange(() => shouldWake() && end())];
   await sleep(parts.clock, delayMs, waiting.signal);
   for (const cleanUp of cleanups) cleanUp();
@@ -119,20 +113,8 @@ function resultOf(
   });
 }
 
-/**
- * Whether the cache has a newer record than `tried` that satisfies the call. A renewal does not count, but another
- * update from the same leader does.
- */
-function knowsLaterChange(
-  { cache, parts }: ElectionContext,
-  call: PendingCall,
-  tried: KnownRecord,
-): boolean {
-  const { known } = cache;
-  if (
-    known === undefined ||
-    unmetRequirement(known, call.requirement, parts.clock.nowMs()) !== undefined
-  )
-    return false;
-  return !isSameChange(known.sealed.record.version, tried.sealed.record.version);
+/** The cached record, if it meets the call's requirement. */
+function suitableRecord({ cache: { known }, parts }: ElectionContext, call: PendingCall) {
+  const unmet = unmetRequirement(known, call.requirement, parts.clock.nowMs());
+  return unmet === undefined ? known : undefined;
 }
