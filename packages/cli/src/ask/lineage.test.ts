@@ -117,3 +117,13 @@ test('lineage raise gives the members of --join the whole time if all of them ar
   const { code, stderr } = await run({ ...c, operator }, [...argv, '--timeout', '6s']);
   assert.equal(code, exitCodes.ok, stderr);
 });
+
+test('lineage raise reports the failure of each member of --join if none answers', async () => {
+  const c = cluster();
+  c.network.at('dead:1').behaviour = 'refuses';
+  c.network.at('busy:1').behaviour = 'busy';
+  const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--join', 'dead:1,busy:1'];
+  const { code, stderr } = await run(c, argv);
+  assert.equal(code, exitCodes.unavailable);
+  for (const each of ['dead:1', 'busy:1']) assert.ok(stderr.includes(`(asked ${each})`), stderr);
+});

@@ -39,6 +39,7 @@ import {
   openClient,
   security,
   timeout,
+  toProcessError,
   type CommandIo,
 } from './command-io.ts';
 import { standingOf } from './members.ts';
@@ -274,11 +275,11 @@ async function chooseElector(
 /**
  * Asks the members of `--join`, and leaves out those that do not answer, with a note.
  *
- * @throws HeraldClientError if some are named, and none of them answers
+ * @throws ProcessError with the failure of each, if some are named and none of them answers
  */
 async function askWitnesses(
   io: CommandIo,
-  { note, options }: RaiseContext,
+  { note, options, signal: stopped }: RaiseContext,
   signal: AbortSignal,
 ): Promise<readonly Witness[]> {
   const askAll = async (timeoutMs: number) => {
@@ -297,7 +298,11 @@ async function askWitnesses(
   const quick = options.join.length > 1 ? await askAll(shareMs) : undefined;
   // If none has answered, all may only be slow, for example because a name server has failed.
   const { silences, witnesses } = quick?.witnesses[0] ? quick : await askAll(options.timeoutMs);
-  if (silences[0] !== undefined && witnesses.length === 0) throw silences[0];
+  if (silences[0] !== undefined && witnesses.length === 0) {
+    stopped.throwIfAborted();
+    const message = silences.map(describeClientError).join('; ');
+    throw new ProcessError(toProcessError(silences[0]).code, message);
+  }
   for (const error of silences) note(`note: a member is left out: ${describeClientError(error)}\n`);
   return witnesses;
 }

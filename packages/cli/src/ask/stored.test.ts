@@ -93,3 +93,24 @@ test('without --join, runs asks the local etcd if no elector has answered, but n
     stderr: 'herald runs: REJECTED: the elector at elector-a:1 refused: no\n',
   });
 });
+
+test('runs adds the most telling failure of the electors to that of the last', async () => {
+  const errors: Record<string, string> = {
+    'down:1': 'connect ECONNREFUSED 10.0.0.1:1',
+    'gone:1': 'connect EHOSTUNREACH 10.0.0.2:1',
+    'old:1': 'certificate has expired',
+  };
+  const reportOf = async (...ids: string[]): Promise<string> => {
+    const c = clusterOf(ids);
+    const operator = {
+      ...c.operator,
+      status: (at: string) => Promise.reject(new Error(errors[at])),
+    };
+    const { code, stderr } = await run({ ...c, operator }, ['runs', '--join', 'down:1']);
+    assert.equal(code, 3);
+    return (stderr.match(/(?<=the elector at )\w+/g) ?? []).join();
+  };
+  assert.equal(await reportOf('old', 'down'), 'down,old');
+  assert.equal(await reportOf('down', 'old'), 'old');
+  assert.equal(await reportOf('gone', 'down'), 'down');
+});

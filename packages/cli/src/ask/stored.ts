@@ -22,7 +22,7 @@ import {
   type CommandContext,
 } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import { isUnimplemented, type History } from '@herald/wire';
+import { connectionFailureOf, isUnimplemented, weightOf, type History } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
 import {
   connect,
@@ -146,6 +146,7 @@ async function askElectors<Answer>(
         Number(b.self) - Number(a.self),
     );
   let last = noElector('the cluster has no elector that could be asked');
+  let telling = { weight: 0, failure: last };
   for (const { contact } of electors) {
     const { address, nodeId: id } = contact;
     const addressee = { address, cluster, id, seeds: seedsOf(client) };
@@ -171,9 +172,12 @@ async function askElectors<Answer>(
     } catch (error) {
       if (error instanceof ProcessError) throw error;
       last = unlessRefused(HeraldClientError.from(error));
+      const weight = weightOf(connectionFailureOf(error));
+      if (weight >= telling.weight) telling = { weight, failure: last };
     }
   }
-  return last;
+  if (telling.weight === 0 || telling.failure === last) return last;
+  return new ProcessError(last.code, `${last.message}; ${telling.failure.message}`);
 }
 
 async function historyAt(

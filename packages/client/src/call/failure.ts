@@ -6,7 +6,7 @@
 import { ageMs, hostOf, type ElectionName } from '@herald/core';
 import { concernsCertificates } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
-import { connectionFailures } from './question.ts';
+import { causeOf, moreTelling } from './causes.ts';
 import { unmetRequirement, type LeaderCache, type Requirement } from '../leader/leader-cache.ts';
 import { explainLeaderless, withRefusal } from '../leader/record-refusal.ts';
 import { unansweredCheckDetail, type Attempt, type AttemptLog } from '../base/attempts.ts';
@@ -24,7 +24,11 @@ interface Wait extends Partial<Omit<PendingCall, 'limit'>> {
 interface Followed {
   readonly name: ElectionName;
   readonly cache: LeaderCache;
-  readonly parts: { readonly clock: Clock; readonly optionNames: OptionNames | undefined };
+  readonly parts: {
+    readonly clock: Clock;
+    readonly optionNames: OptionNames | undefined;
+    readonly adaptiveDelays: { readonly failures: readonly Attempt[] };
+  };
 }
 
 interface FailureContext extends Pick<LeaderCache, 'known' | 'refusal'> {
@@ -32,17 +36,17 @@ interface FailureContext extends Pick<LeaderCache, 'known' | 'refusal'> {
   readonly question: string;
   readonly call: Wait;
   readonly nowMs: number;
-  readonly optionNames: OptionNames | undefined;
+  readonly parts: Followed['parts'];
 }
 
 type ErrorDescription = readonly [code: ClientErrorCode, message: string, cause?: unknown];
 
 export function failedCall(
-  { cache: { known, refusal }, name: election, parts: { clock, optionNames } }: Followed,
+  { cache: { known, refusal }, name: election, parts }: Followed,
   call: Wait,
   question = `the leader of ${election}`,
 ): HeraldClientError {
-  const context = { election, question, call, known, refusal, nowMs: clock.nowMs(), optionNames };
+  const context = { election, question, call, known, refusal, nowMs: parts.clock.nowMs(), parts };
   const [code, message, cause] = describeFailure(context);
   // Attempts of the user's work are skipped, because the work opens its own connections and does its own DNS lookups.
   const hosts = call.log.attempts
@@ -73,7 +77,7 @@ function describeFailure(context: FailureContext): ErrorDescription {
 }
 
 function describeFromRecord(context: FailureContext): ErrorDescription {
-  const { call, election, known, nowMs, optionNames } = context;
+  const { call, election, known, nowMs, parts } = context;
   const within = timeLimitPhrase(call);
   const last = call.log.attempts.at(-1);
   if (last?.what === 'work' && last.outcome === 'pending') {
@@ -107,7 +111,7 @@ function describeFromRecord(context: FailureContext): ErrorDescription {
     case 'expired':
       return [
         'EXPIRED',
-        `the leader of ${election} that is known (epoch ${epoch}) has not been renewed for ${age}: check that electors run, reach etcd, and are linked to the nodes; ${optionNames?.allowExpired ?? 'allowExpired'} returns it all the same`,
+        `the leader of ${election} that is known (epoch ${epoch}) has not been renewed for ${age}: check that electors run, reach etcd, and are linked to the nodes; ${parts.optionNames?.allowExpired ?? 'allowExpired'} returns it all the same`,
       ];
     case 'too-old':
       return [
@@ -180,8 +184,8 @@ function describeLeaderFailure({ call, election }: FailureContext): ErrorDescrip
 }
 
 /** No node answered, so the code depends on how the requests failed. */
-function describeNoAnswer({ call, optionNames, question }: FailureContext): ErrorDescription {
-  const { seeds = 'the seeds', trustedKeys = 'trustedKeys' } = optionNames ?? {};
+function describeNoAnswer({ call, parts, question }: FailureContext): ErrorDescription {
+  const { seeds = 'the seeds', trustedKeys = 'trustedKeys' } = parts.optionNames ?? {};
   const { attempts } = call.log;
   const within = timeLimitPhrase(call);
   const asked = formatAddresses(attempts.map(({ endpoint }) => endpoint));
@@ -198,11 +202,17 @@ function describeNoAnswer({ call, optionNames, question }: FailureContext): Erro
     const message = `no node could be reached ${within} to ask for ${question} (asked ${asked})`;
     // If this machine itself failed (it ran out of file descriptors, for example), no seed can be
     // reached. So only that failure is reported.
-    const local = attempts.findLast((each) => connectionFailures.get(each) === 'local');
+    const local = attempts.findLast((each) => causeOf(each) === 'local');
     if (local !== undefined) return ['UNREACHABLE', `${message}${detailSuffix(local)}`];
-    const isTlsError = concernsCertificates(connectionFailures.get(unreachable) ?? 'other');
-    const advice = isTlsError ? 'check the keys of this client and of the nodes' : `check ${seeds}`;
-    return ['UNREACHABLE', `${message}${detailSuffix(unreachable)}; ${advice}`];
+    const explain = (attempt: Attempt): string => {
+      const isTlsError = concernsCertificates(causeOf(attempt));
+      return `${detailSuffix(attempt)}; check ${isTlsError ? 'the keys of this client and of the nodes' : seeds}`;
+    };
+    // The last failure stays, because the other endpoint may be a stale address that a stranger has taken over.
+    const other = moreTelling(unreachable, [...parts.adaptiveDelays.failures, ...attempts]);
+    const more =
+      other === undefined ? '' : `. ${other.endpoint} failed differently${explain(other)}`;
+    return ['UNREACHABLE', `${message}${explain(unreachable)}${more}`];
   }
   const rejected = lastWithOutcome('rejected');
   if (rejected !== undefined) {

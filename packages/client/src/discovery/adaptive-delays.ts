@@ -6,7 +6,7 @@
  * the user has set are never adapted.
  */
 import { Backoff, TokenBucket, type Random, type AllowUndefined } from '@herald/core';
-import type { AttemptLog } from '../base/attempts.ts';
+import type { Attempt, AttemptLog } from '../base/attempts.ts';
 import { delayTuning as tuning, type Delays } from '../base/tuning.ts';
 
 /** The inputs that decide when a search asks one more member. */
@@ -30,6 +30,8 @@ export class AdaptiveDelays {
    * The log of the last search that reached no member. It is cleared when a member answers again.
    */
   failedSearch: AttemptLog | undefined;
+  /** The last failure of each endpoint since a member last answered. A single search may ask only some of them. */
+  failures: readonly Attempt[] = [];
   /** Searches of all elections are paused until this time. */
   pausedUntilMs = 0;
   /** P13.2: rate-limits the new connections that redirects open. */
@@ -102,6 +104,7 @@ export class AdaptiveDelays {
 
   recordReachable(): void {
     this.failedSearch = undefined;
+    this.failures = [];
     this.pausedUntilMs = 0;
     this.#backoff.reset();
   }

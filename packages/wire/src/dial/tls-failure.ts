@@ -58,3 +58,31 @@ const ofCertificates: readonly ConnectionFailure[] = [
 export function concernsCertificates(code: ConnectionFailure): boolean {
   return refusesOurCertificate(code) || ofCertificates.includes(code);
 }
+
+/** A process accepted the connection, and closed it before any handshake had ended. */
+const dropped: readonly ConnectionFailure[] = [
+  'cut-off',
+  'reset',
+  'other-reset',
+  'closed',
+  'broken',
+];
+
+const ofProtocols: readonly ConnectionFailure[] = [
+  'wrong-port',
+  'unimplemented',
+  'not-grpc',
+  'not-http2',
+  'not-tls',
+  'old-tls',
+  'handshake-refused',
+];
+
+/**
+ * How much a failure tells its reader. A mismatch of keys or protocols needs a correction, and a dropped connection shows
+ * at least that a process runs. An address where nobody answers tells least, because healthy clusters have those too.
+ */
+export function weightOf(code: ConnectionFailure): number {
+  if (concernsCertificates(code) || ofProtocols.includes(code)) return 2;
+  return dropped.includes(code) ? 1 : 0;
+}
