@@ -29,6 +29,7 @@ import {
 } from '@herald/wire';
 import { forgetAddresses, withSlowName } from '@herald/wire/look-up-host';
 import { AttemptLog, type Attempt } from './base/attempts.ts';
+import { limitAdvice } from './call/causes.ts';
 import { ask, type RequestSpec } from './call/question.ts';
 import {
   parseCall,
@@ -155,7 +156,7 @@ type Send<Answer> = RequestSpec<Answer>['ask'];
 export function createOperatorOver(options: AllowUndefined<OperatorOptions>): Operator {
   const elector = checked(() => takeAddress(takeObject(options, 'options').elector, 'elector'));
   const { clock = systemClock, transport, trustedKeys } = options;
-  const target = { clock, elector, describeProblem: options.describeProblem };
+  const target = { clock, elector, transport, describeProblem: options.describeProblem };
   const checkedStatus = (status: StatusResponse): StatusResponse => {
     for (const { best } of status.elections) checkTrusted(best, trustedKeys);
     return status;
@@ -284,9 +285,10 @@ async function askOnce<Answer>(
     clock,
     elector,
     describeProblem,
+    transport,
   }: { readonly clock: Clock; readonly elector: Address } & Pick<
     OperatorOptions,
-    'describeProblem'
+    'describeProblem' | 'transport'
   >,
   what: Attempt['what'],
   call: AllowUndefined<CallOptions>,
@@ -318,7 +320,7 @@ async function askOnce<Answer>(
     default: {
       const verbs = { untrusted: 'sent an untrusted record', rejected: 'refused' } as const;
       const verb = outcome in verbs ? verbs[outcome as keyof typeof verbs] : 'could not be reached';
-      const message = describe(`${verb}: ${error.message}`);
+      const message = describe(`${verb}: ${error.message}`) + limitAdvice(attempts, transport);
       throw new HeraldClientError(error.code, message, { attempts, cause: error });
     }
   }

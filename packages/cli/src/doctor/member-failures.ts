@@ -82,7 +82,12 @@ export function isExplained(failure: MemberFailure): failure is Explained {
   return failure in failures;
 }
 
-export function failedMember(address: string, reason: string, failure: Explained): Finding {
+export function failedMember(
+  address: string,
+  reason: string,
+  failure: Explained,
+  moreAdvice = '',
+): Finding {
   const [stage, remedy] = failures[failure];
-  return finding('member', address, `${reason}; ${progress[stage]}`, remedy);
+  return finding('member', address, `${reason}; ${progress[stage]}`, remedy + moreAdvice);
 }

@@ -75,3 +75,15 @@ test('a closed port, a silent process and a server that greets stall at differen
   assert.equal(await stageAt(await listenOnLoopback(silent), late.signal), 'handshake');
   assert.equal(await stageAt(await listenOnLoopback(greeting)), 'answer');
 });
+
+test('the limit of connections is named for a member that drops a connection, but not for a closed port', async () => {
+  for (const [reason, isNamed] of [
+    ['Last error: Error: Socket closed', true],
+    ['connect ECONNREFUSED 10.0.0.1:1', false],
+  ] as const) {
+    const c = cluster();
+    const operator = { ...c.operator, members: () => Promise.reject(new Error(reason)) };
+    const { stdout } = await run({ ...c, operator }, ['doctor', '--join', '127.0.0.1:1', '--json']);
+    assert.equal(stdout.includes('clients that are never closed'), isNamed, stdout);
+  }
+});

@@ -4,7 +4,7 @@ import { systemClock } from '@herald/client';
 import { counted, hostOf, messageOf, parseElectionName, type Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs, timeLimit, type Timeout } from '@herald/program/clock';
-import { connectionFailureOf, missingUsages } from '@herald/wire';
+import { connectionFailureOf, limitAdviceFor, missingUsages } from '@herald/wire';
 import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { CommandIo, Connection } from '../ask/command-io.ts';
 import type { StalledStage } from '../ask/stalled-stage.ts';
@@ -49,7 +49,7 @@ export async function checkMember(address: Address, questions: Questions): Promi
     const isEnded = failure === 'ended' || (failure === 'handshake' && !isSilent);
     if (isEnded && tls && (await missingUsages(tls.serverContext())).includes('clientAuth'))
       return [failedMember(address, found, 'no-client-auth')];
-    return [failedMember(address, found, failure)];
+    return [failedMember(address, found, failure, limitAdviceFor(code, tls !== undefined))];
   }
 }
 

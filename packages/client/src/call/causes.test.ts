@@ -6,7 +6,7 @@ import type { HeraldClientError } from '../errors.ts';
 import { fromServiceError } from '../grpc/grpc-errors.ts';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
 import { claim, failureOf, fixture } from '../test-support/fixture.ts';
-import type { Transport } from '../transport.ts';
+import { hasTls, type Transport } from '../transport.ts';
 
 const dial = (reason: string) => ({
   code: status.UNAVAILABLE,
@@ -26,14 +26,17 @@ const failures = {
 type Failure = keyof typeof failures;
 
 /** Each seed fails as its name says, unless `failureAt` decides otherwise. */
-async function reportsOf(names: readonly Failure[], failureAt = (name: Failure): Failure => name) {
+async function reportsOf(
+  names: readonly Failure[],
+  { failureAt = (name: Failure): Failure => name, isTls = false } = {},
+) {
   const fail = (endpoint: string): never => {
     const failure = failures[failureAt(endpoint.slice(0, -':1'.length) as Failure)];
     throw fromServiceError(Object.assign(new Error(failure.details), failure));
   };
   const transport: Transport = {
     ...new MemoryNetwork(new VirtualClock()).transport(),
-    ...{ lookup: fail, members: fail, watch: fail },
+    ...{ [hasTls]: isTls, lookup: fail, members: fail, watch: fail },
   };
   const reports = [];
   // The client shuffles its seeds, so several runs are needed to see each order.
@@ -85,7 +88,7 @@ test('seeds that are only down add nothing to the error', async () => {
 test('a cause that a seed no longer shows is not reported', async () => {
   let count = 0;
   const restarting = (name: Failure): Failure => (count++ === 0 ? 'foreign' : name);
-  const [report] = await reportsOf(['refused'], restarting);
+  const [report] = await reportsOf(['refused'], { failureAt: restarting });
   assert.match(report!.attempts[0]?.detail ?? '', /not signed/);
   assert.match(report!.message, /\): connection refused; check the seeds$/);
 });
@@ -107,4 +110,34 @@ test('a cause from before the last answer is not reported', async () => {
   await clock.advance(101);
   assert.doesNotMatch((await error).message, /failed differently/);
   assert.equal((await error).code, 'UNREACHABLE');
+});
+
+for (const [names, isTls, isPossible] of [
+  [['cut'], true, true],
+  [['cut', 'foreign', 'refused'], true, true],
+  [['ended'], false, true],
+  // The member has completed the handshake, and then refused the certificate.
+  [['ended'], true, false],
+  [['foreign', 'refused'], true, false],
+] as const) {
+  test(`a client ${isTls ? 'with' : 'without'} TLS is ${isPossible ? 'told' : 'not told'} of the limit of connections if its seeds are ${names.join(', ')}`, async () => {
+    const advice = /; check the .*\. A member also .*-per-address-max.* never closed$/;
+    for (const { message } of await reportsOf(names, { isTls }))
+      assert.equal(advice.test(message), isPossible, message);
+  });
+}
+
+test('verify names the limit of connections if the elector drops the connection', async () => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork(clock);
+  network.at('a:1').hold(claim(7));
+  const confirm = () => Promise.reject(new Error(failures.cut.details));
+  await using f = fixture({
+    clock,
+    seeds: ['a:1'],
+    transport: { ...network.transport(), confirm },
+  });
+  const error = failureOf(f.client.getLeader({ verify: true, timeoutMs: 500 }));
+  await clock.advance(501);
+  assert.match((await error).message, /could not be asked whether it leads .* never closed$/);
 });

@@ -1,7 +1,8 @@
 /** Chooses among the failures of several endpoints, by their codes. */
-import { weightOf, type ConnectionFailure } from '@herald/wire';
+import { limitAdviceFor, weightOf, type ConnectionFailure } from '@herald/wire';
 import type { Attempt, AttemptOutcome } from '../base/attempts.ts';
 import { clientLimits } from '../base/tuning.ts';
+import { hasTls, type OperatorTransport, type Transport } from '../transport.ts';
 import { connectionFailures } from './question.ts';
 
 export function causeOf(attempt: Attempt): ConnectionFailure {
@@ -24,6 +25,18 @@ export function moreTelling(reported: Attempt, attempts: readonly Attempt[]): At
     .filter((each) => weigh(each) > weigh(reported))
     .sort((a, b) => weigh(a) - weigh(b))
     .at(-1);
+}
+
+/** The advice on a member's limit of connections, if one of the endpoints may have reached it. */
+export function limitAdvice(
+  attempts: readonly Attempt[],
+  transport: Transport | OperatorTransport,
+): string {
+  return (
+    lastFailures(attempts)
+      .map((each) => limitAdviceFor(causeOf(each), transport[hasTls] === true))
+      .find(Boolean) ?? ''
+  );
 }
 
 /** An endpoint that understands a request and refuses it tells as much as a wrong port. */

@@ -6,13 +6,14 @@
 import { ageMs, hostOf, type ElectionName } from '@herald/core';
 import { concernsCertificates } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
-import { causeOf, moreTelling } from './causes.ts';
+import { causeOf, limitAdvice, moreTelling } from './causes.ts';
 import { unmetRequirement, type LeaderCache, type Requirement } from '../leader/leader-cache.ts';
 import { explainLeaderless, withRefusal } from '../leader/record-refusal.ts';
 import { unansweredCheckDetail, type Attempt, type AttemptLog } from '../base/attempts.ts';
 import type { Clock } from '../base/clock.ts';
 import { errorOf, type PendingCall } from './call.ts';
 import type { ClientErrorCode, HeraldClientError, OptionNames } from '../errors.ts';
+import type { Transport } from '../transport.ts';
 
 /** A pending call, or a watch that waits for a leader. A watch has only the fields that are declared here. */
 interface Wait extends Partial<Omit<PendingCall, 'limit'>> {
@@ -26,6 +27,7 @@ interface Followed {
   readonly cache: LeaderCache;
   readonly parts: {
     readonly clock: Clock;
+    readonly transport: Transport;
     readonly optionNames: OptionNames | undefined;
     readonly adaptiveDelays: { readonly failures: readonly Attempt[] };
   };
@@ -124,7 +126,7 @@ function describeFromRecord(context: FailureContext): ErrorDescription {
 }
 
 /** A suitable leader is known, so the call failed at that leader or at its elector. */
-function describeLeaderFailure({ call, election }: FailureContext): ErrorDescription {
+function describeLeaderFailure({ call, election, parts }: FailureContext): ErrorDescription {
   const within = timeLimitPhrase(call);
   const last = call.log.attempts.findLast(({ what }) => what === 'confirm' || what === 'work');
   const cause = call.work?.lastFailure;
@@ -177,7 +179,7 @@ function describeLeaderFailure({ call, election }: FailureContext): ErrorDescrip
       const code = outcome in codes ? codes[outcome as keyof typeof codes] : 'REJECTED';
       return [
         code,
-        `${elector} could not be asked whether it leads ${election}${detailSuffix(last)}`,
+        `${elector} could not be asked whether it leads ${election}${detailSuffix(last)}${limitAdvice([last], parts.transport)}`,
       ];
     }
   }
@@ -208,11 +210,13 @@ function describeNoAnswer({ call, parts, question }: FailureContext): ErrorDescr
       const isTlsError = concernsCertificates(causeOf(attempt));
       return `${detailSuffix(attempt)}; check ${isTlsError ? 'the keys of this client and of the nodes' : seeds}`;
     };
+    const failures = [...parts.adaptiveDelays.failures, ...attempts];
     // The last failure stays, because the other endpoint may be a stale address that a stranger has taken over.
-    const other = moreTelling(unreachable, [...parts.adaptiveDelays.failures, ...attempts]);
+    const other = moreTelling(unreachable, failures);
     const more =
       other === undefined ? '' : `. ${other.endpoint} failed differently${explain(other)}`;
-    return ['UNREACHABLE', `${message}${explain(unreachable)}${more}`];
+    const limit = limitAdvice(failures, parts.transport);
+    return ['UNREACHABLE', `${message}${explain(unreachable)}${more}${limit}`];
   }
   const rejected = lastWithOutcome('rejected');
   if (rejected !== undefined) {

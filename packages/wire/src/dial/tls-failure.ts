@@ -86,3 +86,14 @@ export function weightOf(code: ConnectionFailure): number {
   if (concernsCertificates(code) || ofProtocols.includes(code)) return 2;
   return dropped.includes(code) ? 1 : 0;
 }
+
+/**
+ * A sentence to append if a member's limit of connections can be the cause, and otherwise nothing. Such a member closes a
+ * connection at once, like one that shuts down. So the limit is not the cause if a TLS handshake has ended.
+ */
+export function limitAdviceFor(code: ConnectionFailure, hasTls: boolean): string {
+  return dropped.includes(code) || (code === 'ended' && !hasTls)
+    ? '. A member also closes new connections at its limit (--connections-per-address-max): ' +
+        'if its log shows that, look for clients that are never closed'
+    : '';
+}
