@@ -34,6 +34,7 @@ import {
 } from '../ask/command-io.ts';
 import { toLine, type Screen } from '../output.ts';
 import { lookAtCluster } from '../status/cluster-state.ts';
+import { pasteable } from '../status/pasteable.ts';
 import { countWarnings, verdictOn } from '../status/verdict.ts';
 import { checkFiles, checkPeerCertificate } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd } from './etcd.ts';
@@ -77,6 +78,7 @@ const doctorOptions = {
 type DoctorOptions = ParsedOptions<typeof doctorOptions>;
 
 interface CheckContext {
+  readonly flags: ReadonlySet<string>;
   readonly io: CommandIo;
   readonly options: DoctorOptions;
   /** Undefined when the keys cannot be used. */
@@ -107,12 +109,12 @@ export const doctorCommand = (io: CommandIo) =>
       'herald doctor --insecure',
       'herald doctor --keys keys/elector-1 --join 10.0.0.2:7400 --etcd https://10.0.0.5:2379',
     ],
-    run: async ({ options, print, signal }) => {
+    run: async ({ flags, options, print, signal }) => {
       // All addresses are checked at the same time, and each check listens to this signal.
       setMaxListeners(0, signal);
       const opened = open(io, options);
       const connection = opened.kind === 'open' ? opened.connection : undefined;
-      const context = { io, options, connection, signal };
+      const context = { flags, io, options, connection, signal };
       const hosts = [
         ...options.join.map(hostOf),
         ...options.etcd.map((url) => new URL(url).hostname),
@@ -226,7 +228,7 @@ const afterEtcdCheck =
 /** Reports the same problems and notes as `herald status`. */
 async function checkCluster(
   join: readonly Address[],
-  { io, options, signal }: CheckContext,
+  { flags, io, options, signal }: CheckContext,
 ): Promise<readonly Finding[]> {
   const { timeoutMs } = options;
   const connection = connect(io, options);
@@ -241,7 +243,10 @@ async function checkCluster(
     return [finding('cluster', join.join(', '), describeClientError(state), remedy)];
   }
   const { cluster, elections } = state;
-  const { infos, problems, warnings } = verdictOn(state);
+  const verdict = verdictOn(state);
+  const { infos, problems, warnings } = options.json
+    ? verdict
+    : pasteable(verdict, { flags, options });
   const found = `${counted(elections.length, 'election')} with a leader and somebody to take over`;
   return [
     ...problems.map(({ problem, remedy }) => {

@@ -26,6 +26,7 @@ import {
   type ElectionState,
   type ElectorState,
 } from './cluster-state.ts';
+import { pasteable } from './pasteable.ts';
 import type { Note } from './problem.ts';
 import { countWarnings, isGateOpen, verdictOn, type Verdict } from './verdict.ts';
 
@@ -63,7 +64,7 @@ export const statusCommand = (io: CommandIo) =>
     options: { ...statusOptions, gate },
     argument: '--election',
     examples: ['herald status --insecure', 'herald status --keys keys/client --join 10.0.0.9:7410'],
-    run: async ({ options, print, signal }) => {
+    run: async ({ flags, options, print, signal }) => {
       const { election, lostForMs, timeoutMs } = options;
       const connection = connect(io, options);
       await using client = await openClient(io, options, connection);
@@ -75,7 +76,7 @@ export const statusCommand = (io: CommandIo) =>
       print(
         options.json
           ? statusLine(state, verdict)
-          : formatStatus(state, verdict, io.screen) + gateLine,
+          : formatStatus(state, pasteable(verdict, { flags, options }), io.screen) + gateLine,
       );
       return passes ? exitCodes.ok : exitCodes.unwell;
     },

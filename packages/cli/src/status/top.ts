@@ -13,7 +13,8 @@ import { widthOf, type Screen } from '../output.ts';
 import { lookAtCluster, type ClusterState } from './cluster-state.ts';
 import { otherGroupNotes } from './other-groups.ts';
 import { formatStatus, leaderText, statusLine, statusOptions } from './status.ts';
-import { countWarnings, verdictOn } from './verdict.ts';
+import { pasteable } from './pasteable.ts';
+import { countWarnings, verdictOn, type Verdict } from './verdict.ts';
 
 const everyMs = 1_000;
 
@@ -26,7 +27,7 @@ export const topCommand = (io: CommandIo) =>
     options: statusOptions,
     argument: '--election',
     examples: ['herald top --insecure'],
-    run: async ({ note, options, print, signal: stopped }) => {
+    run: async ({ flags, note, options, print, signal: stopped }) => {
       const { election, json, lostForMs, timeoutMs } = options;
       const connection = connect(io, options);
       await using client = await openClient(io, options, connection);
@@ -34,6 +35,7 @@ export const topCommand = (io: CommandIo) =>
       const isLive = !json && screen.size !== undefined;
       using keys = isLive ? quitKeys() : undefined;
       const signal = keys === undefined ? stopped : AbortSignal.any([stopped, keys.signal]);
+      const judge = (state: ClusterState) => pasteable(verdictOn(state), { flags, options });
       let before: ClusterState | undefined;
       let lastLine = '';
       while (!signal.aborted) {
@@ -64,10 +66,10 @@ export const topCommand = (io: CommandIo) =>
         } else if (isLive) {
           const text = isLost
             ? describeClientError(found)
-            : formatStatus(found, verdictOn(found), screen, 'first');
+            : formatStatus(found, judge(found), screen, 'first');
           print(redrawn(`${timeOfDay()}  press q to quit\n\n${text}`, screen));
         } else {
-          const line = isLost ? describeClientError(found) : summaryOf(found);
+          const line = isLost ? describeClientError(found) : summaryOf(found, judge(found));
           if (line !== lastLine) print(`${timeOfDay()}  ${line}\n`);
           lastLine = line;
         }
@@ -91,7 +93,7 @@ function redrawn(text: string, { size }: Screen): string {
 }
 
 /** Summarises the cluster in one line. It omits ages and lease times, so that it does not change every second. */
-function summaryOf(state: ClusterState): string {
+function summaryOf(state: ClusterState, { kind, problems, warnings }: Verdict): string {
   const candidacies = state.electors.flatMap(({ elections }) => elections);
   const changing = new Set<string>(
     candidacies.flatMap(({ election, handOver }) => (handOver ? election : [])),
@@ -99,7 +101,6 @@ function summaryOf(state: ClusterState): string {
   const leaders = state.elections.map((each) => {
     return `${each.election}: ${leaderText(each)}${changing.has(each.election) ? ' (handing over)' : ''}`;
   });
-  const { kind, problems, warnings } = verdictOn(state);
   const notes = warnings.map(({ text }) => text).join('; ');
   return [
     leaders.join(', '),

@@ -1,0 +1,59 @@
+/**
+ * Adds the flags with which a command reached the cluster to the commands that it prints, so that they run as printed.
+ * Electors of all releases write commands into their texts too, so a command is found by its syntax.
+ */
+import { shellWord } from '@herald/core';
+import { visibleText } from '@herald/program';
+import type { ClientChoice } from '../ask/command-io.ts';
+import type { Note } from './problem.ts';
+import type { Verdict } from './verdict.ts';
+
+/** Those that ask this cluster from here. `herald doctor --etcd` has to run on an elector's machine. */
+const names =
+  'convergence|doctor(?= --join)|history|lineage raise|members|pause|resume|runs|status|step-down|trace';
+const word = String.raw`(?:'[^']*'|[^\s;,"')]+?)`;
+/** A name, at most one operand, and flags, up to the end of a clause. */
+const command = new RegExp(
+  String.raw`\bherald (?:${names})(?: ${word})?(?: --[a-z-]+(?: (?!--)${word})?)*(?=[;,")]|\.(?: |$)|$)`,
+  'g',
+);
+
+interface Invocation {
+  /** Only flags are repeated, because variables and `herald use` apply to a pasted command anyway. */
+  readonly flags: ReadonlySet<string>;
+  readonly options: ClientChoice;
+}
+
+export function pasteable(verdict: Verdict, { flags, options }: Invocation): Verdict {
+  const { addressMap = {}, insecure, join, keys, tlsCa, tlsCert, tlsKey, trustedKeys } = options;
+  const given = (flag: string, values: readonly (string | undefined)[]): string[] =>
+    flags.has(flag) ? values.map((value = '') => `${flag} ${visibleText(shellWord(value))}`) : [];
+  // These name files, and never hold a secret.
+  const access = [
+    ...given(
+      '--address-map',
+      Object.entries(addressMap).map((pair) => pair.join('=')),
+    ),
+    ...given('--keys', [keys]),
+    ...given('--tls-ca', [tlsCa]),
+    ...given('--tls-cert', [tlsCert]),
+    ...given('--tls-key', [tlsKey]),
+    ...given('--trusted-keys', [trustedKeys]),
+    ...(flags.has('--insecure') && insecure ? ['--insecure'] : []),
+  ];
+  const complete = (text: string): string =>
+    text.replaceAll(command, (found) => {
+      const members = / --(?:join|elector) /.test(found) ? [] : given('--join', join);
+      return [found, ...members, ...access].join(' ');
+    });
+  const completeNote = (note: Note): Note => ({ ...note, text: complete(note.text) });
+  return {
+    kind: verdict.kind,
+    problems: verdict.problems.map(({ problem, remedy }) => ({
+      problem: complete(problem),
+      remedy: complete(remedy),
+    })),
+    warnings: verdict.warnings.map(completeNote),
+    infos: verdict.infos.map(completeNote),
+  };
+}
