@@ -55,6 +55,8 @@ import {
 } from './options/settings.ts';
 import { watchElector } from './watch-elector.ts';
 
+const statusAdvice = 'run "herald status" for details';
+
 /**
  * Starts an elector, which campaigns in its elections and publishes the leader to all nodes.
  * Resolves when the elector is listening and etcd has answered. Its state can then still be
@@ -95,7 +97,7 @@ export async function startElector(
   checked(() => refuseMisnamed(options, 'elections', 'election'));
   const { checksPortOnly = false, clock = processClock, warn = warnerOf(options) } = extras;
   const { logger } = options;
-  const reporting = logger ? { logger: safeLogger(logger) } : { warn };
+  const reporting = logger ? { logger: safeLogger(logger) } : { warn, advice: statusAdvice };
   const { conditions = new Conditions({ ...reporting, nowMs: () => clock.nowMs() }) } = extras;
   // If etcd is reached in plain text, its certificates are unused and need not be valid.
   const usesTls = endpoints.some((url) => url.startsWith('https:'));
@@ -150,7 +152,10 @@ export async function startElector(
       return joinGossip({ ...settings, etcd, id }, credentials, allExtras, onClosed);
     });
     const isNamedByCertificate = identity?.name !== undefined;
-    watchElector(elector, conditions, { checksPortOnly, isNamedByCertificate, warn });
+    const warnOfTwin: Warn = logger
+      ? warn
+      : (field, text) => warn(field, `${text}; ${statusAdvice}`);
+    watchElector(elector, conditions, { checksPortOnly, isNamedByCertificate, warn: warnOfTwin });
     const { keyFiles } = extras;
     watchKeyFiles(conditions, keyFiles ?? credentials);
     if (usesTls || user !== undefined) {

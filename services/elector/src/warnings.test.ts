@@ -27,6 +27,7 @@ import { historyKey } from './history/entries.ts';
 import { realDisk } from './lineage/state-disk.ts';
 import { checkedEtcdTls } from './options/credentials.ts';
 import type { ElectorExtras, GivenOptions } from './options/settings.ts';
+import { processClock, type Clock } from './time/clock.ts';
 
 let etcd: EtcdServer;
 let warnings: string[];
@@ -216,7 +217,7 @@ test('a health check that returns undefined causes one warning for all elections
   await assertWarned(/^health: .* does not lead in a: the health check returned nothing$/);
 });
 
-test('a health check that throws at startup and later returns false causes no warning', async () => {
+test('a health check that throws at startup and later returns false is not called silent', async () => {
   const { conditions, skipWarningDelay } = manualConditions();
   let isStarted = false;
   const health = (): boolean => (isStarted ? false : assert.fail('starting'));
@@ -225,8 +226,9 @@ test('a health check that throws at startup and later returns false causes no wa
   await eventually('an error', () => allHave('starting'));
   isStarted = true;
   await eventually('an answer', () => allHave('returned false'));
-  skipWarningDelay();
   await assertWarned();
+  skipWarningDelay();
+  await assertWarned(/^health: this elector does not lead in a: the health check returned false$/);
 });
 
 for (const [error, isReported] of [
@@ -234,16 +236,33 @@ for (const [error, isReported] of [
   [new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') }), false],
   [new Error('the database is starting up'), false],
 ] as const) {
-  test(`a health check that keeps throwing "${error.message}" is ${isReported ? '' : 'not '}reported`, async () => {
+  test(`a health check that keeps throwing "${error.message}" is ${isReported ? '' : 'not '}taken for a broken check`, async () => {
     const { conditions, skipWarningDelay } = manualConditions();
     await using elector = await start({ health: () => Promise.reject(error) }, { conditions });
     await eventually('trouble', () =>
       elector.elections.every(({ trouble }) => trouble.includes('failed')),
     );
     skipWarningDelay();
-    await assertWarned(isReported ? /^health: .*is not a function$/ : undefined);
+    await assertWarned(
+      isReported
+        ? /^health: the check has returned neither .*is not a function$/
+        : /^health: this elector does not lead/,
+    );
   });
 }
+
+test('an etcd that has lost its history causes one warning at once, and its symptoms none', async () => {
+  const clock = Object.create(processClock) as Clock;
+  await using elector = await start({}, { clock });
+  await leads(elector);
+  await etcd.ctl('del', '--prefix', `herald/${cluster}/`);
+  await eventually('the warning', () => warnings.length > 0);
+  clock.nowMs = () => processClock.nowMs() + 30_000;
+  elector.election('a').conditions.list();
+  await assertWarned(
+    /^HISTORY_LOST: etcd's history was lost: .*; run "herald status" for details$/,
+  );
+});
 
 test('an invalid value in the etcd key of the leadership history causes a warning', async () => {
   await etcd.ctl('put', historyKey(`herald/${cluster}`, 'a' as never), 'something else');

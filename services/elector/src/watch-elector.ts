@@ -41,7 +41,9 @@ export function watchElector(
   conditions.watch(() => {
     const { loss } = elector;
     const variant = loss?.restsOnStateFolder ? 'state-folder' : undefined;
-    setOrClear('HISTORY_LOST', loss?.text, { address: member.address, variant });
+    // If only one endpoint is wrong, the elector finds a right one by itself.
+    const patienceMs = loss?.isElsewhere === false ? 0 : undefined;
+    setOrClear('HISTORY_LOST', loss?.text, { address: member.address, variant, patienceMs });
     for (const candidacy of elections) {
       const { double, election, idleBecause, isStarting, profile } = candidacy;
       const scope = { election };
@@ -55,6 +57,7 @@ export function watchElector(
       setOrClear('TWIN', describeDuplicateElector(candidacy), {
         election,
         variant: double?.id === profile.id ? undefined : 'same-address',
+        warning: false, // `warnOfDuplicateElector` warns
       });
       setOrClear(
         'LEADER_IDLE',

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { Conditions } from './conditions.ts';
-import { conditionKinds } from './table.ts';
+import { conditionKinds, type ConditionCode } from './table.ts';
 
 const [a, b] = [parseElectionName('a'), parseElectionName('b')];
 
@@ -169,4 +169,54 @@ test('each code leads to a section of the guide', () => {
   );
   for (const { section } of Object.values(conditionKinds))
     assert.ok(anchors.includes(section), section);
+});
+
+/** Without a logger. `pass` lets time pass, and returns all warnings so far. */
+function unlogged() {
+  let nowMs = 0;
+  const warnings: string[] = [];
+  const warn = (field: string, text: string) => warnings.push(`${field}: ${text}`);
+  const conditions = new Conditions({ nowMs: () => nowMs, warn, advice: 'ask status' });
+  const pass = (ms: number): readonly string[] => {
+    nowMs += ms;
+    conditions.list();
+    return warnings;
+  };
+  return { conditions, pass, [Symbol.dispose]: () => conditions[Symbol.dispose]() };
+}
+
+test('without a logger, each problem that lasts causes one warning with its cause', () => {
+  for (const [code, { severity }] of Object.entries(conditionKinds)) {
+    if (severity !== 'problem') continue;
+    using f = unlogged();
+    f.conditions.set(code as ConditionCode, { text: 'why' });
+    f.pass(30_000);
+    assert.match(f.pass(30_000).join('\n'), /^\w+: why; ask status$/, code);
+  }
+});
+
+test('an outage of etcd causes no warning within 30 s, and one afterwards, whatever its errors', () => {
+  using f = unlogged();
+  const fail = (topic: string) =>
+    f.conditions.set('ETCD_UNREACHABLE', { activity: 'campaigning', topic, text: topic });
+  for (let restart = 0; restart < 3; restart++) {
+    fail('refused');
+    assert.deepEqual(f.pass(29_999), []);
+    f.conditions.clear('campaigning');
+  }
+  for (const topic of ['refused', 'late', 'refused']) {
+    fail(topic);
+    f.pass(15_000);
+  }
+  assert.deepEqual(f.pass(0), ['ETCD_UNREACHABLE: late; ask status']);
+});
+
+test('the time for which a problem is excused does not count towards its warning', () => {
+  using f = unlogged();
+  let isExcused = true;
+  f.conditions.set('ETCD_UNREACHABLE', { text: 'a symptom', isExcused: () => isExcused });
+  f.pass(60_000);
+  isExcused = false;
+  assert.deepEqual(f.pass(1_000), []);
+  assert.equal(f.pass(29_000).length, 1);
 });

@@ -48,7 +48,7 @@ export interface ConditionReport extends ConditionScope {
   readonly reason?: string | undefined;
   /** Further fields of the line in the log. */
   readonly fields?: object | undefined;
-  /** The text of the warning, or false if this finding deserves none. Default: `text`. */
+  /** The text of the warning, or false if the caller warns by itself, or the finding deserves none. Default: `text`. */
   readonly warning?: string | false | undefined;
   /** While this returns true, `list` and `find` leave the condition out. */
   readonly isExcused?: (() => boolean) | undefined;
@@ -61,11 +61,15 @@ export interface ConditionsOptions {
   readonly logger?: { readonly info: Log; readonly warn: Log } | undefined;
   /** Given only if there is no logger. */
   readonly warn?: Warn | undefined;
+  /** Ends the warning of a problem. */
+  readonly advice?: string | undefined;
 }
 
 interface Entry extends ConditionReport {
   readonly code: ConditionCode;
   readonly sinceMs: number;
+  /** The start of the wait for its warning. A new code continues that wait, and an excuse restarts it. */
+  waitsSinceMs: number;
 }
 
 /** The conditions of one code or activity, and the topics that were logged, both by election. */
@@ -75,6 +79,8 @@ interface Source {
 }
 
 const checkEveryMs = 1_000;
+/** Longer than a restart of etcd, or of a service. */
+const problemPatienceMs = 30_000;
 
 export class Conditions implements Disposable {
   readonly #options: ConditionsOptions;
@@ -100,7 +106,7 @@ export class Conditions implements Disposable {
     this.#sources.set(activity, source);
     const before = source.entries.get(election);
     const sinceMs = before?.code === code ? before.sinceMs : this.#options.nowMs();
-    const entry = { ...finding, code, sinceMs };
+    const entry = { ...finding, code, sinceMs, waitsSinceMs: before?.waitsSinceMs ?? sinceMs };
     source.entries.set(election, entry);
     this.#warnIfDue(entry);
     return this.#logIfDue(source, entry);
@@ -212,17 +218,23 @@ export class Conditions implements Disposable {
     return true;
   }
 
-  #warnIfDue({ code, patienceMs, sinceMs, text, topic = '', warning = text }: Entry): void {
-    const { nowMs, warn } = this.#options;
-    const kind = kindOf(code);
-    if (warn === undefined || kind.warnsOf === undefined || warning === false) return;
-    if (this.#isClosed || this.#warnedOf.has(code + topic)) return;
-    if (nowMs() - sinceMs < (patienceMs ?? kind.patienceMs ?? 0)) {
+  #warnIfDue(entry: Entry): void {
+    const { code, isExcused, text, topic = '', warning = text } = entry;
+    const { advice, nowMs, warn } = this.#options;
+    const { patienceMs, severity, warnsOf } = kindOf(code);
+    const isProblem = severity === 'problem';
+    // The topics of a problem without an option are symptoms of one cause, such as etcd's different errors.
+    const key = warnsOf === undefined ? code : code + topic;
+    if (warn === undefined || warning === false || (!isProblem && warnsOf === undefined)) return;
+    if (this.#isClosed || this.#warnedOf.has(key)) return;
+    if (isExcused?.() === true) entry.waitsSinceMs = nowMs();
+    const waitMs = entry.patienceMs ?? patienceMs ?? (isProblem ? problemPatienceMs : 0);
+    if (isExcused?.() === true || nowMs() - entry.waitsSinceMs < waitMs) {
       this.#keepChecking();
       return;
     }
-    this.#warnedOf.add(code + topic);
-    warn(kind.warnsOf, warning);
+    this.#warnedOf.add(key);
+    warn(warnsOf ?? code, isProblem && advice !== undefined ? `${warning}; ${advice}` : warning);
   }
 }
 

@@ -6,7 +6,7 @@
 import type { AllowUndefined } from '@herald/core';
 
 /**
- * - `problem`: something is wrong, and `herald status` ends with 5.
+ * - `problem`: something is wrong. `herald status` ends with 5, and a program without a logger gets one warning.
  * - `warning`: something may be wrong, or soon will be. `herald status` has a note, and does not print "All is well."
  * - `info`: elections work as they should. `herald status` has a note.
  */
@@ -33,9 +33,9 @@ export interface ConditionKind {
   readonly begins?: string;
   /** The message of the log when it ends. */
   readonly ends?: string;
-  /** Set if a program without a logger gets one warning, which names this option. */
+  /** The option that its warning names. If set, a condition that is no problem causes a warning too. */
   readonly warnsOf?: string;
-  /** That warning waits until the condition has lasted this long. Default: 0. */
+  /** The warning waits until the condition has lasted this long. Default: 30 s for a problem, which may pass, and otherwise 0. */
   readonly patienceMs?: number;
   /** Set for a warning with which the next takeover or restart would fail. `herald status --gate` then ends with 5. */
   readonly shutsGate?: true;
@@ -67,6 +67,7 @@ export const conditionKinds = {
       'compact and defragment etcd: etcdctl compact --physical REVISION && etcdctl defrag --cluster && etcdctl alarm disarm. ' +
       'For the revision, see "etcd is full" in docs/TROUBLE.md. Raise --quota-backend-bytes if it fills again',
     section: 'etcd-is-full',
+    patienceMs: 0,
   },
   HISTORY_LOST: {
     severity: 'problem',
@@ -83,7 +84,6 @@ export const conditionKinds = {
       'If the service already works, correct its address or the check (--check, or health in the library)',
     section: 'nobody-leads',
     warnsOf: 'health',
-    patienceMs: 30_000,
   },
   CRASH_LOOP: {
     severity: 'problem',
@@ -265,6 +265,7 @@ export const conditionKinds = {
     begins: 'a certificate has expired',
     ends: 'the expired certificate was replaced',
     warnsOf: 'keys',
+    patienceMs: 0,
   },
   CERTIFICATE_LOST_USAGE: {
     severity: 'warning',

@@ -139,9 +139,9 @@ export async function* healthOf(
     if (problem === undefined) {
       trouble?.clear();
     } else {
-      const warning =
-        !health.hasAnswered &&
-        `the check has returned neither true nor false since the start, so this elector does not lead in ${election}: ${problem.message}`;
+      const warning = health.hasAnswered
+        ? `this elector does not lead in ${election}: ${problem.message}`
+        : `the check has returned neither true nor false since the start, so this elector does not lead in ${election}: ${problem.message}`;
       trouble?.report(problem, { warning });
     }
     yield health;

@@ -59,6 +59,11 @@ interface LineageLoss {
   readonly lineage: number;
 }
 
+interface Loss extends Pick<LineageLoss, 'isElsewhere'> {
+  readonly text: string;
+  readonly restsOnStateFolder: boolean;
+}
+
 export class LineageTracker {
   readonly markKey: string;
   readonly elections: readonly ElectionName[];
@@ -129,10 +134,11 @@ export class LineageTracker {
   }
 
   /** Why this elector refuses etcd. A loss can come from etcd's mark, which stores only its text. */
-  get loss(): { readonly text: string; readonly restsOnStateFolder: boolean } | undefined {
+  get loss(): Loss | undefined {
     if (this.#refusal === undefined) return undefined;
-    const text = `etcd's history was lost: ${this.#refusal.detail}`;
-    return { text, restsOnStateFolder: blamesStateFolder(text, this.#options.id) };
+    const { detail, isElsewhere } = this.#refusal;
+    const text = `etcd's history was lost: ${detail}`;
+    return { text, isElsewhere, restsOnStateFolder: blamesStateFolder(text, this.#options.id) };
   }
 
   /** Tells operators why this elector neither campaigns nor publishes, and how to recover. */

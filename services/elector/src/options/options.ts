@@ -125,7 +125,10 @@ export interface ElectorOptions extends ProtectionOptions {
   readonly state?: string;
   /** Aborts the start. To stop the elector later, call `close`. */
   readonly signal?: AbortSignal;
-  /** A pino logger. Default: none. */
+  /**
+   * A pino logger. Without one, each problem of this elector causes one `HeraldWarning`. A problem that can pass by itself
+   * has to last 30 s. Default: none.
+   */
   readonly logger?: Logger;
   /**
    * A registry of `@prometheus-io/client` or `prom-client`. Until `close`, it exposes the same

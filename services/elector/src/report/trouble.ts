@@ -36,7 +36,6 @@ export class Trouble {
       text,
       topic,
       remedy: condition === 'ETCD_REFUSED' ? remedyOfRefusal(error) : undefined,
-      warning: false,
       ...more,
     });
     // Any other error is a bug in Herald, and only then is the stack useful.
