@@ -14,5 +14,7 @@ export interface Gossip extends Pick<
   /** Why the cluster refuses to let this member join. See `Member.refusal`. */
   readonly refusal?: string | undefined;
   readonly acceptance?: Pick<Acceptance, 'isAccepted' | 'onChange' | 'strangers'>;
+  /** @internal Why no link is possible with the candidate at this address, if a handshake has shown that. */
+  mismatchAt?(address: Member['address']): string | undefined;
   readonly observers: { add(observer: MemberObserver): void };
 }

@@ -118,4 +118,12 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'service.ts',
+    tests: ['packages/cli/src/status/unlinkable'],
+    edits: [
+      ['K9', 'a linked standby is called unlinkable', "facts?.status === 'up'", 'false'],
+      ['K9', "a candidate with the leader's id passes for a member", 'id === profile.id', 'false'],
+    ],
+  },
 ];

@@ -143,6 +143,8 @@ export interface ElectorState {
   /** Why the elector has no last will although it should have one. An earlier build never reports that. */
   readonly noLastWillBecause?: string | undefined;
   readonly elections: readonly CandidacyState[];
+  /** The candidates with which it can never be linked. Absent if `elections` have none. */
+  readonly unlinkable?: StatusResponse['unlinkable'];
 }
 
 export type CandidacyState = Pick<
@@ -156,6 +158,7 @@ export type CandidacyState = Pick<
   | 'handOver'
   | 'idleBecause'
   | 'awaitsCheck'
+  | 'unlinkableCandidates'
 >;
 
 interface StatusContext {
@@ -394,7 +397,7 @@ function silent(state: Omit<ElectorState, 'elections'>): ElectorAnswer {
 
 export function electorState(
   address: string,
-  { electorId, elections, noLastWillBecause }: StatusResponse,
+  { electorId, elections, noLastWillBecause, unlinkable }: StatusResponse,
   only?: string,
 ): ElectorState {
   const chosen = elections.filter(({ election }) => only === undefined || election === only);
@@ -404,6 +407,7 @@ export function electorState(
     silence: undefined,
     answeredBy: undefined,
     noLastWillBecause,
+    ...(chosen.some((each) => each.unlinkableCandidates) && { unlinkable }),
     elections: chosen.map(
       ({
         awaitsCheck,
@@ -415,6 +419,7 @@ export function electorState(
         place,
         state,
         trouble,
+        unlinkableCandidates,
       }) => ({
         election,
         state,
@@ -425,6 +430,7 @@ export function electorState(
         handOver,
         idleBecause,
         awaitsCheck,
+        ...(unlinkableCandidates && { unlinkableCandidates }),
       }),
     ),
   };

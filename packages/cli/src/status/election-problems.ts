@@ -144,10 +144,11 @@ export function ledTwice(state: ClusterState): readonly Problem[] {
 
 /**
  * Whether this elector is a standby, or leads and has one. Any other candidate in etcd counts, even
- * one that is not a Herald elector or that this command cannot reach.
+ * one that is not a Herald elector or that this command cannot reach, unless the leader can never be linked with it.
  */
-function showsStandby({ candidates = 0, state }: ElectorCandidacy): boolean {
-  return state === 'waiting' || (state === 'leading' && candidates > 1);
+function showsStandby(candidacy: CandidacyState): boolean {
+  const { candidates = 0, state, unlinkableCandidates = 0 } = candidacy;
+  return state === 'waiting' || (state === 'leading' && candidates - unlinkableCandidates > 1);
 }
 
 export function withoutSuccessor(state: ClusterState): readonly Problem[] {
@@ -163,8 +164,9 @@ export function withoutSuccessor(state: ClusterState): readonly Problem[] {
   const paused = others.find((each) => each.state === 'paused');
   const isMendable =
     others.some(isInTrouble) || state.electors.some(({ silence }) => silence !== undefined);
-  const remedy =
-    paused !== undefined
+  const remedy = standingsIn(state, first).some((each) => each.unlinkableCandidates)
+    ? 'correct the candidate that can never be linked, as its note describes'
+    : paused !== undefined
       ? `end the pause when the work is done: herald resume ${paused.elector.electorId}`
       : isMendable
         ? 'bring back the electors that are in trouble or do not answer'

@@ -10,4 +10,16 @@ export const lists = [
       ['K9', 'the gate shuts for every idle leader', 'each.awaitsCheck', 'each.idleBecause'],
     ],
   },
+  {
+    file: 'election-problems.ts',
+    tests: ['./unlinkable'],
+    edits: [
+      [
+        'K9',
+        'an unlinkable candidate is a standby',
+        'candidates - unlinkableCandidates',
+        'candidates',
+      ],
+    ],
+  },
 ];

@@ -1,4 +1,5 @@
 /** What `herald status` sees, but cannot call a problem. A service may have been retired, and a job may fail for its own reasons. */
+import { visibleText } from '@herald/program';
 import { describeWaits } from '../ask/await-hand-over.ts';
 import { listNames } from '../output.ts';
 import { expiringCertificates } from './certificate-problems.ts';
@@ -16,6 +17,7 @@ export function notesOf(state: ClusterState, nowMs: number): readonly Note[] {
     ...loopbackLeaders(state),
   ];
   const warnings = [...withoutElectors(state), ...unconfirmedLeaders(state), ...failedJobs(state)];
+  warnings.push(...unlinkableCandidates(state));
   return [
     ...infos.map((text): Note => ({ severity: 'info', text })),
     ...warnings.map((text): Note => ({ severity: 'warning', text })),
@@ -65,6 +67,24 @@ function unconfirmedLeaders({ elections, electors }: ClusterState): readonly str
     (names) =>
       `the last known leader of ${names} reports that it does not lead; a standby takes over when its lease ends`,
   );
+}
+
+const sameSecurity = 'give all electors keys (--keys, keys), or make all insecure';
+const mismatchTexts = new Map([
+  ['insecure', `it is insecure, and this cluster has keys; ${sameSecurity}`],
+  ['has-keys', `it has keys, and this cluster is insecure; ${sameSecurity}`],
+  ['other-protocol', 'it shares no protocol version with this cluster; upgrade the older build'],
+]);
+
+/** Several electors can report the same candidate. */
+function unlinkableCandidates({ electors }: ClusterState): ReadonlySet<string> {
+  const texts = electors
+    .flatMap(({ unlinkable = [] }) => unlinkable)
+    .map(({ address, cause, id }) => {
+      const why = mismatchTexts.get(cause) ?? visibleText(cause);
+      return `the candidate ${id} at ${address} can never be linked, so it is no standby: ${why}`;
+    });
+  return new Set(texts);
 }
 
 /** An operator who has put a job on hold already knows about it. */

@@ -6,6 +6,7 @@
 import { limits, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 import { nowMs } from '../clock.ts';
+import { Mismatches } from './mismatches.ts';
 
 /** How long a refusal is remembered if its peer stops answering. That peer may only be restarting. */
 const refusalRetentionMs = 120_000;
@@ -18,6 +19,8 @@ interface Refusal {
 }
 
 export class Acceptance {
+  /** @internal */
+  readonly mismatches = new Mismatches();
   readonly #rejectionsByAddress = new Map<Address, string>();
   readonly #listeners = new Set<() => void>();
   #isAccepted = false;
@@ -48,6 +51,7 @@ export class Acceptance {
   met(address: Address): void {
     const hasChanged = this.#rejectionsByAddress.delete(address) || !this.#isAccepted;
     this.#isAccepted = true;
+    this.mismatches.record(address, undefined);
     if (hasChanged) this.#notify();
   }
 

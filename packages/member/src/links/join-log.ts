@@ -162,6 +162,8 @@ export class JoinLog {
     const { address, reason, detail } = refusal;
     for (const [link, dialled] of this.#pendingDials)
       if (dialled === address) this.#pendingDials.delete(link);
+    const mismatch = reason === 'protocol-mismatch' ? 'other-protocol' : undefined;
+    this.#acceptance.mismatches.record(address, mismatch);
     if (['full', 'duplicate', 'self', 'superseded'].includes(reason)) {
       if (reason !== 'self') this.#acceptance.admitted();
       this.#logger.debug({ address, reason, detail }, 'refused by a member');
@@ -200,6 +202,10 @@ export class JoinLog {
       ['ended', 'reset', 'other-reset'].includes(found) && !reason.includes('EPIPE');
     const hasPeerReplied =
       cause === 'ended' && !isClosedAtOnce && !reachesNoMember.includes(failure ?? found);
+    const { mismatches } = this.#acceptance;
+    if (failure === 'not-tls') mismatches.record(address, 'insecure');
+    else if (isClosedAtOnce) mismatches.checkForKeys(address, this.#closing);
+    else if (reachesNoMember.includes(failure ?? found)) mismatches.record(address, undefined);
     if (!hasPeerReplied && !isClosedAtOnce) this.#acceptance.unanswered(address);
     else if (this.#configuredAddresses.has(address))
       this.#acceptance.refused(address, text, isClosedAtOnce || failure === 'ended');

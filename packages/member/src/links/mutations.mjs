@@ -37,4 +37,45 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'mismatches.ts',
+    tests: ['packages/cli/src/status/unlinkable'],
+    edits: [
+      ['K9', 'any TLS server counts as a member with keys', "kind === 'identity'", 'true'],
+      ['K9', 'a cause outlives its candidate', 'this.#causes.delete(address)', 'void address'],
+      ['K9', 'a cause is kept for any address', 'if (this.#causes.has(address))', 'if (true)'],
+    ],
+  },
+  {
+    file: 'join-log.ts',
+    tests: ['packages/cli/src/status/unlinkable'],
+    edits: [
+      [
+        'K9',
+        'a closed connection counts as proof of keys',
+        'mismatches.checkForKeys(address, this.#closing)',
+        "mismatches.record(address, 'has-keys')",
+      ],
+      ['K9', 'an insecure candidate goes unnoticed', "failure === 'not-tls'", 'false'],
+      ['K9', 'another protocol goes unnoticed', "reason === 'protocol-mismatch'", 'false'],
+      [
+        'K9',
+        'a cause outlives its process',
+        'mismatches.record(address, undefined)',
+        'void address',
+      ],
+    ],
+  },
+  {
+    file: 'acceptance.ts',
+    tests: ['packages/cli/src/status/unlinkable'],
+    edits: [
+      [
+        'K9',
+        'a cause outlives a link',
+        'this.mismatches.record(address, undefined)',
+        'void address',
+      ],
+    ],
+  },
 ];

@@ -35,6 +35,8 @@ export const wireBounds = {
   historyBytesMax: limits.leadershipsMax * (2 * limits.detailBytesMax + 512),
   /** The most jobs in one list. At 2.6 kB each, they fit into `answerBytesMax`. */
   jobsMax: 5_000,
+  /** The unlinkable candidates that one status names, at 0.4 kB each. */
+  unlinkableMax: 64,
   /** Members in one list: the largest fleet that is planned for. */
   membersMax: limits.membersMax,
   /**

@@ -5,6 +5,7 @@
 import { limits } from '@herald/core';
 import { wireBounds } from '../base/bounds.ts';
 import {
+  address,
   asIs,
   bool,
   choice,
@@ -202,9 +203,14 @@ const electionStatus = sparse(
     awaitsCheck: asIs<boolean | undefined>(),
     /** True if `idleBecause` is about a command that is starting. An elector of an earlier build does not report that. */
     isStarting: optional(asIs<boolean>(), false),
+    /** How many of `candidates` this elector can never be linked with. */
+    unlinkableCandidates: optional(uint32, 0),
   }),
 );
 export type ElectionStatus = ValueOf<typeof electionStatus>;
+
+const unlinkable = message({ id: nodeId, address, cause: detail });
+type Unlinkable = readonly ValueOf<typeof unlinkable>[] | undefined;
 
 export const statusResponse = sparse(
   message({
@@ -214,6 +220,12 @@ export const statusResponse = sparse(
     noLastWillBecause: optional(detail, ''),
     /** `undefined` from an elector of an earlier build, which has only the texts above. */
     conditions: optional(conditionList),
+    /** The candidates behind `unlinkableCandidates`; `undefined` if there are none. */
+    unlinkable: converted(
+      listOf(unlinkable, wireBounds.unlinkableMax),
+      (all: Unlinkable) => all?.slice(0, wireBounds.unlinkableMax) ?? [],
+      (all): Unlinkable => (all.length === 0 ? undefined : all),
+    ),
   }),
 );
 export type StatusResponse = ValueOf<typeof statusResponse>;

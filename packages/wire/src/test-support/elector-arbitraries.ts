@@ -2,6 +2,7 @@
 import { limits } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import {
+  address,
   conditions,
   electionName,
   leaderAnswer,
@@ -110,6 +111,7 @@ const electionStatus = plain({
   candidates: optional(fc.integer({ min: 1, max: 2 ** 32 - 1 })),
   awaitsCheck: fc.boolean(),
   isStarting: optional(fc.constant(true)),
+  unlinkableCandidates: optional(fc.integer({ min: 1, max: 2 ** 32 - 1 })),
   checksPortOnly: fc.boolean(),
   handOver: optional(
     plain({
@@ -123,6 +125,9 @@ const electionStatus = plain({
 export const statusResponse = plain({
   electorId: nodeId,
   elections: fc.array(electionStatus, { maxLength: 3 }),
+  unlinkable: optional(
+    fc.array(plain({ id: nodeId, address, cause: printable(20) }), { minLength: 1, maxLength: 3 }),
+  ),
   noLastWillBecause: optional(fc.constant('it needs the main thread')),
   conditions,
 });
