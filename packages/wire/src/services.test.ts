@@ -205,7 +205,8 @@ describe('a link', () => {
     const stream = client.link();
     stream.write(hello);
     const [frame] = (await once(stream, 'data', soon())) as [IncomingFrame];
-    assert.deepEqual(frame, { kind: 'refuse', reason: 'invalid', detail: 'hello', contacts: [] });
+    const refusal = { kind: 'refuse', reason: 'invalid', detail: 'hello', isIdTaken: undefined };
+    assert.deepEqual(frame, { ...refusal, contacts: [] });
     await finish(stream);
   });
 

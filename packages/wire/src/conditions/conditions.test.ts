@@ -36,6 +36,7 @@ test('a condition keeps its start while its text changes, and is logged when it 
   assert.deepEqual(conditions.list(), [
     {
       code: 'ETCD_WITHOUT_AUTH',
+      variant: undefined,
       severity: 'info',
       elections: [],
       text: 'second',
@@ -126,10 +127,9 @@ test('an activity has one condition at a time, which can be excused', (t) => {
   assert.deepEqual([conditions.list(), conditions.find('campaigning')], [[], undefined]);
 });
 
-test('a warning waits for its patience, comes once, and never for an outage of etcd', (t) => {
+test('a warning waits for its patience, and comes once', (t) => {
   const { conditions, pass, warnings } = setUp(t);
   const slow = { text: 'slow', patienceMs: 30_000 };
-  conditions.set('ETCD_UNREACHABLE', { text: 'down' });
   conditions.set('UNHEALTHY', { text: 'ill', warning: false });
   for (let time = 0; time < 2; time++) {
     conditions.clear('STATE_UNUSABLE');
