@@ -49,12 +49,15 @@ const dualStack = ['192.0.2.7', '2001:db8::7', '2001:db8::8'];
 const first = '[2001:db8::7]:1 [2001:db8::8]:1';
 const both = `${first} 192.0.2.7:1`;
 
-test('K8: the other IP family is tried if the first has brought no link', async (t) => {
-  for (const state of [alone, loneElector]) {
+for (const [who, state] of [
+  ['a node', alone],
+  ['an elector', loneElector],
+] as const) {
+  test(`K8: ${who} tries the other IP family if the first has brought no link`, async (t) => {
     const seeds = await seedsOf(t, 'seeds.test', dualStack, [state, state, joined]);
     assert.deepEqual(seeds, [first, both, first]);
-  }
-});
+  });
+}
 
 test('K8: linked nodes try the other IP family while no elector is live', async (t) => {
   const seeds = await seedsOf(t, 'seeds.test', dualStack, [alone, joined, amongNodes, joined]);
