@@ -1,7 +1,10 @@
 /** The protocol of `client.fetch` over TLS. Before Node 26, the default agent knows only HTTP/1.1. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { eventually, patienceMs } from '@herald/testbed';
 import { createTestTier } from '../memory/index.ts';
 import type { FetchDispatcher } from '../options/http-options.ts';
@@ -78,7 +81,8 @@ test('P5.14: a leader that accepts HTTP/1.1 but does not speak it fails only its
 });
 
 test('P5.14: after a 505, later calls get the usual offer', async (t) => {
-  const { client } = await setUp(t, 'both protocols');
+  const { client, post } = await setUp(t, 'both protocols');
+  assert.equal(await post('a'), '1.1 a');
   assert.equal((await client.fetch('/strict')).status, 505);
   assert.equal((await client.fetch('/strict')).status, knowsHttp2 ? 200 : 505);
 });
@@ -133,4 +137,55 @@ test("P5.14: a program's own agent keeps its protocol", async (t) => {
     globals[defaultAgent] = new Agent(options);
     assert.equal(await post('a'), expected, JSON.stringify(options));
   }
+});
+
+/** Replaces the default agent until the test ends. */
+function useAsDefault(t: TestContext, agent: FetchDispatcher): void {
+  const before = globals[defaultAgent];
+  t.after(() => (globals[defaultAgent] = before));
+  globals[defaultAgent] = agent;
+}
+
+test('a default dispatcher that throws for the first request holds no later one', async (t) => {
+  const { post } = await setUp(t, 'both protocols');
+  const agent = new Agent({});
+  const dispatch = t.mock.fn(agent.dispatch.bind(agent), () => assert.fail('no token yet'), {
+    times: 1,
+  });
+  useAsDefault(t, { dispatch });
+  await post('a').catch(() => undefined);
+  assert.equal(await post('b'), '1.1 b');
+});
+
+test('an agent that closes during the first handshake finishes the calls that wait for it', async (t) => {
+  const { client, leader, post } = await setUp(t, 'both protocols');
+  const agent = new Agent({}) as FetchDispatcher & { close(): Promise<void> };
+  useAsDefault(t, agent);
+  await client.getLeader();
+  const answers = Promise.all(['a', 'b', 'c'].map((body) => post(body)));
+  while (leader.connections === 0) await setImmediate();
+  await agent.close();
+  assert.deepEqual(await answers, ['1.1 a', '1.1 b', '1.1 c']);
+});
+
+test('P5.14: a port that closes all connections while its server starts is offered HTTP/1.1 afterwards', async (t) => {
+  const port = await closedPort();
+  const forwarder = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
+  await once(forwarder, 'listening');
+  const tier = createTestTier({ election: 'payments' });
+  tier.elect({ address: `127.0.0.1:${String(port)}` });
+  const failed = new AbortController();
+  const hooks = {
+    onAttempt: ({ what }: { what: string }) => {
+      if (what === 'work') failed.abort();
+    },
+  };
+  await using client = tier.createClient({
+    timeoutMs: patienceMs,
+    http: { scheme: 'https' },
+    hooks,
+  });
+  await assert.rejects(client.fetch('/', { signal: failed.signal }));
+  await once(forwarder.close(), 'close');
+  assert.equal(await (await setUp(t, 'both protocols', port)).post('a'), '1.1 a');
 });

@@ -14,13 +14,16 @@ import { clientLimits } from '../base/tuning.ts';
 import { readSocketFailure } from '../call/work-failure.ts';
 import type { FetchDispatcher } from '../options/http-options.ts';
 import { intercept } from './intercept.ts';
-import { agentOptions } from './plain-agent.ts';
+import { agentOptions, isPlainAgent } from './plain-agent.ts';
 
 /** The methods of undici's second generation of handlers that are called before anything is written. */
 interface Handler {
   onRequestStart(controller: { abort(reason: unknown): unknown }, ...rest: unknown[]): unknown;
   onResponseError(controller: unknown, error: unknown): unknown;
 }
+
+/** For each origin, the requests that wait for its first handshake. Otherwise each call of a burst could waste one. */
+type Held = Map<string, (() => void)[]>;
 
 interface Request {
   readonly origin: string;
@@ -29,10 +32,9 @@ interface Request {
   readonly send: (more?: object) => boolean;
 }
 
-/** Whether an origin answers HTTP/1.1. It is forgotten when it accepts no connection, because another server may follow. */
+/** Whether an origin answers HTTP/1.1. It is forgotten when no connection can be made, because another server may follow. */
 const speaksHttp1 = new Map<string, boolean>();
-/** The requests that wait for the first handshake with an origin. Otherwise each call of a burst could waste one. */
-const held = new Map<string, (() => void)[]>();
+const heldByAgent = new WeakMap<object, Held | undefined>();
 const notAgreed = new Error('the server did not agree on HTTP/1.1');
 const versionNotSupported = 505;
 let isSubscribed = false;
@@ -47,19 +49,35 @@ export function dispatchPreferringHttp1(
   if (!origin.startsWith('https:') || reliesOnHttp2(agent)) return send();
   if (!isSubscribed) subscribe('undici:client:connected', noteHandshake);
   isSubscribed = true;
-  intercept(handler, 'onResponseError', ([, error]) => {
-    if (readSocketFailure(error, origin)?.kind === 'not-sent') speaksHttp1.delete(origin);
-  });
+  let hasStarted = false;
+  intercept(handler, 'onRequestStart', () => (hasStarted = true));
+  intercept(handler, 'onResponseError', () => hasStarted || speaksHttp1.delete(origin));
   const request = { origin, handler, send };
-  if (speaksHttp1.has(origin)) return offer(request);
+  const held = speaksHttp1.has(origin) ? undefined : heldIn(agent);
+  if (held === undefined) return offer(request);
   if (held.get(origin)?.push(AsyncResource.bind(() => offer(request)))) return true;
-  const waiting: (() => void)[] = [];
-  held.set(origin, waiting);
-  return offer(request, () => {
-    held.delete(origin);
-    // In a microtask, so that undici is not entered from one of its own callbacks.
-    void Promise.resolve().then(() => waiting.forEach((release) => release()));
-  });
+  held.set(origin, []);
+  // In a microtask, so that undici is not entered from one of its own callbacks.
+  return offer(request, () => void Promise.resolve().then(() => release(held, origin)));
+}
+
+/** Only a plain agent is known to report each handshake. One that closes finishes the requests that it has, and takes no more. */
+function heldIn(agent: object): Held | undefined {
+  if (!heldByAgent.has(agent) && isPlainAgent(agent)) {
+    const held: Held = new Map();
+    heldByAgent.set(agent, held);
+    intercept(agent, 'close', () => {
+      heldByAgent.set(agent, undefined);
+      for (const origin of held.keys()) release(held, origin);
+    });
+  }
+  return heldByAgent.get(agent);
+}
+
+function release(held: Held, origin: string): void {
+  const waiting = held.get(origin) ?? [];
+  held.delete(origin);
+  for (const send of waiting) send();
 }
 
 /** @param onHandshake Called once, when the request has a connection or has failed to get one. */
@@ -76,7 +94,7 @@ function offer({ handler, origin, send }: Request, onHandshake?: () => void): bo
   handler.onRequestStart = (controller, ...rest) => {
     if (speaksHttp1.get(origin) === false) return controller.abort(notAgreed);
     endHandshake();
-    if (!speaksHttp1.has(origin)) learnFromAnswer(origin, handler);
+    learnFromAnswer(origin, handler);
     return original.onRequestStart(controller, ...rest);
   };
   handler.onResponseError = (controller, error) => {
@@ -94,9 +112,9 @@ function offer({ handler, origin, send }: Request, onHandshake?: () => void): bo
 
 /** A server can accept the offer although it speaks only HTTP/2. */
 function learnFromAnswer(origin: string, handler: Handler): void {
-  intercept(handler, 'onResponseStart', ([, status]) =>
-    remember(origin, status !== versionNotSupported),
-  );
+  intercept(handler, 'onResponseStart', ([, status]) => {
+    remember(origin, status !== versionNotSupported && speaksHttp1.get(origin) !== false);
+  });
   intercept(handler, 'onResponseError', ([, error]) => {
     const isLost = readSocketFailure(error, origin)?.kind === 'lost';
     const isGarbled = fieldsOf(error)['name'] === 'HTTPParserError';
