@@ -16,6 +16,8 @@ type Mismatch = 'insecure' | 'has-keys' | 'other-protocol';
 const handshakeTimeoutMs = 10_000;
 
 export class Mismatches {
+  /** Whether this member is insecure. Otherwise a candidate's keys are no mismatch. */
+  isInsecure = false;
   readonly #causes = new Map<Address, Mismatch | undefined>();
 
   causeAt(address: Address): Mismatch | undefined {
@@ -34,7 +36,8 @@ export class Mismatches {
 
   /** Reads the peer's certificate and sends nothing. An insecure member has no CA with which to verify it. */
   checkForKeys(address: Address, closing: AbortSignal): void {
-    if (!this.#causes.has(address) || this.causeAt(address) === 'has-keys') return;
+    if (!this.isInsecure || !this.#causes.has(address) || this.causeAt(address) === 'has-keys')
+      return;
     const target = { ...splitAddress(address), lookup: socketLookup(), signal: closing };
     const socket = connect({ ...target, rejectUnauthorized: false }, () => {
       const { kind } = readIdentity(socket.getPeerCertificate().subjectaltname);

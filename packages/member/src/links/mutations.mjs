@@ -1,6 +1,11 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'mismatches.ts',
+    tests: ['./mismatches'],
+    edits: [['K9', 'keys are a mismatch for a member with keys', '!this.isInsecure || ', '']],
+  },
+  {
     file: 'record-gate.ts',
     tests: ['./record-gate'],
     edits: [
