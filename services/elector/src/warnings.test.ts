@@ -217,6 +217,18 @@ test('a health check that returns undefined causes one warning for all elections
   await assertWarned(/^health: .* does not lead in a: the health check returned nothing$/);
 });
 
+test("one election's failing check does not hide that another's returns nothing", async () => {
+  const { conditions, skipWarningDelay } = manualConditions();
+  const health = ({ election }: { election: string }) => (election === 'a' ? false : undefined);
+  await using elector = await start({ health: health as never }, { conditions });
+  await eventually('trouble', () => elector.elections.every(({ trouble }) => trouble !== ''));
+  skipWarningDelay();
+  assert.match(
+    warnings.toSorted().join('\n'),
+    /^.*neither .* in b: .*\n.* in a: .*returned false$/,
+  );
+});
+
 test('a health check that throws at startup and later returns false is not called silent', async () => {
   const { conditions, skipWarningDelay } = manualConditions();
   let isStarted = false;

@@ -219,12 +219,12 @@ export class Conditions implements Disposable {
   }
 
   #warnIfDue(entry: Entry): void {
-    const { code, isExcused, text, topic = '', warning = text } = entry;
+    const { code, isExcused, text, topic = '', variant = '', warning = text } = entry;
     const { advice, nowMs, warn } = this.#options;
     const { patienceMs, severity, warnsOf } = kindOf(code);
     const isProblem = severity === 'problem';
     // The topics of a problem without an option are symptoms of one cause, such as etcd's different errors.
-    const key = warnsOf === undefined ? code : code + topic;
+    const key = warnsOf === undefined ? code : code + variant + topic;
     if (warn === undefined || warning === false || (!isProblem && warnsOf === undefined)) return;
     if (this.#isClosed || this.#warnedOf.has(key)) return;
     if (isExcused?.() === true) entry.waitsSinceMs = nowMs();

@@ -13,7 +13,7 @@ import type { AllowUndefined } from '@herald/core';
 export type Severity = 'problem' | 'warning' | 'info';
 
 /** Tells the forms of one code apart. It travels on the wire, so no program has to read the condition's text. */
-export type Variant = 'paused' | 'same-address' | 'starting' | 'state-folder';
+export type Variant = 'never-answered' | 'paused' | 'same-address' | 'starting' | 'state-folder';
 
 /** What a remedy's command needs. `address` is that of the member which has the condition. */
 type RemedyArguments = Readonly<Record<'address' | 'election', string>>;

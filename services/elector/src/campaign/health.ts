@@ -142,7 +142,10 @@ export async function* healthOf(
       const warning = health.hasAnswered
         ? `this elector does not lead in ${election}: ${problem.message}`
         : `the check has returned neither true nor false since the start, so this elector does not lead in ${election}: ${problem.message}`;
-      trouble?.report(problem, { warning });
+      trouble?.report(problem, {
+        warning,
+        variant: health.hasAnswered ? undefined : 'never-answered',
+      });
     }
     yield health;
   }
