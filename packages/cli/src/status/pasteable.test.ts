@@ -9,7 +9,7 @@ function printed(remedy: string, flags: readonly string[], options: object): str
   const verdict = { kind: 'problem', problems, warnings: [], infos: [] } as const;
   const invocation = {
     flags: new Set(flags),
-    options: { join: [], ...options } as unknown as ClientChoice,
+    options: { join: [], addressMap: {}, ...options } as unknown as ClientChoice,
   };
   return pasteable(verdict, invocation).problems[0]?.remedy;
 }
@@ -19,7 +19,7 @@ test('the flags follow each command that asks this cluster from here', () => {
   for (const marked of [
     'to see each cause: herald history a.b+',
     'to find it: herald convergence --election a.b+. If that names none, ask again',
-    'continue: herald lineage raise --elector [::1]:7400 --yes~; if not, correct --etcd',
+    'continue: herald lineage raise --elector [::1]:7400 --yes+; if not, correct --etcd',
     "ask that group alone: herald status --join 'a b:1'~",
     'else: herald runs a --forget+; check: herald runs a+',
     'repair their network ("herald members+" has the addresses). Or: herald status --lost-for 1s+',
@@ -47,6 +47,18 @@ test('paths are quoted, and options from variables are left out', () => {
     printed('herald resume b', ['--keys', '--tls-key', '--address-map'], options),
     "herald resume b --address-map 'a:1=b:2' --keys 'my keys/$a' --tls-key k.pem",
   );
+});
+
+test('a member that a command names is the one that status has dialled', () => {
+  const options = { addressMap: { 'a:1': 'b:2' } };
+  for (const command of [
+    'herald lineage raise --elector ADDRESS --yes',
+    'herald doctor --join ADDRESS',
+  ])
+    assert.equal(
+      printed(command.replace('ADDRESS', 'a:1'), [], options),
+      command.replace('ADDRESS', 'b:2'),
+    );
 });
 
 test('status and top print the flags, and JSON has none', async () => {

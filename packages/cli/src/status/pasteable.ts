@@ -25,7 +25,7 @@ interface Invocation {
 }
 
 export function pasteable(verdict: Verdict, { flags, options }: Invocation): Verdict {
-  const { addressMap = {}, insecure, join, keys, tlsCa, tlsCert, tlsKey, trustedKeys } = options;
+  const { addressMap, insecure, join, keys, tlsCa, tlsCert, tlsKey, trustedKeys } = options;
   const given = (flag: string, values: readonly (string | undefined)[]): string[] =>
     flags.has(flag) ? values.map((value = '') => `${flag} ${visibleText(shellWord(value))}`) : [];
   // These name files, and never hold a secret.
@@ -41,10 +41,22 @@ export function pasteable(verdict: Verdict, { flags, options }: Invocation): Ver
     ...given('--trusted-keys', [trustedKeys]),
     ...(flags.has('--insecure') && insecure ? ['--insecure'] : []),
   ];
+  const mapped = new Map(
+    Object.entries(addressMap).flatMap(([from, to]) => [
+      [from, shellWord(to)],
+      [shellWord(from), shellWord(to)],
+    ]),
+  );
   const complete = (text: string): string =>
     text.replaceAll(command, (found) => {
-      const members = / --(?:join|elector) /.test(found) ? [] : given('--join', join);
-      return [found, ...members, ...access].join(' ');
+      // Commands dial a member that is named without looking at the map.
+      const named = found.replace(
+        /(?<= --(?:elector|join) )\S+/,
+        (word) => mapped.get(word) ?? word,
+      );
+      return [named, ...(found.includes(' --join ') ? [] : given('--join', join)), ...access].join(
+        ' ',
+      );
     });
   const completeNote = (note: Note): Note => ({ ...note, text: complete(note.text) });
   return {
