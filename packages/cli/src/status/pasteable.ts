@@ -54,9 +54,9 @@ export function pasteable(verdict: Verdict, { flags, options }: Invocation): Ver
         /(?<= --(?:elector|join) )\S+/,
         (word) => mapped.get(word) ?? word,
       );
-      return [named, ...(found.includes(' --join ') ? [] : given('--join', join)), ...access].join(
-        ' ',
-      );
+      // A raise takes `--join` for an independent witness, but `status` may have asked only the elector itself.
+      const members = / --(?:elector|join) /.test(found) ? [] : given('--join', join);
+      return [named, ...members, ...access].join(' ');
     });
   const completeNote = (note: Note): Note => ({ ...note, text: complete(note.text) });
   return {
