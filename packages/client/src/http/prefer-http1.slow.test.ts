@@ -84,6 +84,7 @@ test('P5.14: after a 505, later calls get the usual offer', async (t) => {
   const { client, post } = await setUp(t, 'both protocols');
   assert.equal(await post('a'), '1.1 a');
   assert.equal((await client.fetch('/strict')).status, 505);
+  await assert.rejects(client.fetch('/', { headers: { 'keep-alive': 'invalid' } }));
   assert.equal((await client.fetch('/strict')).status, knowsHttp2 ? 200 : 505);
 });
 
@@ -149,10 +150,11 @@ function useAsDefault(t: TestContext, agent: FetchDispatcher): void {
 test('a default dispatcher that throws for the first request holds no later one', async (t) => {
   const { post } = await setUp(t, 'both protocols');
   const agent = new Agent({});
-  const dispatch = t.mock.fn(agent.dispatch.bind(agent), () => assert.fail('no token yet'), {
+  useAsDefault(t, agent);
+  assert.equal(await (await setUp(t, 'both protocols')).post('a'), '1.1 a');
+  agent.dispatch = t.mock.fn(agent.dispatch.bind(agent), () => assert.fail('no token yet'), {
     times: 1,
   });
-  useAsDefault(t, { dispatch });
   await post('a').catch(() => undefined);
   assert.equal(await post('b'), '1.1 b');
 });

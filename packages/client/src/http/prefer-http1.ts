@@ -51,7 +51,9 @@ export function dispatchPreferringHttp1(
   isSubscribed = true;
   let hasStarted = false;
   intercept(handler, 'onRequestStart', () => (hasStarted = true));
-  intercept(handler, 'onResponseError', () => hasStarted || speaksHttp1.delete(origin));
+  intercept(handler, 'onResponseError', ([, error]) => {
+    if (!hasStarted && readSocketFailure(error, origin)) speaksHttp1.delete(origin);
+  });
   const request = { origin, handler, send };
   const held = speaksHttp1.has(origin) ? undefined : heldIn(agent);
   if (held === undefined) return offer(request);
@@ -63,7 +65,8 @@ export function dispatchPreferringHttp1(
 
 /** Only a plain agent is known to report each handshake. One that closes finishes the requests that it has, and takes no more. */
 function heldIn(agent: object): Held | undefined {
-  if (!heldByAgent.has(agent) && isPlainAgent(agent)) {
+  if (!isPlainAgent(agent)) return undefined;
+  if (!heldByAgent.has(agent)) {
     const held: Held = new Map();
     heldByAgent.set(agent, held);
     intercept(agent, 'close', () => {
