@@ -1,5 +1,5 @@
 /**
- * The only place where a program reads Herald's sentences. Each function takes the value from its field, and falls back on
+ * The only place where a program reads the text of a condition. Each function takes the value from its field, and falls back on
  * the words with which earlier builds say the same.
  */
 import { idTakenWording, type RefuseFrame } from '@herald/core';
