@@ -18,7 +18,13 @@ import {
   type ParsedOptions,
 } from '@herald/program';
 import { findEtcd } from '@herald/testbed';
-import { circumstancesOf, markdownTable, tableOf, type FigureRows, type Table } from './figures.ts';
+import {
+  circumstancesOf,
+  markdownTables,
+  tableOf,
+  type FigureRows,
+  type Table,
+} from './figures.ts';
 
 /**
  * The shutdown time limit, which is long because hundreds of processes and connections have to end.
@@ -105,7 +111,7 @@ export class BenchContext<Options = unknown> {
       table,
       broken: this.#broken,
     };
-    this.#terminal.line(`\n${markdownTable(table)}\n\n${report.caption}\n`);
+    this.#terminal.line(`\n${markdownTables(table)}\n\n${report.caption}\n`);
     if (file !== undefined) await writeFile(file, JSON.stringify(report, undefined, 2));
     return report;
   }

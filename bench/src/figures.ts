@@ -54,6 +54,13 @@ export function markdownTable(rows: Table): string {
   return [line(head), line(widths.map((width) => '-'.repeat(width))), ...body.map(line)].join('\n');
 }
 
+/** Like `markdownTable`, but each part of a `stacked` table becomes a table of its own. */
+export function markdownTables(rows: Table): string {
+  const gap = rows.findIndex((row) => row.every((cell) => cell === ''));
+  if (gap === -1) return markdownTable(rows);
+  return `${markdownTable(rows.slice(0, gap))}\n\n${markdownTables(rows.slice(gap + 1))}`;
+}
+
 export interface Circumstances {
   /** As `2 cores, Linux 6.1.0, Node 20.20.2, etcd 3.4.23`. */
   readonly machine: string;

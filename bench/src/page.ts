@@ -20,7 +20,7 @@ import { fileURLToPath } from 'node:url';
 import { defineCommand, ProcessError, text, type ListedCommand } from '@herald/program';
 import { temporaryFolder } from '@herald/testbed';
 import { requirePromisesKept, type BenchReport } from './benchmark.ts';
-import { joined, markdownTable } from './figures.ts';
+import { joined, markdownTables } from './figures.ts';
 
 const marked = /(<!-- table (\w+): (.+?) -->\n)[^]*?(<!-- end of what was measured -->)/g;
 /** A benchmark ends hundreds of processes before it ends itself. */
@@ -63,7 +63,7 @@ const command = defineCommand({
       const reports: BenchReport[] = [];
       for (const each of commands.split('; ')) reports.push(await measure(each, folder, signal));
       const captions = new Set(reports.map(({ caption }) => caption));
-      const tables = markdownTable(joined(reports.map((report) => report.table)));
+      const tables = markdownTables(joined(reports.map((report) => report.table)));
       const missed = reports.flatMap((report) => report.broken ?? []);
       broken.push(...missed);
       const notes = missed.map((sentence) => `**Missed:** ${sentence}.`);

@@ -24,7 +24,7 @@ export function rivalsTable(
       "user's lines",
       'three replicas at rest',
       'store at rest',
-    ].map((title) => title && `**${title}**`),
+    ],
   ];
   for (const name of names) {
     const { title, usage } = systems[name];
@@ -70,7 +70,7 @@ function outageCell(trials: readonly EventResult[], repeats: number): string {
   const stuck = trials.filter(({ failure }) => failure !== undefined).length;
   return [
     seconds(median(trials.map(({ outageMs }) => outageMs))),
-    grouped(median(trials.map(({ failed }) => failed))),
+    `${grouped(median(trials.map(({ failed }) => failed)))} failed`,
     ...(trials.length === repeats ? [] : [`${trials.length} measured`]),
     ...(stuck === 0 ? [] : [`${stuck} not recovered`]),
   ].join(', ');
