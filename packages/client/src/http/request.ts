@@ -25,8 +25,9 @@ export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
    */
   readonly endWithLeader?: boolean | undefined;
   /**
-   * Sends the request only after the leader's elector has confirmed that it leads, so that none is left in doubt at a
-   * frozen leader. This costs a round trip for each attempt. Default: `http.verify` of the client.
+   * Sends the request only after the leader's elector has confirmed that it leads. A call that was confirmed just
+   * before the leader froze is still left in doubt. Each attempt costs a round trip.
+   * Default: `http.verify` of the client.
    */
   readonly verify?: boolean | undefined;
   /** Default: `http.dispatcher` of the client. */
