@@ -251,8 +251,8 @@ export const defaults = {
   foundingDelayMs: 500,
   closeTimeoutMs: 2_000,
   /**
-   * How long a hand-over waits for the leader's work to stop. If etcd responds, the whole hand-over then fits into the
-   * 10 s that `docker stop` allows.
+   * How long a hand-over waits for the leader's work to stop. The rest of a shutdown can take 5 s more, so the
+   * 10 s that `docker stop` allows by default may be too short.
    */
   stopTimeoutMs: 8_000,
 } as const;
