@@ -11,7 +11,7 @@ RUN find . -type f ! -name package.json ! -name package-lock.json ! -name .npmrc
 FROM ${NODE_IMAGE} AS build
 WORKDIR /herald
 COPY --from=manifests /herald .
-# Installs the run-time dependencies first, and then those for the build. No install script is run (docs/DECISIONS.md).
+# Installs the run-time dependencies first, and then those for the build. No install script is run (CONTRIBUTING.md).
 RUN npm ci --ignore-scripts --omit=dev --workspace herald \
  && rm -r node_modules/herald node_modules/@herald && mv node_modules / \
  && npm ci --ignore-scripts

@@ -9,7 +9,7 @@ updates:
     groups:
       compatible:
         update-types: [minor, patch]
-    # These follow the oldest supported Node (docs/DECISIONS.md).
+    # These follow the oldest supported Node (CONTRIBUTING.md).
     ignore:
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']

@@ -71,7 +71,7 @@ describe('links in the documents', () => {
     );
   });
 
-  it('lead to files and headings that exist', () => checkLinks('.', pages));
+  it('lead to files and headings that exist', () => checkLinks('.', [...pages, 'bench/README.md']));
 });
 
 describe('the groups of the manual', () => {

@@ -52,7 +52,7 @@ if (isLinkedToTemporaryClone()) {
 
 await takeTurn();
 if (!isInstalled()) {
-  // No install script of a dependency is needed, so none is run (docs/DECISIONS.md).
+  // No install script of a dependency is needed, so none is run (CONTRIBUTING.md).
   const options = ['--ignore-scripts', '--include=dev', '--loglevel=error'];
   await step('installing the dependencies', 'npm', 'ci', '--no-progress', ...options);
 }

@@ -84,8 +84,11 @@ test('a table that the page does not have is refused, and the page stays as it w
   assert.equal(written, page);
 });
 
-test('docs/BENCHMARKS.md names benchmarks, with options that they have', async () => {
-  const document = await readFile(new URL('../../docs/BENCHMARKS.md', import.meta.url), 'utf8');
+test('the pages name benchmarks, with options that they have', async () => {
+  const paths = ['../../docs/BENCHMARKS.md', '../README.md'];
+  const document = (
+    await Promise.all(paths.map((path) => readFile(new URL(path, import.meta.url), 'utf8')))
+  ).join('');
   const commands = [...document.matchAll(/<!-- table \w+: (.+?) -->/g)].flatMap(([, text = '']) =>
     text.split('; '),
   );

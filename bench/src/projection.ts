@@ -45,7 +45,7 @@ export const projection = defineBenchmark({
     page: {
       flag: '--page <file>',
       schema: text(),
-      default: 'docs/BENCHMARKS.md',
+      default: 'bench/README.md',
       description: 'The page whose table "hop" has the costs of a member',
     },
     machines: countOption('machines', 0, `Size of the fleet; 0: ${fleets.join(', ')}`, {

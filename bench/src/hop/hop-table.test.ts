@@ -22,7 +22,7 @@ test('a missing table is rejected, and so is one in which copies cost nothing', 
     assert.throws(() => hopCostsIn(page), /page hop/);
 });
 
-test('docs/BENCHMARKS.md has the costs that the projection needs', async () => {
-  const page = await readFile(new URL('../../../docs/BENCHMARKS.md', import.meta.url), 'utf8');
+test('bench/README.md has the costs that the projection needs', async () => {
+  const page = await readFile(new URL('../../README.md', import.meta.url), 'utf8');
   assert.doesNotThrow(() => hopCostsIn(page));
 });

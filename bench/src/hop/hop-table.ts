@@ -33,6 +33,6 @@ export function hopCostsIn(page: string): HopCosts {
   const hopMs = msIn(hopTable.oneCopy);
   const sendMs = (msIn(hopTable.manyCopies) - hopMs) / (copies - 1);
   if (sendMs > 0 && sendMs < hopMs) return { receiveMs: hopMs - sendMs, sendMs };
-  const fix = 'run "npm run bench -- page hop" first';
+  const fix = 'run "npm run bench -- page hop --page bench/README.md" first';
   throw new ProcessError('BAD_CONFIGURATION', `the page has no usable table "hop": ${fix}`);
 }
