@@ -1,6 +1,19 @@
 /**
  * P10: the formats in which people and tools save keys and certificates. An unambiguous file is accepted and passed to
- * OpenSSL. Any other is refused with the file, the cause and the remedy. docs/CERTIFICATES.md has the list.
+ * OpenSSL. Any other is refused with the file, the cause and the remedy.
+ *
+ * Accepted:
+ * - PEM with other line ends, indented, quoted, or with a literal `\n` for each line break.
+ * - UTF-8 with a byte order mark, UTF-16, Base64 of a whole PEM file, and DER.
+ * - Several PEM blocks in any order, so `cert.pem` and `cert.key` can be the same. Of two certificates for one key, the
+ *   valid one is used.
+ *
+ * Refused:
+ * - A key with a passphrase, PKCS#12, PKCS#7, and a file that is empty, incomplete or too large.
+ * - A certificate that does not match its key, is not valid now, or does not have exactly one `herald://` URI.
+ * - An issuer that is not in `ca.pem`, is not valid now, or lacks `CA:TRUE` and `keyCertSign`.
+ * - A private key in `trusted-keys.pem`, because every member and client gets that file.
+ * - A `signing.key` that has several keys, or whose public key is not in `trusted-keys.pem`.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

@@ -1,3 +1,10 @@
+/**
+ * Rule P6.10: At rest, an elector makes only these checks besides its requests to etcd:
+ * - It reads its key files every 5 s, and parses only those that have changed.
+ * - While a certificate for etcd is about to expire, it calls the function `etcd.tls` every 20 s.
+ * - It tries replaced credentials for etcd with one read on a new connection, until etcd accepts them.
+ * - `herald run` checks once a minute that its command exists.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
