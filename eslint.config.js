@@ -150,7 +150,7 @@ const innerLayers = {
     ['etcd', 'standalone-gossip.ts'],
     ['last-will', 'lineage', 'report', 'term'],
     ['campaign'],
-    ['hand-over', 'jobs'],
+    ['backers', 'hand-over', 'jobs'],
     ['candidacy.ts'],
     ['guard', 'http', 'options'],
     ['history'],

@@ -32,6 +32,8 @@ export const electorLimits = {
    */
   candidateValueBytesMax: limits.recordBytesMax - 512,
   priorityMax: 100,
+  /** If a leader is lost together with its backers, nobody leads for this long. */
+  surviveOutageMsMax: 300_000,
   /**
    * The shortest wait before yielding to a higher priority. With less, every elector restart would move the leadership.
    */
@@ -63,6 +65,12 @@ export const pace = {
    * deadline.
    */
   renewIntervalMs: (ttlMs: number): number => ttlMs / 6,
+  /**
+   * When a leader next asks its backers for pledges. It begins after 40 % of the TTL without a renewal, which an etcd
+   * within the margins of P15 that is only slow never causes. It then asks a little more often than it would renew.
+   */
+  askForPledgesAtMs: (ttlMs: number, renewedAtMs: number, askedAtMs: number): number =>
+    Math.max(renewedAtMs + 0.4 * ttlMs, askedAtMs + ttlMs / 7),
   /**
    * The hedging delay: once a call has taken this much longer than the previous call, it is also sent to the next etcd
    * endpoint. Three endpoints can be tried between two renewals, or within the 2 s timeout of `close()`.
@@ -219,6 +227,7 @@ export const pace = {
 
 export const defaults = {
   ttlSeconds: 3,
+  surviveOutageMs: 0,
   priority: 0,
   /**
    * How long a leader waits before it hands over to a candidate with a higher priority, like keepalived's

@@ -27,6 +27,7 @@ import {
   type Credentials,
 } from '@herald/wire';
 import { onAnyPort, reserveIdForPortZero, type ReservedId } from './options/any-port.ts';
+import { openPledgeCalls } from './backers/index.ts';
 import { startRuntime } from './runtime.ts';
 import { processClock } from './time/clock.ts';
 import { closeOnSignal, warnOfWorkerThread } from './hand-over/signals.ts';
@@ -263,7 +264,8 @@ async function joinGossip(
   if (extras.meter) member.observers.add(extras.meter);
   try {
     await waitForRecords(member, settings);
-    const runtime = await startRuntime(settings, member, member.address, extras);
+    const withCalls = { openPledgeCalls: () => openPledgeCalls(tls), ...extras };
+    const runtime = await startRuntime(settings, member, member.address, withCalls);
     const elector = new Elector(member, runtime, services, onClosed);
     services.serve(runtime, member);
     logger.info({ electorId: id, address: member.address }, 'elector ready');

@@ -22,6 +22,14 @@ export class ElectorMeter implements Meter {
     'herald_elector_etcd_calls_total',
     'Calls to etcd, about data or about a lease',
   );
+  readonly #countPledges = this.#metrics.events(
+    'herald_elector_pledge_rounds_total',
+    'Times that this leader asked its backers for pledges; ok: all of them pledged',
+  );
+  readonly #countRevocation = this.#metrics.events(
+    'herald_elector_revocations_total',
+    'Long leases that this elector revoked, because their pulse was missing',
+  );
   readonly #unplannedTakeoverCounts = new Map<ElectionName, number>();
   #lateRenewalCount = 0;
 
@@ -42,6 +50,14 @@ export class ElectorMeter implements Meter {
       election,
       1 + (this.#unplannedTakeoverCounts.get(election) ?? 0),
     );
+  }
+
+  askedForPledges(outcome: string): void {
+    this.#countPledges({ outcome });
+  }
+
+  revoked(): void {
+    this.#countRevocation({});
   }
 
   etcdCall(connection: string, outcome: string): void {

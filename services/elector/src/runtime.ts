@@ -11,8 +11,10 @@ import {
   type JobInfo,
   type JobOrderRequest,
   type ListedJob,
+  type PledgeRequest,
   type RaiseLineageRequest,
 } from '@herald/wire';
+import { Backer, longLeaseSecondsOf, watchLeasesInTheWay } from './backers/index.ts';
 import { formatClusterPath } from './campaign/candidate.ts';
 import type { Campaign } from './campaign/campaign.ts';
 import { Candidacy } from './candidacy.ts';
@@ -40,6 +42,7 @@ interface RuntimeParts {
   readonly candidacies: readonly Candidacy[];
   readonly jobs: ElectorJobs;
   readonly lastWill?: LastWill | undefined;
+  readonly backer?: Backer | undefined;
   /** See `ElectorRuntime.raiseLineage`. */
   readonly raise: (request: RaiseLineageRequest, by?: string) => Promise<RaiseAnswer>;
   readonly readers: Pick<HistoryReaders, 'close' | 'read'>;
@@ -107,6 +110,11 @@ export class ElectorRuntime implements AsyncDisposable {
    */
   raiseLineage(request: RaiseLineageRequest, by?: string): Promise<RaiseAnswer> {
     return this.#parts.raise(request, by);
+  }
+
+  /** Whether this elector pledges not to revoke another's long lease. */
+  pledge(request: PledgeRequest): boolean {
+    return this.#parts.backer?.pledge(request) ?? false;
   }
 
   /** Reads the recent leaderships of an election, even if this elector does not campaign in it. */
@@ -254,7 +262,7 @@ export async function startRuntime(
     await lastWill?.[Symbol.asyncDispose]();
     throw error;
   }
-  const { changeLevel, isMember } = extras;
+  const { changeLevel, isMember, openPledgeCalls } = extras;
   // Resolve the other etcd endpoints in advance. Skipped for `herald once`, because a DNS lookup cannot be cancelled
   // and could delay its exit, and for a simulated etcd, which has no addresses.
   if (isMember !== false && extras.openChannel === undefined) void etcd.lookUpSpares();
@@ -272,8 +280,14 @@ export async function startRuntime(
     random,
   };
   const jobs = new ElectorJobs(sharedContext, renewal);
+  const longLeaseSeconds = longLeaseSecondsOf(ttlSeconds, settings.surviveOutageMs);
+  const backer =
+    longLeaseSeconds === undefined || openPledgeCalls === undefined
+      ? undefined
+      : new Backer({ ...sharedContext, longLeaseSeconds, openPledgeCalls, ttlSeconds });
   const context: LoopContext = {
     ...sharedContext,
+    longLeases: backer,
     allowForeign: settings.allowForeign,
     health: extras.checker ?? settings.health,
     leaseObserver: extras.leaseObserver ?? lastWill,
@@ -298,6 +312,7 @@ export async function startRuntime(
     electorAddress,
     priority: settings.priority,
     ttlSeconds,
+    ...(backer && { longLeaseSeconds }),
     ...(isMember !== undefined && { isMember }),
   };
   const profiles = new Map(
@@ -312,6 +327,7 @@ export async function startRuntime(
   const openEach = (): Etcd[] =>
     endpoints.map((endpoint) => new Etcd({ ...etcdOptions, endpoints: [endpoint] }));
   const parts: RuntimeParts = {
+    backer,
     candidacies,
     jobs,
     lastWill,
@@ -323,6 +339,8 @@ export async function startRuntime(
   };
   const runtime = new ElectorRuntime(parts, context);
   runtime.start();
-  if (isMember !== false) void watchAlarms(sharedContext, runtime.closing);
+  if (isMember === false) return runtime;
+  void watchAlarms(sharedContext, runtime.closing);
+  void watchLeasesInTheWay([...loop.campaigns.values()], context, runtime.closing);
   return runtime;
 }

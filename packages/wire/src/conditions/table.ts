@@ -120,6 +120,13 @@ export const conditionKinds = {
       'If they are right, correct the member that refuses it. Until you can, stop that member and restart this elector',
     section: 'an-elector-is-refused',
   },
+  LEASE_IN_THE_WAY: {
+    severity: 'problem',
+    meaning: 'nobody leads, because no backer has revoked the long lease of a silent elector',
+    remedy: 'wait until it ends. Do not revoke it, because that elector may still lead on pledges',
+    section: 'a-long-lease-is-in-the-way',
+    ends: 'the long lease is no longer in the way',
+  },
   INTERNAL_ERROR: {
     severity: 'problem',
     meaning: 'Herald has a bug',
@@ -142,6 +149,31 @@ export const conditionKinds = {
     meaning: 'the leader has failed over three times within 15 minutes',
     remedy: ({ election }) => `to see each cause: herald history ${election}`,
     section: 'heraldleaderflapping',
+  },
+  LEADS_ON_PLEDGES: {
+    severity: 'warning',
+    meaning: 'a leader leads on the pledges of its backers, because etcd does not renew its lease',
+    remedy: 'bring etcd back. Until then, do not stop or restart the leader or its standbys',
+    section: 'etcd-is-down',
+    ends: 'no longer leads on pledges',
+  },
+  NO_BACKER: {
+    severity: 'warning',
+    meaning: 'a leader with --survive-outage has no backer, or cannot reach one',
+    remedy:
+      "give all replicas --survive-outage (surviveOutageMs in the library), and let each reach the others' advertised addresses",
+    section: 'a-leader-has-no-backer',
+    ends: 'no backer is missing any more',
+    warnsOf: 'surviveOutageMs',
+    patienceMs: 30_000,
+  },
+  SURVIVAL_IGNORED: {
+    severity: 'warning',
+    meaning: '--survive-outage is ignored, because the elector reaches etcd through grpc-proxy',
+    remedy: "connect to etcd's members directly, or remove the option",
+    section: 'a-leader-has-no-backer',
+    ends: 'reaches etcd directly again',
+    warnsOf: 'surviveOutageMs',
   },
   COMMAND_MISSING: {
     severity: 'warning',

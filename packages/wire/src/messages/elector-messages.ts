@@ -55,6 +55,16 @@ export const confirmResponse = message({
 });
 export type ConfirmResponse = ValueOf<typeof confirmResponse>;
 
+export const pledgeRequest = message({
+  leaseId: revision,
+  backer: line(limits.nameBytesMax),
+  forMs: cappedNumber(limits.validityMsMax),
+});
+export type PledgeRequest = ValueOf<typeof pledgeRequest>;
+
+export const pledgeResponse = message({ pledged: bool });
+export type PledgeResponse = ValueOf<typeof pledgeResponse>;
+
 export const statusRequest = message({
   /** `undefined`: all elections of this elector. */
   election: optional(electionName, ''),

@@ -30,6 +30,7 @@ const rolesByPath = new Map<string, readonly PeerRole[]>([
   [electorService.listJobs.path, peerRoles],
   [electorService.orderJob.path, operators],
   [electorService.getHistory.path, peerRoles],
+  [electorService.pledge.path, ['elector']],
 ]);
 
 /**

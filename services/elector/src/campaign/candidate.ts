@@ -79,6 +79,8 @@ export interface Profile {
   readonly metadata: Readonly<Record<string, string>>;
   /** The TTL of the candidate's lease, in seconds. */
   readonly ttlSeconds: number;
+  /** The TTL of its long lease, in seconds, if it has `surviveOutageMs`. */
+  readonly longLeaseSeconds?: number | undefined;
   /** A leader hands over to a candidate with a higher priority. */
   readonly priority: number;
 }
@@ -92,6 +94,8 @@ export interface Proposal {
    * Herald's.
    */
   readonly ttlSeconds: number | undefined;
+  /** See `Profile.longLeaseSeconds`. */
+  readonly longLeaseSeconds?: number;
   readonly priority: number;
   /** Whether the candidate's Herald version supports operator commands for jobs (`jobs/orders.ts`). */
   readonly takesOrders: boolean;
@@ -115,6 +119,7 @@ export function formatProposal(profile: Profile, isAccepted = false): string {
     isMember,
     metadata,
     ttlSeconds,
+    longLeaseSeconds: profile.longLeaseSeconds,
     priority,
   };
   const value = JSON.stringify({ ...fields, takesOrders: true, ...(isAccepted && { isAccepted }) });
@@ -168,10 +173,12 @@ function readHeraldProposal(value: string): Proposal | undefined {
       metadata: textsIn(fields['metadata']),
     });
     checkFitsInRecord(leader);
+    const { longLeaseSeconds } = fields;
     return {
       kind: 'herald',
       leader,
       ttlSeconds,
+      ...(typeof longLeaseSeconds === 'number' && { longLeaseSeconds }),
       priority: wholeNumberIn(priority, 0, electorLimits.priorityMax),
       takesOrders: fields['takesOrders'] === true,
       ...(fields['isAccepted'] === true && { isAccepted: true }),

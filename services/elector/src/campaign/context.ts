@@ -2,12 +2,15 @@
 import type { ElectionName, NodeId, Random, Warn } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Conditions } from '@herald/wire';
-import type { Etcd, LeaseRoute } from '../etcd/etcd.ts';
+import type { Etcd, EtcdKey, LeaseRoute } from '../etcd/etcd.ts';
+import type { CallLimits } from '../etcd/session.ts';
 import type { Gossip } from '../gossip.ts';
 import type { LineageTracker } from '../lineage/index.ts';
 import type { Meter } from '../report/meter.ts';
+import type { Lease } from '../term/lease.ts';
 import type { Ticket } from '../term/ticket.ts';
 import type { Clock } from '../time/clock.ts';
+import type { Campaign } from './campaign.ts';
 import type { Checker, HealthCheck } from './health.ts';
 import type { PauseKey } from './pause-key.ts';
 
@@ -48,6 +51,31 @@ export interface LoopContext extends ElectorContext {
   readonly allowForeign: boolean;
   readonly leaseObserver: LeaseObserver | undefined;
   readonly meter: Meter;
+  readonly longLeases?: LongLeases | undefined;
+}
+
+export type Mark = Pick<EtcdKey, 'key' | 'modRevision'>;
+
+/** The control loop's door to the option `surviveOutageMs`. See `backers/`. */
+export interface LongLeases {
+  /** Resolves to undefined if the elector has to take a plain lease. */
+  grant(
+    campaigns: readonly Campaign[],
+    mark: Mark,
+    isProxy: boolean,
+  ): Promise<LongLease | undefined>;
+  run(campaigns: readonly Campaign[], closing: AbortSignal): Promise<void>;
+}
+
+export interface LongLease {
+  readonly lease: Lease;
+  /** Why pledges do not extend the deadline, for the history. */
+  readonly shortfall: string | undefined;
+  renew(limits: CallLimits, knownTerm: string): ReturnType<Etcd['renew']>;
+  /** Called after each renewal that has counted. */
+  renewed(): void;
+  /** Resolves to whether the pledges count. Never rejects. */
+  askForPledges(): Promise<boolean>;
 }
 
 /** Records the start and end of this elector's leaderships. Only `close` is asynchronous. See `HistoryWriter`. */

@@ -18,7 +18,7 @@ import { Trouble } from '../report/trouble.ts';
 import { Changes } from '../time/wait.ts';
 import { Campaign, type LoopHandle } from './campaign.ts';
 import type { Profile } from './candidate.ts';
-import type { LoopContext } from './context.ts';
+import type { LongLease, LoopContext } from './context.ts';
 import { isUrgent } from './decide.ts';
 import { ElectionReader, type ElectionsRead } from './election-reader.ts';
 import { eligibilityOf, type Eligibility } from './eligibility.ts';
@@ -92,8 +92,8 @@ export class ControlLoop implements LoopHandle {
         new Reconciler(each, this.#reader, context, this.#vouching),
       ]),
     );
-    this.#keeper = new LeaseKeeper(this.#all, cache, context, (lease) => {
-      this.#keepRenewing(lease);
+    this.#keeper = new LeaseKeeper(this.#all, cache, context, (lease, long) => {
+      this.#keepRenewing(lease, long);
     });
     lineageTracker.onChange(() => {
       // P2.4: leases and revisions from before an etcd wipe or restore are no longer valid.
@@ -145,6 +145,7 @@ export class ControlLoop implements LoopHandle {
     const probing = this.#reader.keepProbing(this.#closing.signal, () => {
       this.#timer.request();
     });
+    void this.#context.longLeases?.run(this.#all, this.#closing.signal);
     this.#running = Promise.all([this.#run(), this.#keepWatching(), probing]);
   }
 
@@ -351,8 +352,9 @@ export class ControlLoop implements LoopHandle {
     return Math.min(campaignAtMs, nowMs + (this.#keeper.releaseInMs ?? Infinity));
   }
 
-  #keepRenewing(lease: Lease): void {
+  #keepRenewing(lease: Lease, long: LongLease | undefined): void {
     const parts: RenewerParts = {
+      long,
       campaigns: this.#all,
       reader: this.#reader,
       onRenewed: (keys) => {

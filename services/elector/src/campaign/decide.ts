@@ -226,10 +226,13 @@ export function planVouch(
  * @param termAgeMs How long etcd is known to have been in the raft term of this answer.
  */
 export function vouchedForMs(
-  { kind }: Proposal,
-  { remainingMs, ttlMs }: LeaseTimeToLive,
+  { kind, longLeaseSeconds, ttlSeconds = 0 }: Proposal,
+  lease: LeaseTimeToLive,
   termAgeMs: number,
 ): number {
+  // A long lease is renewed together with its pulse, so it shows what is left of that.
+  const ttlMs = longLeaseSeconds === undefined ? lease.ttlMs : ttlSeconds * 1_000;
+  const remainingMs = Math.max(0, lease.remainingMs - Math.max(0, lease.ttlMs - ttlMs));
   const isRenewed = termAgeMs + remainingMs >= 2 * ttlMs;
   if (kind === 'herald' && !isRenewed) return 0;
   return Math.min(remainingMs, limits.validityMsMax);

@@ -12,7 +12,7 @@ import { readable } from '../etcd/bytes.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
 import type { Campaign } from './campaign.ts';
-import type { LoopContext } from './context.ts';
+import type { LongLease, LoopContext, Mark } from './context.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionCache } from './election-cache.ts';
 import { Lease } from '../term/lease.ts';
@@ -35,7 +35,7 @@ export class LeaseKeeper {
   readonly #campaigns: readonly Campaign[];
   readonly #cache: ElectionCache;
   readonly #ttlMs: number;
-  readonly #onGranted: (lease: Lease) => void;
+  readonly #onGranted: (lease: Lease, long: LongLease | undefined) => void;
   #lease: Lease | undefined;
   /** Leases that are over, and that etcd has not revoked yet. */
   readonly #leasesToRevoke = new Set<bigint>();
@@ -67,7 +67,7 @@ export class LeaseKeeper {
     campaigns: readonly Campaign[],
     cache: ElectionCache,
     context: LoopContext,
-    onGranted: (lease: Lease) => void,
+    onGranted: (lease: Lease, long: LongLease | undefined) => void,
   ) {
     this.#onGranted = onGranted;
     this.#campaigns = campaigns;
@@ -154,9 +154,11 @@ export class LeaseKeeper {
 
   /**
    * Ends the lease if key deletions have failed for a whole TTL, because a leftover key blocks all other candidates.
+   * The time of an outage does not count while the leader leads on pledges.
    */
   giveUpIfStuck(): void {
     const { clock } = this.#context;
+    if (this.#lease?.isPledged === true) this.#stuckSinceMs &&= clock.nowMs();
     const sinceMs = this.#stuckSinceMs ?? Infinity;
     if (clock.nowMs() - sinceMs > this.#ttlMs) this.#lease?.end('key-stays');
   }
@@ -172,7 +174,7 @@ export class LeaseKeeper {
   async createKeys(campaignsNeedingKey: () => readonly Campaign[]): Promise<boolean> {
     const { mark } = this.#context.lineageTracker;
     if (campaignsNeedingKey().length === 0 || mark === undefined) return false;
-    const lease = this.#lease ?? (await this.#grant());
+    const lease = this.#lease ?? (await this.#grant(mark));
     // Even a new lease can have expired, if the grant response was late. The next `release` revokes it.
     if (!lease.isHeld()) return false;
     const campaigns = campaignsNeedingKey();
@@ -210,11 +212,7 @@ export class LeaseKeeper {
    * If etcd refuses the batch, bisection finds the edits that cause this, and the others are
    * applied.
    */
-  async #edit(
-    edits: readonly KeyEdit[],
-    mark: Pick<EtcdKey, 'key' | 'modRevision'>,
-    keysOnLease = 0,
-  ): Promise<readonly Outcome[]> {
+  async #edit(edits: readonly KeyEdit[], mark: Mark, keysOnLease = 0): Promise<readonly Outcome[]> {
     try {
       return await this.#context.etcd.edit(edits, mark, keysOnLease);
     } catch (error) {
@@ -225,14 +223,14 @@ export class LeaseKeeper {
     }
   }
 
-  async #grant(): Promise<Lease> {
-    const { clock, etcd, logger, ttlSeconds } = this.#context;
-    await etcd.prepareGrant();
+  async #grant(mark: Mark): Promise<Lease> {
+    const { clock, etcd, logger, longLeases, ttlSeconds } = this.#context;
+    const { isProxy } = await etcd.prepareGrant();
+    const long = longLeases && (await longLeases.grant(this.#campaigns, mark, isProxy));
     const sentAtMs = clock.nowMs();
-    const granted = await etcd.grant(ttlSeconds);
-    this.#lease = new Lease(granted, sentAtMs, clock);
-    this.#onGranted(this.#lease);
-    const { ttlMs } = granted;
+    this.#lease = long?.lease ?? new Lease(await etcd.grant(ttlSeconds), sentAtMs, clock);
+    this.#onGranted(this.#lease, long);
+    const { ttlMs } = this.#lease;
     if (ttlMs > this.#ttlMs && !this.#hasWarnedOfTtl) {
       this.#hasWarnedOfTtl = true;
       const text =

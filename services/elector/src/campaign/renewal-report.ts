@@ -109,11 +109,17 @@ export class RenewalReport {
 
   /** Records a successful renewal, and warns if it was late. Call this before extending the lease. */
   succeeded(sentAtMs: number): void {
-    if (this.isLate) this.#warnOfLateRenewal(sentAtMs === this.#sentAtMs[0]);
-    this.#sleeps = this.#sleeps.filter(({ wokeMs = Infinity }) => wokeMs > sentAtMs);
+    if (this.isLate && !this.#lease.isPledged)
+      this.#warnOfLateRenewal(sentAtMs === this.#sentAtMs[0]);
+    this.forgetStallsBefore(sentAtMs);
     this.#sentAtMs = this.#sentAtMs.filter((each) => each > sentAtMs);
     this.#error = undefined;
     this.#wasRenewed = true;
+  }
+
+  /** A stall is no cause if the deadline has moved since. */
+  forgetStallsBefore(sentAtMs: number): void {
+    this.#sleeps = this.#sleeps.filter(({ wokeMs = Infinity }) => wokeMs > sentAtMs);
   }
 
   lost(): void {

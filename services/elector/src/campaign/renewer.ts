@@ -18,12 +18,13 @@ import { Changes } from '../time/wait.ts';
 import type { Campaign } from './campaign.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionReader, RenewalRead } from './election-reader.ts';
-import type { LoopContext } from './context.ts';
+import type { LongLease, LoopContext } from './context.ts';
 import type { Lease } from '../term/lease.ts';
 import { isGone, type OwnKeys } from './own-keys.ts';
 import { RenewalReport } from './renewal-report.ts';
 
 export interface RenewerParts {
+  readonly long?: LongLease | undefined;
   readonly campaigns: readonly Campaign[];
   readonly reader: Pick<ElectionReader, 'readOwnKeys'>;
   /** Called after a successful renewal, about three times per lease TTL. */
@@ -44,6 +45,7 @@ export class Renewer {
   #raftTerm = '0';
   #latest: { readonly sentAtMs: number; state: 'open' | 'failed' | 'done' };
   #publishedAtMs: number;
+  #askedAtMs = -Infinity;
   #isPublishing = false;
   #isFailing = false;
 
@@ -52,7 +54,10 @@ export class Renewer {
     this.#parts = parts;
     this.#context = context;
     this.#report = new RenewalReport(lease, context);
-    lease.whyLate = () => this.#report.cause;
+    lease.whyLate = () => {
+      const { code, detail } = this.#report.cause;
+      return { code, detail: [parts.long?.shortfall, detail].filter(Boolean).join('; ') };
+    };
     this.#latest = { sentAtMs: lease.renewedAtMs, state: 'done' };
     this.#publishedAtMs = lease.renewedAtMs;
   }
@@ -86,6 +91,7 @@ export class Renewer {
             new ElectorError('ETCD_TIMEOUT', `renewing a lease: ${this.#report.describe()}`),
           );
         }
+        if (this.#latest.state !== 'done') void this.#askForPledges();
         void this.#renew();
       }
     }
@@ -131,14 +137,15 @@ export class Renewer {
     const limits = { timeoutMs: lease.ttlMs };
     try {
       const [{ raftTerm, ttlMs }, keys] = await Promise.all([
-        etcd.renew({ leaseId: lease.id, ttlMs: lease.ttlMs }, limits, this.#raftTerm),
+        this.#parts.long?.renew(limits, this.#raftTerm) ??
+          etcd.renew({ leaseId: lease.id, ttlMs: lease.ttlMs }, limits, this.#raftTerm),
         this.#read(limits),
       ]);
       renewal.state = 'done';
       // P1.4: the keep-alive may have reached a deposed Raft leader, while the read reached the new leader.
       if (!isEarlierTerm(raftTerm, keys.raftTerm)) {
         this.#measure('ok', sentAtMs);
-        if (this.#apply(sentAtMs, ttlMs, keys)) await this.#publishIfDue(keys);
+        if (this.#apply(sentAtMs, ttlMs, keys)) await this.#publishIfDue(sentAtMs, keys);
       }
     } catch (error) {
       renewal.state = 'failed';
@@ -149,6 +156,18 @@ export class Renewer {
       if (isRelevant || isElectorError(error, 'HISTORY_LOST')) this.#fail(error);
     }
     this.#progress.notify();
+  }
+
+  /** P15.11: pledges may stand in for renewals, whatever keeps those from succeeding. */
+  async #askForPledges(): Promise<void> {
+    const { renewedAtMs, ttlMs } = this.#lease;
+    const nowMs = this.#context.clock.nowMs();
+    if (nowMs < pace.askForPledgesAtMs(ttlMs, renewedAtMs, this.#askedAtMs)) return;
+    this.#askedAtMs = nowMs;
+    if ((await this.#parts.long?.askForPledges()) !== true) return;
+    this.#report.forgetStallsBefore(nowMs);
+    this.#notifyObserver();
+    await this.#publishIfDue(nowMs);
   }
 
   async #read(limits: CallLimits): Promise<RenewalRead> {
@@ -175,23 +194,25 @@ export class Renewer {
     if (!lease.renewed({ sentAtMs, ttlMs })) return false;
     this.#isFailing = false;
     this.#notifyObserver();
+    this.#parts.long?.renewed();
     return true;
   }
 
-  async #publishIfDue(keys: OwnKeys): Promise<void> {
-    const { renewedAtMs, ttlMs } = this.#lease;
+  /** @param keys Undefined if pledges have moved the deadline. */
+  async #publishIfDue(sentAtMs: number, keys?: OwnKeys): Promise<void> {
+    const { ttlMs } = this.#lease;
     // Allow half a renewal interval of slack, because timers are not exact.
     const pauseMs = pace.publishIntervalMs(ttlMs) - pace.renewIntervalMs(ttlMs) / 2;
-    if (this.#isPublishing || renewedAtMs - this.#publishedAtMs < pauseMs) return;
-    this.#publishedAtMs = renewedAtMs;
-    this.#parts.onRenewed(keys);
+    if (this.#isPublishing || sentAtMs - this.#publishedAtMs < pauseMs) return;
+    this.#publishedAtMs = sentAtMs;
+    if (keys !== undefined) this.#parts.onRenewed(keys);
     this.#isPublishing = true;
     const { clock } = this.#context;
     const sinceMs = clock.nowMs();
     try {
       await clock.inSlices(this.#parts.campaigns, (campaign) => {
         campaign.publishRenewal(sinceMs);
-        campaign.repairProfile();
+        if (keys !== undefined) campaign.repairProfile();
       });
     } finally {
       this.#isPublishing = false;

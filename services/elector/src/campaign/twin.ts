@@ -41,7 +41,8 @@ export class TwinDetector {
   confirm(sentAtMs: number, grantedTtlMs = 0): void {
     if (this.#suspect === undefined) return;
     this.#sinceMs ??= sentAtMs;
-    const ttlMs = Math.max((this.#suspect.proposal.ttlSeconds ?? 0) * 1_000, grantedTtlMs);
+    const { longLeaseSeconds, ttlSeconds = 0 } = this.#suspect.proposal;
+    const ttlMs = Math.max((longLeaseSeconds ?? ttlSeconds) * 1_000, grantedTtlMs);
     this.#isProven ||= sentAtMs - this.#sinceMs > pace.formerLifeMs(ttlMs);
   }
 

@@ -180,8 +180,12 @@ function describeReadiness(elector: Elector): Readiness {
   // A paused elector is ready even if its service is down, because a pause is meant for
   // maintenance.
   if (elector.isPaused) return { ready: true, reason: 'paused, until "herald resume"' };
-  const reasons = elector.elections.flatMap(({ election, problem }) =>
-    problem ? `${election}: ${problem.text}` : [],
+  // A Service must keep a leader that leads through an outage, also before its first pledge.
+  const survives = elector.elections.some(({ profile, term }) => term && profile.longLeaseSeconds);
+  const problems = elector.elections.flatMap(({ election, problem }) =>
+    problem ? { ...problem, election } : [],
   );
-  return { ready: reasons.length === 0, reason: reasons.join('; ') || 'in every election' };
+  const reason = problems.map(({ election, text }) => `${election}: ${text}`).join('; ');
+  const ready = problems.every(({ code }) => survives && code.startsWith('ETCD_'));
+  return { ready, reason: reason || 'in every election' };
 }

@@ -79,6 +79,15 @@ export const campaignOptions = defineOptions({
     description: 'Lease time: a leader whose machine fails is replaced when its lease expires',
     group: 'Election',
   },
+  surviveOutageMs: {
+    flag: '--survive-outage <duration>',
+    env: 'HERALD_SURVIVE_OUTAGE',
+    ...durationIn(ranges.surviveOutageMs),
+    default: '0s',
+    description:
+      'How long a leader may lead on while etcd does not answer. If it fails together with its standbys, nobody leads for that long',
+    group: 'Election',
+  },
   priority: {
     flag: '--priority <number>',
     env: 'HERALD_PRIORITY',
@@ -205,6 +214,7 @@ export function toElectorOptions(
     prefix: options.prefix,
     priority: options.priority,
     state: options.state,
+    surviveOutageMs: options.surviveOutageMs,
   };
   return {
     ...passed,

@@ -165,8 +165,13 @@ export class Etcd implements Disposable {
    * raft's log if either branch writes. The branch that writes is never taken, so the revision stays as it is.
    */
   async readLineageThroughLog(markKey: string, limits?: CallLimits): Promise<LineageRead> {
-    const unreachableWrite = [{ request_delete_range: { key: toBytes(`${markKey}.none`) } }];
-    return this.#read(`reading ${markKey}`, markKey, [], toHead, limits, unreachableWrite);
+    return this.#read(`reading ${markKey}`, markKey, [], toHead, limits, true);
+  }
+
+  /** Like `readLineage` or `readLineageThroughLog`, but also returns the keys under the prefix, with their values. */
+  readPrefix(markKey: string, prefix: string, isThroughLog: boolean): Promise<KeysRead<EtcdKey>> {
+    const reads = [{ request_range: prefixRange(prefix) }];
+    return this.#read(`reading ${prefix}`, markKey, reads, toKey, undefined, isThroughLog);
   }
 
   /**
@@ -316,15 +321,17 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Puts a key without a lease, if all conditions hold.
+   * Puts a key, by default without a lease, if all conditions hold.
    *
    * @returns the revision of the change; undefined if a condition failed, so nothing was written
    */
   async putIf(
     { key, value }: Pick<EtcdKey, 'key' | 'value'>,
     conditions: readonly Compare[],
+    leaseId?: bigint,
   ): Promise<bigint | undefined> {
-    const put = { request_put: { key: toBytes(key), value: toBytes(value) } };
+    const lease = leaseId !== undefined && { lease: leaseId.toString() };
+    const put = { request_put: { key: toBytes(key), value: toBytes(value), ...lease } };
     const response = await this.#transact(`putting ${key}`, conditions.map(toCompare), [put]);
     return response.succeeded ? BigInt(response.header.revision) : undefined;
   }
@@ -346,13 +353,13 @@ export class Etcd implements Disposable {
   /**
    * Detects in advance whether the endpoint is a proxy, so that this round trip does not use up the new lease's TTL.
    */
-  async prepareGrant(): Promise<void> {
-    await this.#session.call(
+  async prepareGrant(): Promise<{ readonly isProxy: boolean }> {
+    return this.#session.call(
       'granting a lease',
-      async (connection, untilMs) => {
-        await connection.detectProxy(untilMs);
-        return { header: noHeader };
-      },
+      async (connection, untilMs) => ({
+        header: noHeader,
+        isProxy: await connection.detectProxy(untilMs),
+      }),
       { ...repeatable, ...leaseCallOptions },
     );
   }
@@ -468,8 +475,10 @@ export class Etcd implements Disposable {
     ranges: readonly IRequestOp[],
     convert: (raw: IKeyValue) => Key,
     limits?: CallLimits,
-    failure: IRequestOp[] = [],
+    isThroughLog = false,
   ): Promise<KeysRead<Key>> {
+    const unreachableWrite = { request_delete_range: { key: toBytes(`${markKey}.none`) } };
+    const failure = isThroughLog ? [unreachableWrite] : [];
     const success = [{ request_range: { key: toBytes(markKey) } }, ...ranges];
     const { header, responses, raftLog, isStatusRefused } = await this.#session.call(
       what,

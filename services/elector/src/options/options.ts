@@ -77,6 +77,11 @@ export interface ElectorOptions extends ProtectionOptions {
   /** The lease time in whole seconds. A crashed leader is replaced after this time. Default: 3. */
   readonly ttlSeconds?: number;
   /**
+   * How long a leader may lead on while etcd does not answer, from 1,000 to 300,000 milliseconds. Give it to all
+   * replicas. If a leader fails together with its standbys, nobody leads for about that long. Default: 0, which is off.
+   */
+  readonly surviveOutageMs?: number;
+  /**
    * A whole number from 0 to 100. The leader hands over to an elector with a higher priority once
    * that elector has been on standby for `preemptDelayMs`. Default: 0.
    */

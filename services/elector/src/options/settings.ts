@@ -50,6 +50,7 @@ import {
   takeServiceAddress,
   type ListenAddress,
 } from '@herald/program/embedding';
+import { longLeaseSecondsOf, type OpenPledgeCalls } from '../backers/index.ts';
 import type { ProfileChange } from '../candidacy.ts';
 import { checkProfile, parsePrefix } from '../campaign/candidate.ts';
 import type { Checker } from '../campaign/health.ts';
@@ -120,12 +121,13 @@ export interface ElectorExtras {
   /** Reads the command's password for etcd again. */
   readonly refreshUser?: EtcdAccess['refresh'];
   readonly meter?: Meter;
-  /** The simulator replaces the clock, randomness, etcd, the disk and the guardian with these. */
+  /** The simulator replaces the clock, randomness, etcd, the disk, the guardian and the way to backers with these. */
   readonly clock?: Clock;
   readonly random?: Random;
   readonly openChannel?: OpenChannel;
   readonly stateDisk?: StateDisk;
   readonly leaseObserver?: LeaseObserver;
+  readonly openPledgeCalls?: OpenPledgeCalls;
   /**
    * Reports corrected options and mistakes in the program. Default: the logger, or else a process
    * warning.
@@ -200,6 +202,7 @@ export function takeCampaignSettings(
       refusedAs(field, () => parsePrefix(text)),
     ),
     ttlSeconds: takeInRange(options, 'ttlSeconds'),
+    surviveOutageMs: takeOutageMs(options),
     priority: takeInRange(options, 'priority'),
     preemptDelayMs: takeInRange(options, 'preemptDelayMs'),
     stopTimeoutMs: takeInRange(options, 'stopTimeoutMs'),
@@ -226,6 +229,7 @@ const loggerMethods = ['child', 'debug', 'error', 'info', 'warn'];
 
 export const ranges = {
   ttlSeconds: { min: electorLimits.ttlSecondsMin, max: electorLimits.ttlSecondsMax },
+  surviveOutageMs: { min: 0, max: electorLimits.surviveOutageMsMax },
   priority: { min: 0, max: electorLimits.priorityMax },
   preemptDelayMs: { min: electorLimits.preemptDelayMsMin, max: electorLimits.preemptDelayMsMax },
   stopTimeoutMs: { min: 0, max: electorLimits.stopTimeoutMsMax },
@@ -233,6 +237,13 @@ export const ranges = {
 
 function takeInRange(options: GivenOptions, field: keyof typeof ranges): number {
   return takeWholeNumber(options[field] ?? defaults[field], field, ranges[field]);
+}
+
+/** Less than a second was probably meant as seconds, like `ttlSeconds`. */
+function takeOutageMs(options: GivenOptions): number {
+  const ms = takeInRange(options, 'surviveOutageMs');
+  if (ms === 0 || ms >= 1_000) return ms;
+  throw new InvalidValueError('surviveOutageMs', `must be 0, or at least 1000 ms, got ${ms} ms`);
 }
 
 /** Accepts an object by name, a list, or the command line's `name=address` form. */
@@ -322,11 +333,13 @@ function asFunction<T extends object>(value: T | (() => T)): () => T {
 /** Other electors could not read a candidate with too much metadata. */
 function checkSizes(settings: ElectorSettings): void {
   const { advertise, elections, id, listen, priority, ttlSeconds } = settings;
+  const longLeaseSeconds = longLeaseSecondsOf(ttlSeconds, settings.surviveOutageMs);
+  const times = { longLeaseSeconds, ttlSeconds };
   // The system chooses the port if it is 0.
   const own = advertise ?? parseAddress(`${ownHost(listen.host)}:${listen.port || 65_535}`);
   for (const [name, { address = own, metadata = {} }] of elections) {
     refusedAs(`elections.${name}.metadata`, () => {
-      checkProfile({ id, address, electorAddress: own, metadata, ttlSeconds, priority });
+      checkProfile({ id, address, electorAddress: own, metadata, priority, ...times });
     });
   }
 }
@@ -349,6 +362,7 @@ const checkElector = optionCheck<ElectorOptions>('createElector', {
   join: true,
   prefix: true,
   ttlSeconds: true,
+  surviveOutageMs: true,
   priority: true,
   preemptDelayMs: true,
   health: true,

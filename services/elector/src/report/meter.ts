@@ -8,6 +8,9 @@ export interface Meter extends MemberObserver {
   renewedLate(): void;
   /** This elector has taken over from a leader whose end was not planned. */
   tookOverUnplanned(election: ElectionName): void;
+  askedForPledges(outcome: 'ok' | 'failed'): void;
+  /** This elector has revoked another's long lease. */
+  revoked(): void;
   etcdCall(session: 'data' | 'lease', outcome: 'ok' | 'failed'): void;
 }
 
@@ -15,5 +18,7 @@ export const noMeter: Meter = {
   renewed: () => undefined,
   renewedLate: () => undefined,
   tookOverUnplanned: () => undefined,
+  askedForPledges: () => undefined,
+  revoked: () => undefined,
   etcdCall: () => undefined,
 };

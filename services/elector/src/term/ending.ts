@@ -7,6 +7,11 @@ type Wording = readonly [text: string, code: CauseCode, detail?: string];
 const endings = {
   deadline: ['own deadline passed without a renewal', 'etcd-unreachable'],
   'lease-lost': ['etcd no longer knows the lease', 'revoked', 'the lease was gone'],
+  'pulse-expired': [
+    'the pulse has expired in etcd',
+    'etcd-unreachable',
+    'it led through the outage on pledges, and then handed over because its pulse had expired',
+  ],
   'key-lost': ['the key is gone from etcd', 'revoked', "the leader's key was gone"],
   'key-stays': [
     'the lease was given up because deleting old keys kept failing',

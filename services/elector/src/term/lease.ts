@@ -37,6 +37,7 @@ export class Lease {
   #ending: Ending | undefined;
   #renewedAtMs = -Infinity;
   #endsAtMs = -Infinity;
+  #pledgedUntilMs = -Infinity;
   #untilMs = -Infinity;
   #cancelTimer = (): void => undefined;
 
@@ -62,6 +63,16 @@ export class Lease {
   /** When the newest successful renewal, or the grant, was sent. */
   get renewedAtMs(): number {
     return this.#renewedAtMs;
+  }
+
+  /** Until when the renewals so far keep the lease, or its pulse, alive in etcd. */
+  get endsAtMs(): number {
+    return this.#endsAtMs;
+  }
+
+  /** Whether the deadline rests on the pledges of backers (`backers/`), and not on a renewal alone. */
+  get isPledged(): boolean {
+    return this.#pledgedUntilMs > this.#endsAtMs;
   }
 
   get ending(): Ending | undefined {
@@ -93,7 +104,7 @@ export class Lease {
    * holder as the leader for that long.
    */
   validityMs(): number {
-    return Math.max(0, this.#endsAtMs - this.clock.nowMs());
+    return Math.max(0, Math.max(this.#endsAtMs, this.#pledgedUntilMs) - this.clock.nowMs());
   }
 
   /**
@@ -103,6 +114,14 @@ export class Lease {
   renewed(renewal: Renewal): boolean {
     if (!this.isHeld()) return false;
     this.#extend(renewal);
+    return true;
+  }
+
+  /** P1.16: nobody ends the lease before `untilMs`. Returns false if the pledges came too late. */
+  pledged(untilMs: number): boolean {
+    if (!this.isHeld()) return false;
+    this.#pledgedUntilMs = Math.max(this.#pledgedUntilMs, untilMs);
+    this.#untilMs = Math.max(this.#untilMs, untilMs - pace.marginMs(this.ttlMs));
     return true;
   }
 

@@ -1,0 +1,134 @@
+/**
+ * An elector with the option: it takes long leases, revokes those whose pulse is missing, and pledges not to.
+ *
+ * Rule P1.18: An elector revokes another's lease only after a read that cannot be stale showed no pulse and a list that
+ * allows it, and only if no pledge of its own was in force at any time during that read.
+ *
+ * Rule P1.19: A backer pledges only if it is the process that the leader has named, and if its last read showed the
+ * leader's pulse, in a history of etcd that it still accepts. So a leader ends if it alone has lost etcd.
+ *
+ * Rule P15.13: Behind `etcd grpc-proxy` the option is ignored, because the proxy delays overlapping renewals by a third
+ * of the long lease.
+ */
+import { Backoff } from '@herald/core';
+import type { PledgeRequest } from '@herald/wire';
+import type { Campaign } from '../campaign/campaign.ts';
+import type { LongLeases, Mark } from '../campaign/context.ts';
+import { pace } from '../config.ts';
+import { isElectorError, oneLineMessage } from '../errors.ts';
+import { formatLeaseId } from '../etcd/etcd.ts';
+import { Changes } from '../time/wait.ts';
+import { backersPrefix, readPeers, type Peer } from './keys.ts';
+import { grantLongLease, type BackerContext, type BackedLease } from './long-lease.ts';
+
+export class Backer implements LongLeases {
+  readonly #context: BackerContext;
+  /** See `StoredList.process`. It is this process's first long lease, which etcd grants to nobody else. */
+  #process: string | undefined;
+  #seen = { lineage: 0, peers: new Map<bigint, Peer>() };
+  readonly #pledgedUntilMs = new Map<bigint, number>();
+  readonly #grants = new Changes();
+
+  constructor(context: BackerContext) {
+    this.#context = context;
+  }
+
+  async grant(campaigns: readonly Campaign[], mark: Mark, isProxy: boolean) {
+    const { conditions } = this.#context;
+    if (isProxy) {
+      const text = 'it cannot lead through an outage, because it reaches etcd through grpc-proxy';
+      conditions.set('SURVIVAL_IGNORED', { text });
+      return undefined;
+    }
+    conditions.clear('SURVIVAL_IGNORED');
+    const granted: BackedLease = await grantLongLease(this.#context, mark, {
+      campaigns,
+      peers: () => this.#seen.peers,
+      processOf: (leaseId) => (this.#process ??= formatLeaseId(leaseId)),
+    });
+    this.#grants.notify();
+    return granted;
+  }
+
+  pledge({ backer, forMs, leaseId }: PledgeRequest): boolean {
+    const { clock, lineageTracker } = this.#context;
+    const { lineage, peers } = this.#seen;
+    if (backer !== this.#process || lineageTracker.accepted?.lineage !== lineage) return false;
+    if (peers.get(leaseId)?.hasPulse !== true) return false;
+    this.#pledgedUntilMs.set(leaseId, Math.max(clock.nowMs() + forMs, this.#untilMs(leaseId)));
+    return true;
+  }
+
+  /** Reads the keys after each change, and once in each TTL, because a watch can fall silent. */
+  async run(campaigns: readonly Campaign[], closing: AbortSignal): Promise<void> {
+    const { clock, clusterPath, etcd, logger, random, ttlSeconds } = this.#context;
+    const backoff = new Backoff({ ...pace.retryBackoff, random });
+    await this.#grants.next(closing);
+    while (!closing.aborted) {
+      try {
+        const revision = await this.#read(false);
+        const leaseId = this.#nextToRevoke(campaigns);
+        const waitMs = leaseId === undefined ? Infinity : this.#untilMs(leaseId) - clock.nowMs();
+        if (leaseId !== undefined && waitMs <= 0) await this.#revoke(leaseId);
+        else {
+          using limit = clock.timeout(Math.min(waitMs, ttlSeconds * 1_000), closing);
+          const changes = etcd.watch([backersPrefix(clusterPath)], revision + 1n, limit.signal);
+          for await (const each of changes) if (each.length > 0) break;
+        }
+        backoff.reset();
+      } catch (error) {
+        // The control loop reports an outage. A lease that stays becomes `LEASE_IN_THE_WAY`.
+        const level = isElectorError(error, 'ETCD_REFUSED') ? 'warn' : 'debug';
+        logger[level]({ trouble: oneLineMessage(error) }, 'cannot act as a backer');
+        await clock.sleep(backoff.nextMs(), closing, this.#grants);
+      }
+    }
+  }
+
+  #untilMs(leaseId: bigint): number {
+    return this.#pledgedUntilMs.get(leaseId) ?? -Infinity;
+  }
+
+  /** An elector without backers is left to the candidates of its own elections, who have etcd's permission for its keys. */
+  #nextToRevoke(campaigns: readonly Campaign[]): bigint | undefined {
+    const isRival = (id: bigint): boolean =>
+      campaigns.some(({ candidates }) => candidates.some(({ leaseId }) => leaseId === id));
+    return [...this.#seen.peers]
+      .filter(([id, { backers }]) => this.#mayRevoke(id) && (backers.length > 0 || isRival(id)))
+      .map(([id]) => id)
+      .sort((a, b) => (this.#untilMs(a) < this.#untilMs(b) ? -1 : 1))[0];
+  }
+
+  #mayRevoke(leaseId: bigint): boolean {
+    const peer = this.#seen.peers.get(leaseId);
+    if (peer?.hasPulse !== false || peer.process === this.#process) return false;
+    return peer.backers.length === 0 || peer.backers.some((each) => each === this.#process);
+  }
+
+  async #revoke(leaseId: bigint): Promise<void> {
+    const { clock, etcd, logger, meter } = this.#context;
+    const sinceMs = clock.nowMs();
+    await this.#read(true);
+    if (this.#untilMs(leaseId) > sinceMs || !this.#mayRevoke(leaseId)) return;
+    if ((await etcd.revoke(leaseId)) === undefined) return;
+    meter.revoked();
+    logger.info(
+      { leaseId: formatLeaseId(leaseId) },
+      'revoked a long lease whose pulse was missing',
+    );
+  }
+
+  /** @returns the revision of the read */
+  async #read(isThroughLog: boolean): Promise<bigint> {
+    const { clock, clusterPath, etcd, lineageTracker } = this.#context;
+    const read = await lineageTracker.verify(() =>
+      etcd.readPrefix(lineageTracker.markKey, backersPrefix(clusterPath), isThroughLog),
+    );
+    if (read === undefined) return this.#read(isThroughLog);
+    const peers = readPeers(clusterPath, read.keys);
+    this.#seen = { lineage: read.lineage, peers };
+    for (const [id, untilMs] of this.#pledgedUntilMs)
+      if (!peers.has(id) && untilMs < clock.nowMs()) this.#pledgedUntilMs.delete(id);
+    return read.revision;
+  }
+}

@@ -1,0 +1,38 @@
+/**
+ * Tells operators whose long lease keeps an election without a leader, and for how long. Every standby does that, also
+ * one without the option, but it asks etcd only while such a lease is first in an election that nobody leads.
+ */
+import type { Campaign } from '../campaign/campaign.ts';
+import type { LoopContext } from '../campaign/context.ts';
+import type { LeaseTimeToLive } from '../etcd/etcd.ts';
+
+const lookEveryMs = 1_000;
+/** etcd rounds down to whole seconds, and a backer needs a moment to revoke. */
+const slackSeconds = 2;
+
+export async function watchLeasesInTheWay(
+  campaigns: readonly Campaign[],
+  { clock, conditions, etcd, gossip }: LoopContext,
+  closing: AbortSignal,
+): Promise<void> {
+  for (; !closing.aborted; await clock.sleep(lookEveryMs, closing)) {
+    const leases = new Map<bigint, LeaseTimeToLive | undefined>();
+    for (const campaign of campaigns) {
+      const { election } = campaign;
+      const [first] = campaign.candidates;
+      const isSuspect =
+        first?.proposal.longLeaseSeconds !== undefined &&
+        campaign.state === 'waiting' &&
+        gossip.answer(election).status !== 'current';
+      // The control loop reports it if etcd does not answer.
+      if (isSuspect && !leases.has(first.leaseId))
+        leases.set(first.leaseId, await etcd.timeToLive(first.leaseId).catch(() => undefined));
+      const { remainingMs = 0, ttlMs = 0 } = (isSuspect && leases.get(first.leaseId)) || {};
+      const { leader, ttlSeconds = Infinity } = first?.proposal ?? {};
+      if (remainingMs > 0 && ttlMs - remainingMs >= (ttlSeconds + slackSeconds) * 1_000) {
+        const text = `the long lease of ${leader?.id} is in the way for about ${remainingMs / 1_000} s more, because no backer has revoked it`;
+        conditions.set('LEASE_IN_THE_WAY', { election, text, topic: leader?.id });
+      } else conditions.clear('LEASE_IN_THE_WAY', election);
+    }
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * A leader's list of backers in etcd, and whose pledges it therefore needs.
+ *
+ * Rule P1.17: The list changes only while the deadline rests on the pulse alone, and by compare-and-swap. A backer has to
+ * pledge from before the write that names it, until etcd has confirmed a later write without it.
+ */
+import type { Address } from '@herald/core';
+import type { Campaign } from '../campaign/campaign.ts';
+import type { Etcd } from '../etcd/etcd.ts';
+import { formatList, type Peer } from './keys.ts';
+
+/** With one backer, two lost machines would cost the long lease. Each further backer is one more that has to answer. */
+const backersMax = 2;
+
+/** The addresses of backers, by process. */
+export type Backers = ReadonlyMap<string, Address>;
+
+/** The first living standbys with the option, in the elections that this elector leads. So a mere standby has none. */
+export function chooseBackers(
+  campaigns: readonly Campaign[],
+  peers: ReadonlyMap<bigint, Peer>,
+  ownProcess: string,
+): Backers {
+  const chosen = new Map<string, Address>();
+  for (const { candidates, term } of campaigns) {
+    for (const { leaseId, proposal } of term === undefined ? [] : candidates) {
+      const [peer, address] = [peers.get(leaseId), proposal.leader.electorAddress];
+      if (peer?.hasPulse && peer.process !== ownProcess && address)
+        chosen.set(peer.process, address);
+      if (chosen.size === backersMax) return chosen;
+    }
+  }
+  return chosen;
+}
+
+export class BackerList {
+  /** All that the list names, or may come to name by a write whose outcome is unknown. */
+  needed: Backers = new Map();
+  /** Whether the list is empty or may become so. Every elector may then revoke, so no pledges are enough. */
+  isOpen = true;
+  /** What the list certainly names; undefined after a write whose outcome is unknown. */
+  #written: string | undefined = '';
+  readonly #etcd: Etcd;
+  readonly #key: string;
+  readonly #process: string;
+
+  constructor(etcd: Etcd, key: string, process: string) {
+    this.#etcd = etcd;
+    this.#key = key;
+    this.#process = process;
+  }
+
+  /** Resolves to whether the list has changed. Calls must not overlap. */
+  async write(wanted: Backers): Promise<boolean> {
+    const names = [...wanted].sort().join();
+    if (names === this.#written) return false;
+    this.#written = undefined;
+    this.needed = new Map([...this.needed, ...wanted]);
+    this.isOpen ||= wanted.size === 0;
+    const stored = await this.#etcd.get(this.#key);
+    if (stored === undefined) return false;
+    const { key, leaseId, modRevision } = stored;
+    const value = formatList({ process: this.#process, backers: [...wanted.keys()] });
+    // The condition keeps an earlier write from arriving after this one.
+    const revision = await this.#etcd.putIf({ key, value }, [{ key, modRevision }], leaseId);
+    if (revision === undefined) return false;
+    [this.needed, this.isOpen, this.#written] = [wanted, wanted.size === 0, names];
+    return true;
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * One long lease with its pulse. `Lease.id` is that of the long lease, and `Lease.ttlMs` that of the pulse.
+ *
+ * Rule P1.15: A renewal counts only if it has renewed both leases. The pulse and the list exist before any key in an election.
+ *
+ * Rule P1.16: Without a renewal, the deadline moves only if all whom the list may name have pledged. It moves to one TTL
+ * after the asking, but never into the last tenth of the long lease, which is the margin for clocks of different speed.
+ *
+ * Rule P15.12: A leader whose pulse has expired hands over in the time that its pledges leave, because it gets no more.
+ */
+import type { Address } from '@herald/core';
+import type { Campaign } from '../campaign/campaign.ts';
+import type { LongLease, LoopContext, Mark } from '../campaign/context.ts';
+import { ElectorError, isElectorError, oneLineMessage } from '../errors.ts';
+import { isEarlierTerm, type GrantedLease } from '../etcd/lease-calls.ts';
+import type { CallLimits } from '../etcd/session.ts';
+import { Lease } from '../term/lease.ts';
+import { formatList, keysOf, type Peer } from './keys.ts';
+import { BackerList, chooseBackers } from './list.ts';
+import type { OpenPledgeCalls, PledgeCalls } from './pledge-calls.ts';
+
+const usableShare = 0.9;
+
+/** The long lease to ask for, so that its usable share covers the TTL and the outage; undefined without the option. */
+export function longLeaseSecondsOf(ttlSeconds: number, outageMs: number): number | undefined {
+  return outageMs === 0 ? undefined : Math.ceil((ttlSeconds + outageMs / 1_000) / usableShare);
+}
+
+type Shared = 'clock' | 'clusterPath' | 'conditions' | 'etcd' | 'lineageTracker' | 'logger';
+
+export interface BackerContext extends Pick<
+  LoopContext,
+  Shared | 'meter' | 'random' | 'ttlSeconds'
+> {
+  readonly longLeaseSeconds: number;
+  readonly openPledgeCalls: OpenPledgeCalls;
+}
+
+interface Holder {
+  readonly campaigns: readonly Campaign[];
+  readonly peers: () => ReadonlyMap<bigint, Peer>;
+  readonly processOf: (leaseId: bigint) => string;
+}
+
+export async function grantLongLease(
+  context: BackerContext,
+  mark: Mark,
+  holder: Holder,
+): Promise<BackedLease> {
+  const { clock, clusterPath, etcd, longLeaseSeconds, ttlSeconds } = context;
+  const sentAtMs = clock.nowMs();
+  const [pulse, long] = await Promise.all([etcd.grant(ttlSeconds), etcd.grant(longLeaseSeconds)]);
+  const { leaseId } = long;
+  const keys = keysOf(clusterPath, leaseId);
+  const value = formatList({ process: holder.processOf(leaseId), backers: [] });
+  const created = [
+    { do: 'create', key: { key: keys.pulse, value: '', leaseId: pulse.leaseId } },
+    { do: 'create', key: { key: keys.list, value, leaseId } },
+  ] as const;
+  await etcd.edit(created, mark);
+  const lease = new Lease({ leaseId, ttlMs: pulse.ttlMs }, sentAtMs, clock);
+  return new BackedLease(lease, { long, pulse }, holder, context);
+}
+
+export class BackedLease implements LongLease {
+  readonly lease: Lease;
+  shortfall: string | undefined;
+  readonly #granted: Readonly<Record<'long' | 'pulse', GrantedLease>>;
+  readonly #holder: Holder;
+  readonly #context: BackerContext;
+  readonly #list: BackerList;
+  readonly #calls: PledgeCalls;
+  /** How much longer than the pulse etcd keeps the long lease. */
+  readonly #extraMs: number;
+  #hasPulse = true;
+  #isNaming = false;
+  #aloneSinceMs: number | undefined;
+  #triedAtMs = -Infinity;
+
+  constructor(
+    lease: Lease,
+    granted: Record<'long' | 'pulse', GrantedLease>,
+    holder: Holder,
+    context: BackerContext,
+  ) {
+    const { clusterPath, conditions, etcd } = context;
+    this.lease = lease;
+    this.#granted = granted;
+    this.#holder = holder;
+    this.#context = context;
+    const { list } = keysOf(clusterPath, lease.id);
+    this.#list = new BackerList(etcd, list, holder.processOf(lease.id));
+    this.#calls = context.openPledgeCalls();
+    this.#extraMs = granted.long.ttlMs - granted.pulse.ttlMs;
+    lease.signal.addEventListener('abort', () => {
+      this.#calls.close();
+      conditions.clear('LEADS_ON_PLEDGES');
+      conditions.clear('NO_BACKER');
+    });
+  }
+
+  async renew(limits: CallLimits, knownTerm: string): ReturnType<LongLease['renew']> {
+    const { etcd } = this.#context;
+    const [pulse, long] = await Promise.all([
+      etcd.renew(this.#granted.pulse, limits, knownTerm).catch((error: unknown) => {
+        if (!isElectorError(error, 'LEASE_LOST') || !this.lease.isPledged) throw error;
+      }),
+      etcd.renew(this.#granted.long, limits, knownTerm),
+    ]);
+    if (pulse === undefined) {
+      if (this.#hasPulse) void this.#handOver();
+      throw new ElectorError('ETCD_UNREACHABLE', 'the pulse has expired during an outage');
+    }
+    const { raftTerm } = isEarlierTerm(pulse.raftTerm, long.raftTerm) ? pulse : long;
+    return { raftTerm, ttlMs: Math.min(pulse.ttlMs, long.ttlMs - this.#extraMs) };
+  }
+
+  async askForPledges(): Promise<boolean> {
+    const { clock, conditions, meter } = this.#context;
+    const { lease } = this;
+    const list = this.#list;
+    const untilMs = clock.nowMs() + lease.ttlMs;
+    if (!this.#hasPulse || list.needed.size === 0) return false;
+    this.shortfall ??= 'its backers did not answer in time';
+    const answers = await this.#ask(lease.ttlMs);
+    // The list may have changed meanwhile.
+    const [lacking] = [...list.needed.keys()].filter((each) => answers.get(each) !== '');
+    const isEnough = lacking === undefined && !list.isOpen;
+    const limitMs = lease.endsAtMs + this.#extraMs - (1 - usableShare) * this.#granted.long.ttlMs;
+    meter.askedForPledges(isEnough ? 'ok' : 'failed');
+    if (lacking !== undefined) this.shortfall = answers.get(lacking);
+    if (!isEnough || !lease.pledged(Math.min(untilMs, limitMs))) return false;
+    this.shortfall = untilMs > limitMs ? 'the outage outlasted --survive-outage' : undefined;
+    const leftSeconds = Math.ceil((limitMs - clock.nowMs()) / 1_000);
+    const text = `etcd does not renew its lease, so it leads on the pledges of its backers, for at most ${leftSeconds} s more`;
+    if (lease.isPledged) conditions.set('LEADS_ON_PLEDGES', { text });
+    return true;
+  }
+
+  renewed(): void {
+    const { conditions, logger } = this.#context;
+    if (this.lease.isPledged) return;
+    this.shortfall = undefined;
+    conditions.clear('LEADS_ON_PLEDGES');
+    if (this.#isNaming) return;
+    this.#isNaming = true;
+    this.#nameBackers()
+      .catch((error: unknown) => logger.debug({ err: error }, 'backers were not named'))
+      .finally(() => (this.#isNaming = false));
+  }
+
+  async #nameBackers(): Promise<void> {
+    const { clock, logger } = this.#context;
+    const { campaigns, peers, processOf } = this.#holder;
+    const { id, ttlMs } = this.lease;
+    const wanted = chooseBackers(campaigns, peers(), processOf(id));
+    // Standbys rejoin after an outage, and etcd may fail again before they have.
+    this.#aloneSinceMs = wanted.size > 0 ? undefined : (this.#aloneSinceMs ?? clock.nowMs());
+    if (clock.nowMs() - (this.#aloneSinceMs ?? -Infinity) < ttlMs) return;
+    if (await this.#list.write(wanted)) {
+      logger.info({ backers: [...wanted.values()] }, 'backers named');
+      this.#calls.close();
+      this.#triedAtMs = -Infinity;
+    }
+    if (clock.nowMs() - this.#triedAtMs >= ttlMs && this.lease.isHeld()) void this.#tryBackers();
+  }
+
+  /** A pledge for no time shows a blocked path before an outage does, and keeps the connections open. */
+  async #tryBackers(): Promise<void> {
+    const { clock, conditions } = this.#context;
+    const { needed } = this.#list;
+    this.#triedAtMs = clock.nowMs();
+    const answers = [...(await this.#ask(0)).values()];
+    if (needed !== this.#list.needed) return;
+    const why = needed.size === 0 ? 'no standby has --survive-outage' : answers.find(Boolean);
+    if (why === undefined || this.#holder.campaigns.every(({ term }) => term === undefined))
+      conditions.clear('NO_BACKER');
+    else conditions.set('NO_BACKER', { text: `it cannot lead through an outage of etcd: ${why}` });
+  }
+
+  /** Resolves to why each backer has not pledged, by its process. The reason is empty if it has. */
+  async #ask(forMs: number): Promise<ReadonlyMap<string, string>> {
+    const { id: leaseId, ttlMs } = this.lease;
+    const askOne = async ([backer, address]: readonly [string, Address]) => {
+      const answer = await this.#calls.ask(address, { backer, forMs, leaseId }, ttlMs).then(
+        (hasPledged) => (hasPledged ? '' : 'refuses to pledge'),
+        (error: unknown) => `does not answer (${oneLineMessage(error)})`,
+      );
+      return [backer, answer && `its backer at ${address} ${answer}`] as const;
+    };
+    return new Map(await Promise.all([...this.#list.needed].map(askOne)));
+  }
+
+  async #handOver(): Promise<void> {
+    this.#hasPulse = false;
+    const request = { waitsFor: 'all-but-runs', ending: 'pulse-expired' } as const;
+    await Promise.allSettled(
+      this.#holder.campaigns.map(async ({ term }) => term?.handOver(request)),
+    );
+    this.lease.end('pulse-expired');
+  }
+}
