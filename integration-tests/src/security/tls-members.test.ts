@@ -127,6 +127,14 @@ test('a valid certificate of the wrong role gets PERMISSION_DENIED that names th
   );
   const operator = unchecked(await materialOf(authority, uriOf('operator')));
   assert.equal(await ask(n.address, operator, 'stepDown'), 'ok');
+  for (const other of [client, operator, unchecked(await materialOf(authority, uriOf('node')))]) {
+    assert.match(
+      await ask(n.address, other, 'pledge'),
+      /PERMISSION_DENIED: Pledge: a certificate of role elector is needed/,
+    );
+  }
+  const elector = unchecked(await materialOf(authority, uriOf('elector', 'e')));
+  assert.equal(await ask(n.address, elector, 'pledge'), 'ok');
   assert.equal(await ask(n.address, client, 'status'), 'ok');
   assert.equal(await ask(n.address, client, 'confirm'), 'ok');
   const counted = Object.entries(n.stats().certificateRefusals).filter(([, count]) => count > 0);

@@ -117,6 +117,9 @@ function neverLeading(name: string): ElectorHandlers {
     status: (_call, callback) => {
       callback(null, { electorId, elections: [] });
     },
+    pledge: (_call, callback) => {
+      callback(null, { pledged: false });
+    },
     stepDown: (_call, callback) => {
       callback(null, { steppedDown: false, epoch: 0n });
     },
@@ -135,7 +138,7 @@ export function unchecked(material: TlsMaterial, own = true): ChannelCredentials
 export function ask(
   address: string,
   channel: ChannelCredentials,
-  method: 'listMembers' | 'stepDown' | 'status' | 'confirm' = 'listMembers',
+  method: 'listMembers' | 'stepDown' | 'status' | 'confirm' | 'pledge' = 'listMembers',
 ): Promise<string> {
   const options = { ...channelOptions.query, 'grpc.use_local_subchannel_pool': 1 };
   const node = new NodeClient(address, channel, options);
@@ -150,6 +153,7 @@ export function ask(
     if (method === 'listMembers') node.listMembers({}, done);
     else if (method === 'status') elector.status({ election: undefined }, done);
     else if (method === 'confirm') elector.confirm({ election, version: undefined }, done);
+    else if (method === 'pledge') elector.pledge({ leaseId: 1n, backer: '1', forMs: 0 }, done);
     else elector.stepDown({ election, reason: 'test' }, done);
   });
 }

@@ -106,6 +106,7 @@ const subjects = [
   ...method(elector.listJobs, fc.constant({}), electors.jobList),
   ...method(elector.orderJob, electors.jobOrderRequest, electors.job),
   ...method(elector.getHistory, electors.jobRequest, electors.history),
+  ...method(elector.pledge, electors.pledgeRequest, electors.pledgeResponse),
 ];
 
 /** Edits that keep most of a valid message, so that the fault is deep inside it. */

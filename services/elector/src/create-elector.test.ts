@@ -97,6 +97,14 @@ test('the error for an invalid option names the option', async () => {
     [undefined as never, /^options: must be an object, got undefined$/],
     [{ ...plain, priority: 101 }, /^priority: must be a whole number from 0 to 100, got 101$/],
     [{ ...plain, preemptDelayMs: 0 }, /^preemptDelayMs: must be a whole number from 1000 to /],
+    [
+      { ...plain, surviveOutageMs: 30 },
+      /^surviveOutageMs: must be 0, or at least 1000 ms, got 30 /,
+    ],
+    ...[300_001, -1, '30s' as never].map((surviveOutageMs): [ElectorOptions, RegExp] => [
+      { ...plain, surviveOutageMs },
+      /^surviveOutageMs: must be a whole number from 0 to 300000, got /,
+    ]),
   ];
   for (const [options, message] of refused) {
     await assert.rejects(createElector(options), { code: 'INVALID_ARGUMENT', message });

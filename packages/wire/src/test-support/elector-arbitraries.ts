@@ -29,6 +29,14 @@ export const confirmResponse = plain({
   electorId: nodeId,
 });
 
+export const pledgeRequest = plain({
+  leaseId: revision,
+  backer: printable(limits.nameBytesMax),
+  forMs: measure(limits.validityMsMax),
+});
+
+export const pledgeResponse = plain({ pledged: fc.boolean() });
+
 export const statusRequest = plain({
   election: optional(electionName),
 });

@@ -122,6 +122,7 @@ describe('P10: access by role', () => {
     assert.equal(may(electorService.setPaused.path), 'operator');
     assert.equal(may(electorService.forgetRuns.path), 'operator');
     assert.equal(may(electorService.orderJob.path), 'operator');
+    assert.equal(may(electorService.pledge.path), 'elector');
     assert.equal(may(electorService.listJobs.path), may(electorService.getJob.path));
     assert.equal(may(electorService.getHistory.path), may(electorService.getJob.path));
     assert.equal(may('/grpc.health.v1.Health/Check'), peerRoles.join(' '));

@@ -14,6 +14,7 @@ import { conditionKinds, generateKeyPair, TlsKeeper, type ConditionCode } from '
 import type { Elector } from '../elector.ts';
 import { ElectorError } from '../errors.ts';
 import { ConditionScene, leading } from '../test-support/condition-scene.ts';
+import { SkippingClock } from '../test-support/skipping-clock.ts';
 import { processClock, type Clock } from '../time/clock.ts';
 
 /** Resolves with the elector that has the condition, or soon will. */
@@ -21,6 +22,7 @@ type Raise = (scene: ConditionScene, t: TestContext) => Promise<{ readonly addre
 
 const dayMs = 86_400_000;
 const denied = '7 PERMISSION_DENIED: etcdserver: permission denied';
+const surviving = { surviveOutageMs: 300_000 };
 const refuse = (text: string): Promise<never> => Promise.reject(new Error(text));
 
 let etcd: EtcdServer;
@@ -108,6 +110,39 @@ const scenes: Readonly<Record<ConditionCode, readonly [text: RegExp, raise: Rais
         candidacy.reportHealth(undefined);
       }
       return elector;
+    },
+  ],
+  LEADS_ON_PLEDGES: [
+    /pledges of its backers, for at most \d+ s more/,
+    async (scene, t) => {
+      const elector = await leadInHaste(scene, t);
+      await scene.start({ ...surviving, id: 'two' });
+      await eventually('a backer', async () => {
+        const lists = await etcd.ctl('get', '--prefix', `${scene.path}.backers/`);
+        return lists.includes('"backers":["');
+      });
+      scene.answer = ({ method, send }) =>
+        method === 'leaseKeepAlive' ? refuse('14 UNAVAILABLE: etcdserver: no leader') : send();
+      return elector;
+    },
+  ],
+  NO_BACKER: [/no standby has --survive-outage/, leadInHaste],
+  SURVIVAL_IGNORED: [
+    /through grpc-proxy/,
+    (scene) => {
+      // The proxy's list of members has no header.
+      scene.answer = async ({ method, send }) =>
+        method === 'memberList' ? { header: null } : send();
+      return scene.start(surviving);
+    },
+  ],
+  LEASE_IN_THE_WAY: [
+    /long lease of two is in the way for about \d+ s more/,
+    async (scene) => {
+      const first = await leading(await scene.start(surviving));
+      await scene.addCandidate(first, 'two', '127.0.0.1:1');
+      await first.close();
+      return scene.start({ id: 'three' });
     },
   ],
   COMMAND_MISSING: [
@@ -306,6 +341,18 @@ function answering(answer: (send: () => Promise<object>) => Promise<object>): Ra
     await etcd.ctl('del', '--prefix', `${scene.path}a/`);
     return elector;
   };
+}
+
+/** A leader whose clock skips until it leads on pledges, but never through the second half of its lease of a minute. */
+async function leadInHaste(scene: ConditionScene, t: TestContext): Promise<Elector> {
+  const clock = new SkippingClock();
+  const elector = await leading(await scene.start(surviving, clock));
+  const skipping = setInterval(() => {
+    const lease = elector.election('a').term?.ticket.lease;
+    if (lease?.isPledged === false && lease.validityMs() > 30_000) clock.skip(2_000);
+  }, 20);
+  t.after(() => clearInterval(skipping));
+  return elector;
 }
 
 async function caEndingIn(ms: number): Promise<string> {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readCommandLine } from '@herald/program';
 import { electorCommand } from './elector-command.ts';
+import { onceCommand } from './once-command.ts';
 import { runCommand } from './run-command.ts';
 
 const required = ['--insecure', '--id', 'a', '--cluster', 'test', '--election', 'payments'];
@@ -21,6 +22,7 @@ test('options that are not given have defaults', () => {
   assert.ok(outcome.kind === 'options');
   const { options } = outcome;
   assert.equal(options.ttlMs, 3_000);
+  assert.equal(options.surviveOutageMs, 0);
   assert.equal(options.prefix, 'herald');
   assert.deepEqual(options.etcd, ['http://127.0.0.1:2379']);
   assert.equal(options.httpListen, undefined);
@@ -33,6 +35,27 @@ test('each election can have an address of its own', () => {
   assert.ok(outcome.kind === 'options');
   const expected = [{ name: 'payments' }, { name: 'reports', address: '[::1]:5' }];
   assert.deepEqual(outcome.options.elections, expected);
+});
+
+test('"herald elector" and "herald run" take --survive-outage or its variable, and "herald once" does not', () => {
+  const flag = ['--survive-outage', '30s'];
+  const env = { HERALD_SURVIVE_OUTAGE: '30s' };
+  for (const outcome of [
+    parse([...required, ...flag]),
+    parse(required, env),
+    readCommandLine(runCommand, [...required, ...flag, '--', 'true'], {}),
+    readCommandLine(runCommand, [...required, '--', 'true'], env),
+  ]) {
+    assert.ok(outcome.kind === 'options');
+    assert.equal(outcome.options.surviveOutageMs, 30_000);
+  }
+  const once = ['nightly', '--schedule', '0 3 * * *'];
+  const byFlag = readCommandLine(onceCommand, [...once, ...flag, '--', 'true'], {});
+  assert.ok(byFlag.kind === 'refused');
+  assert.equal(byFlag.problems[0]?.field, '--survive-outage');
+  const byVariable = readCommandLine(onceCommand, [...once, '--', 'true'], env);
+  assert.ok(byVariable.kind === 'options');
+  assert.ok(!('surviveOutageMs' in byVariable.options));
 });
 
 const refused: readonly (readonly [string, readonly string[], RegExp])[] = [
@@ -48,6 +71,21 @@ const refused: readonly (readonly [string, readonly string[], RegExp])[] = [
   ['a TTL of 0', [...required, '--ttl', '0'], /--ttl: must be at least 1s, got 0/],
   ['a TTL of 2.5 seconds', [...required, '--ttl', '2500ms'], /--ttl: must be whole seconds/],
   ['a TTL without a unit', [...required, '--ttl', '3'], /--ttl: must be a duration/],
+  [
+    'an outage without a unit',
+    [...required, '--survive-outage', '30'],
+    /--survive-outage: must be a duration/,
+  ],
+  [
+    'a negative outage',
+    [...required, '--survive-outage=-1s'],
+    /--survive-outage: must be a duration/,
+  ],
+  [
+    'an outage of over five minutes',
+    [...required, '--survive-outage', '300001ms'],
+    /--survive-outage: must be at most 5m/,
+  ],
   [
     'a bad address of one election',
     [...required, '--election', 'e=x'],

@@ -17,6 +17,7 @@ test('strings, numbers and single values are converted to the declared types', (
   const typed = settingsOf({
     id: '7',
     ttlSeconds: 5,
+    surviveOutageMs: 30_000,
     priority: 20,
     preemptDelayMs: 60_000,
     join: ['127.0.0.1:1'],
@@ -29,6 +30,7 @@ test('strings, numbers and single values are converted to the declared types', (
   const given = settingsOf({
     id: 7,
     ttlSeconds: '5',
+    surviveOutageMs: '30000',
     priority: '20',
     preemptDelayMs: '60000',
     join: '127.0.0.1:1',
