@@ -24,6 +24,7 @@ const titles: Readonly<Record<ClusterKind, string>> = {
   ipv6: ', where all is reached by IPv6 alone',
   'one-name': ', where members join by one name for all of them',
   'small-etcd': ', where etcd has little space',
+  'survive-outage': ', where a leader may lead through an outage of etcd',
 };
 /** `day/` checks deployments with the packed packages, so only `npm run reliability` runs that row. */
 const testedRows = faultRows.filter((row) => row !== deploymentRow);

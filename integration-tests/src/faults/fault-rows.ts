@@ -1,5 +1,6 @@
 /** The rows of the fault matrix, in the order of the table. */
 import type { FaultRow } from './fault-row.ts';
+import { backerRows } from './rows/backers.ts';
 import { deploymentRow } from './rows/deployment.ts';
 import { etcdRows } from './rows/etcd.ts';
 import { leaderRows } from './rows/leader.ts';
@@ -12,4 +13,5 @@ export const faultRows: readonly FaultRow[] = [
   ...tierRows,
   deploymentRow,
   ...surroundingRows,
+  ...backerRows,
 ];

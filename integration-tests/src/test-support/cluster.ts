@@ -23,9 +23,12 @@ import {
   type EtcdUser,
   type TemporaryFolder,
 } from '@herald/testbed';
-import type { ElectionStatus, StepDownResponse } from '@herald/wire';
+import type { ElectionStatus, StepDownResponse, TlsMaterial } from '@herald/wire';
+import { countBackers } from './backers.ts';
+import { issueForEtcd } from './guarded-etcd.ts';
 import { connectEtcdPersistently, type EtcdClient } from './programs/etcd-client.ts';
 import type { ElectorPlan, NodeProcessPlan, Report, SeenLeadership } from './programs/protocol.ts';
+import { TemporaryCertificates } from './temporary-certificates.ts';
 import { TestProcess } from './test-process.ts';
 import { Witness } from './witness.ts';
 
@@ -65,8 +68,16 @@ export interface ClusterOptions {
  *   Linux, where one machine has many addresses.
  * - `small-etcd`: etcd can be filled. No member may be added to it later, because that member would replay the ballast
  *   and raise the alarm again.
+ * - `survive-outage`: electors have `surviveOutageMs`, and etcd requires a client certificate and a password.
  */
-export const clusterKinds = ['usual', 'etcd-users', 'ipv6', 'one-name', 'small-etcd'] as const;
+export const clusterKinds = [
+  'usual',
+  'etcd-users',
+  'ipv6',
+  'one-name',
+  'small-etcd',
+  'survive-outage',
+] as const;
 export type ClusterKind = (typeof clusterKinds)[number];
 
 /** The host name that resolves to all nodes. */
@@ -106,6 +117,7 @@ export class Cluster implements AsyncDisposable {
   readonly #keys: TemporaryFolder;
   readonly #kind: ClusterKind;
   readonly #etcdUser: EtcdUser | undefined;
+  readonly #etcdTls: TlsMaterial | undefined;
   readonly #name: string;
   readonly #prefix: string;
   readonly #electorPlaces = new Map<string, ElectorPorts>();
@@ -118,12 +130,19 @@ export class Cluster implements AsyncDisposable {
   readonly #buried: TestProcess[] = [];
   #client: TestProcess | undefined;
 
-  private constructor(etcd: EtcdServer, keys: TemporaryFolder, name: string, kind: ClusterKind) {
+  private constructor(
+    etcd: EtcdServer,
+    keys: TemporaryFolder,
+    name: string,
+    kind: ClusterKind,
+    etcdTls: TlsMaterial | undefined,
+  ) {
     this.etcd = etcd;
     this.#keys = keys;
     this.#kind = kind;
-    this.#etcdUser = kind === 'etcd-users' ? etcdUser : undefined;
-    this.#askEtcd = connectEtcdPersistently(etcd.endpoints, this.#etcdUser);
+    this.#etcdUser = kind === 'etcd-users' || kind === 'survive-outage' ? etcdUser : undefined;
+    this.#etcdTls = etcdTls;
+    this.#askEtcd = connectEtcdPersistently(etcd.endpoints, this.#etcdUser, etcdTls);
     this.network = new Switchboard();
     this.#name = name;
     this.#prefix = `herald-test/${name}`;
@@ -134,16 +153,22 @@ export class Cluster implements AsyncDisposable {
 
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     const { electors = 3, nodes = 6, kind = 'usual' } = options;
+    const name = `faults-${randomBytes(4).toString('hex')}`;
+    const tls =
+      kind === 'survive-outage'
+        ? await issueForEtcd(await TemporaryCertificates.create(parseClusterName(name)))
+        : undefined;
     const etcd = await startEtcd({
       members: 3,
+      ...(tls && { tls: { server: tls.server.files, client: tls.client.files } }),
       ...(kind === 'small-etcd' && { flags: [`--quota-backend-bytes=${quotaBytes}`] }),
       ...(kind === 'ipv6' && { host: '::1' }),
     });
-    const name = `faults-${randomBytes(4).toString('hex')}`;
-    const cluster = new Cluster(etcd, await temporaryFolder('herald-faults'), name, kind);
+    const keys = await temporaryFolder('herald-faults');
+    const cluster = new Cluster(etcd, keys, name, kind, tls?.client.material);
     try {
       if (options.isBehindProxy) await cluster.#startProxies();
-      if (kind === 'etcd-users') await etcd.admitOnly(etcdUser);
+      if (cluster.#etcdUser !== undefined) await etcd.admitOnly(etcdUser);
       await cluster.#layOut(electors, nodes);
       await cluster.#writeKeys();
       await Promise.all(cluster.nodeIds.map((id) => cluster.startNode(id)));
@@ -220,6 +245,8 @@ export class Cluster implements AsyncDisposable {
       etcdEndpoints: this.#etcdEndpoints,
       ...(this.#kind === 'one-name' && { etcdName }),
       ...(this.#etcdUser !== undefined && { etcdUser: this.#etcdUser }),
+      ...(this.#etcdTls !== undefined && { etcdTls: this.#etcdTls }),
+      ...(this.#kind === 'survive-outage' && { surviveOutageMs: 30_000 }),
       ...this.#joining,
     };
     const before = this.#electors.get(id);
@@ -322,6 +349,18 @@ export class Cluster implements AsyncDisposable {
   async countCandidates(): Promise<number> {
     const candidates = `${this.#prefix}/${this.#name}/${election}/`;
     return this.#askEtcd((etcd) => etcd.getAll().prefix(candidates).count());
+  }
+
+  /** How many living backers the leader has named. */
+  async countBackers(): Promise<number> {
+    const path = `${this.#prefix}/${this.#name}/`;
+    const { kvs } = await this.#askEtcd((etcd) => etcd.getAll().prefix(path).exec());
+    const keys = kvs.map(({ key, value, create_revision }) => ({
+      key: key.toString(),
+      value: value.toString(),
+      createRevision: BigInt(create_revision),
+    }));
+    return countBackers(keys, election);
   }
 
   /** Waits until all agree on a leader and a write came through since; returns how long that took. */
