@@ -19,6 +19,7 @@ const SLOW_TESTS = {
     '/first-screen.',
     '/upgrade-older.',
     '/earlier-elector.',
+    '/outage/earlier-builds.',
     '/packaging/from-git.',
     '/packaging/projects.',
     '/packaging/ranges.',
