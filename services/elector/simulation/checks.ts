@@ -14,6 +14,7 @@ import { BrokenPromise, type PromiseCode } from '@herald/simulator';
 import { nameOf, type Lines } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
+import type { Candidacy } from '#src/candidacy';
 import { compareTokens } from '#src/guard/index';
 import type { Leadership } from '#src/term/leadership';
 
@@ -29,7 +30,7 @@ const roundingMs = 1;
 
 export class Checks {
   readonly figures = { leaderships: 0, calls: 0, busiestCalls: 0 };
-  readonly #around: Pick<Surroundings, 'etcd' | 'report' | 'time'>;
+  readonly #around: Pick<Surroundings, 'etcd' | 'pledges' | 'report' | 'time'>;
   readonly #lines: Lines;
   readonly #ttlMs: number;
   readonly #callsMax: number;
@@ -40,7 +41,7 @@ export class Checks {
   readonly #calls = new Map<NodeId, { readonly sinceMs: number; count: number }>();
 
   constructor(
-    around: Pick<Surroundings, 'etcd' | 'report' | 'time'>,
+    around: Pick<Surroundings, 'etcd' | 'pledges' | 'report' | 'time'>,
     lines: Lines,
     ttlMs: number,
     electionCount: number,
@@ -63,10 +64,10 @@ export class Checks {
           `${machine.id} refuses a healthy etcd: ${runtime.lineageTracker.refusal ?? ''}`,
         );
       }
-      for (const [election, candidacy] of runtime.candidacies) {
+      for (const candidacy of runtime.candidacies.values()) {
         // P1 also covers a leadership that is being handed over.
         const leadership = candidacy.term?.held;
-        if (leadership !== undefined) this.#checkLeader(machine, election, leadership);
+        if (leadership !== undefined) this.#checkLeader(machine, candidacy, leadership);
       }
     }
   }
@@ -88,14 +89,23 @@ export class Checks {
       return;
     }
     const endMs = process.virtualMs(process.nowMs() + validityMs);
-    const overMs = endMs - this.#around.etcd.leaseEndMs(leaseId);
+    const overMs = endMs - this.#mayNameUntilMs(leaseId, id, leader.id);
     // A record's validity has no safety margin, so allow for a slow clock that makes it last
-    // longer.
-    if (overMs <= 1.5 * driftMax * Math.max(this.#ttlMs, validityMs) + roundingMs) return;
+    // longer, and for a backer's fast one.
+    const drifts = this.#around.pledges.pulseOf(leaseId) === undefined ? 1.5 : 2.1;
+    if (overMs <= drifts * driftMax * Math.max(this.#ttlMs, validityMs) + roundingMs) return;
     this.#break(
       'P4',
       `${id} published ${change} as valid for ${overMs.toFixed(0)} ms after its lease`,
     );
+  }
+
+  /** An elector that vouches sees only the long lease. If the key is damaged, it cannot even know of a pulse. */
+  #mayNameUntilMs(leaseId: bigint, issuer: NodeId, leader: NodeId): number {
+    const { etcd, pledges, time } = this.#around;
+    if (issuer === leader) return pledges.safeUntilMs(leaseId);
+    const hasPulse = pledges.pulseOf(leaseId) !== undefined && !leader.startsWith('etcd-');
+    return Math.min(etcd.leaseEndMs(leaseId), hasPulse ? time.nowMs + this.#ttlMs : Infinity);
   }
 
   called(id: NodeId): void {
@@ -115,7 +125,7 @@ export class Checks {
 
   #checkLeader(
     { id, life, network }: Machine,
-    election: ElectionName,
+    { election, profile }: Candidacy,
     leadership: Leadership,
   ): void {
     const { gossip, guardedUntilMs, process } = life;
@@ -136,12 +146,13 @@ export class Checks {
       // P1.11: an elector cannot detect a stale read if the answer contains everything that the
       // elector knew before.
       const shownAtMs = Math.max(takenAtMs, network.staleReadAtMs);
-      if (endMs > shownAtMs + this.#ttlMs) fail('P1', 'and has renewed since it lost its key');
+      const leaseMs = Math.max(this.#ttlMs, (profile.longLeaseSeconds ?? 0) * 1_000);
+      if (endMs > shownAtMs + leaseMs) fail('P1', 'and has renewed since it lost its key');
       return;
     }
     const [first] = this.#lines.of(election);
     if (first?.createRevision !== token.epoch) fail('P1', 'without the lowest key');
-    else if (endMs > this.#around.etcd.leaseEndMs(first.leaseId))
+    else if (endMs > this.#around.pledges.safeUntilMs(first.leaseId))
       fail('P1', 'until after its lease');
   }
 

@@ -8,6 +8,9 @@
  *   `hand-over-checks.ts`).
  * - After the last fault, somebody must lead in time, and the job must run (`recovery.ts`).
  *
+ * The scenario `outages` is the same with two to five electors, most of which have `surviveOutageMs`, and with further
+ * faults (`outage-faults.ts`).
+ *
  * The gossip between these electors is simplified, and the guardian's process is left out.
  */
 import { seededRandom } from '@herald/core';
@@ -23,14 +26,15 @@ import {
   lateMsMax,
   needsEtcd,
   pick,
-  type FaultName,
   type Strike,
 } from './faults.ts';
 import { checkSteadiness } from './ordinary-events.ts';
+import { outageFaults, outageStretch } from './outage-faults.ts';
 import { findUnrest } from './recovery.ts';
 import type { ClockErrors } from './virtual-process.ts';
 import { World, type WorldOptions } from './world.ts';
 import { planned } from '#src/term/hand-over-mode';
+import { longLeaseSecondsOf } from '#src/backers/index';
 import { pace } from '#src/config';
 
 const strikeCount = 24;
@@ -46,18 +50,30 @@ const onceWaitMs = 5_000;
 /** Makes the random settings independent of the run's other random choices. */
 const settingsSalt = 0x5e771265;
 
-export const electorsScenario: GuestScenario = {
-  summary:
-    'Three real electors and herald once around a model of etcd, with random faults and calls of their applications',
+const scenarioOf = (hasOutages: boolean, summary: string): GuestScenario => ({
+  summary,
   prepare: (seed, log) => {
-    const run = new Run(seed, log);
+    const run = new Run(seed, log, hasOutages);
     return {
       play: () => run.play(),
       figures: () => run.figures,
       nowMs: () => run.world.time.nowMs,
     };
   },
-};
+});
+
+export const electorsScenario = scenarioOf(
+  false,
+  'Three real electors and herald once around a model of etcd, with random faults and calls of their applications',
+);
+
+export const outagesScenario = scenarioOf(
+  true,
+  'Two to five real electors that lead through outages of etcd, with the same faults, and lost and late pledges',
+);
+
+const allFaults = { ...faults, ...outageFaults };
+type FaultName = keyof typeof allFaults;
 
 /**
  * The time within which an elector must lead after the last delayed message. Leases of dead and
@@ -95,11 +111,13 @@ class Run {
   readonly #crontabs: readonly Crontab[];
   readonly #kinds: readonly FaultName[];
   readonly #isStatusForRoot: boolean;
+  /** 0 in the scenario `electors`. */
+  readonly #longLeaseMs: number;
   #backup: ReturnType<Strike['takeBackup']>;
   #leaderMs = 0;
   #recoveryMs = 0;
 
-  constructor(seed: number, log: WorldOptions['log']) {
+  constructor(seed: number, log: WorldOptions['log'], hasOutages: boolean) {
     const random = seededRandom(seed ^ settingsSalt);
     const chance = (share: number): boolean => random() < share;
     const password = chance(0.4) ? 'first' : undefined;
@@ -133,10 +151,15 @@ class Run {
       originMs: 1e9 * random(),
       dayErrorMs: 25_000 * (2 * random() - 1),
     });
-    this.#applications = ['a', 'b', 'c'].map((id, index) => {
+    const ids = ['a', 'b', 'c', 'd', 'e'].slice(0, hasOutages ? pick(world, [2, 3, 3, 4, 5]) : 3);
+    const outageMs = hasOutages ? world.ttlMs * pick(world, [1, 2, 4]) : 0;
+    const optionShare = hasOutages ? pick(world, [0.6, 1, 1]) : 0;
+    this.#longLeaseMs = 1_000 * (longLeaseSecondsOf(world.ttlMs / 1_000, outageMs) ?? 0);
+    this.#applications = ids.map((id, index) => {
       const clock = newClock();
       const elector = {
         stopTimeoutMs,
+        ...(hasOutages && chance(optionShare) && { surviveOutageMs: outageMs }),
         ...(hasState && { state: '/state' }),
         ...(hasHealth && { health: (): boolean => machine.isHealthy }),
         ...(hasPriority && { priority: index, preemptDelayMs: 2_000 }),
@@ -151,14 +174,18 @@ class Run {
     // all kinds misses.
     const share = pick(world, [0.15, 0.3, 1]);
     const kinds = (Object.keys(faults) as FaultName[]).filter(() => chance(share));
-    this.#kinds = [...kinds, 'stepDown'];
+    const more = hasOutages ? (Object.keys(outageFaults) as FaultName[]) : [];
+    // About half of the faults are the further ones.
+    const outages = kinds.map(() => more).flatMap((each) => each.filter(() => chance(1 / 8)));
+    this.#kinds = [...kinds, ...more.slice(0, 2), ...outages, 'stepDown'];
     this.world = world;
   }
 
   get figures(): Readonly<Record<string, number>> {
-    const { checks, jobChecks } = this.world;
+    const { checks, jobChecks, pledges } = this.world;
     return {
       ...checks.figures,
+      ...(this.#longLeaseMs > 0 && pledges.figures),
       runs: jobChecks.runCount,
       onceRuns: this.#crontabs.flatMap(({ runs }) => runs).length,
       ...jobChecks.figures,
@@ -171,7 +198,7 @@ class Run {
     const { world } = this;
     const { random, time, ttlMs } = world;
     await world.until('all are candidates', () =>
-      world.elections.every((each) => world.lines.of(each).length === 3),
+      world.elections.every((each) => world.lines.of(each).length === this.#applications.length),
     );
     await checkSteadiness(world);
     this.#raiseWhenNeeded();
@@ -186,7 +213,10 @@ class Run {
       const forMs = faultLeasesMax * ttlMs * random();
       this.#strike(pick(world, this.#kinds), forMs);
       if (this.#crontabs.length > 0) this.#strikeCrontab(forMs);
-      calmAtMs = Math.max(calmAtMs, time.nowMs + forMs);
+      calmAtMs = Math.max(
+        calmAtMs,
+        time.nowMs + (this.#longLeaseMs > 0 ? outageStretch : 1) * forMs,
+      );
     }
     cron.abort();
     await world.run(calmAtMs + lateMsMax - time.nowMs);
@@ -209,7 +239,7 @@ class Run {
       return backup;
     };
     world.log?.(`FAULT ${name} at ${machine.id} in ${election}, for ${forMs.toFixed(0)} ms`);
-    faults[name]({ application, election, forMs, machine, takeBackup, world });
+    allFaults[name]({ application, election, forMs, machine, takeBackup, world });
   }
 
   #strikeCrontab(forMs: number): void {
@@ -257,7 +287,7 @@ class Run {
   async #recover(): Promise<void> {
     const { world } = this;
     const sinceMs = world.time.nowMs;
-    const limitMs = leaderMsMax(world.ttlMs, this.#kinds.includes('password'));
+    const limitMs = leaderMsMax(world.ttlMs, this.#kinds.includes('password')) + this.#longLeaseMs;
     world.log?.('the faults have ended');
     this.#resumeWhenNeeded();
     const areAllLed = (): boolean =>

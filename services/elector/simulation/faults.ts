@@ -87,6 +87,7 @@ const ofEtcd = {
     const key = pickOne(world.lines.of(election).slice(0, 2), world.random);
     if (key === undefined) return;
     world.lines.take(({ leaseId }) => leaseId === key.leaseId);
+    world.pledges.take(key.leaseId);
     world.etcd.revoke(key.leaseId);
   },
   restore: ({ forMs, takeBackup, world }) => {
@@ -97,7 +98,10 @@ const ofEtcd = {
     const options = clusterId === undefined ? {} : { clusterId };
     // Sometimes crash all electors, so that no running one remembers the old history.
     if (world.random() < 0.3) for (const each of world.machines) each.crash(forMs);
-    etcd.stop(forMs, () => lines.endLineage(() => etcd.model.restore(snapshot, options)));
+    etcd.stop(forMs, () => {
+      world.pledges.take();
+      lines.endLineage(() => etcd.model.restore(snapshot, options));
+    });
   },
   password: ({ forMs, world }) => {
     if (world.password === undefined) return;
@@ -180,8 +184,6 @@ type Faults<Where = Strike> = Readonly<Record<string, (strike: Where) => void>>;
 
 export const faults = { ...ofProcesses, ...ofNetwork, ...ofEtcd, ...ofKeys, ...ofApplications };
 
-export type FaultName = keyof typeof faults;
-
 const { crash, stall } = ofProcesses;
 const { cutOff, late, lossy } = ofNetwork;
 
@@ -196,7 +198,7 @@ export const crontabFaults = {
 } satisfies Readonly<Record<string, (strike: MachineStrike, crontab: Crontab) => void>>;
 
 /** Whether the fault needs a running etcd. */
-export function needsEtcd(name: FaultName): boolean {
+export function needsEtcd(name: string): boolean {
   return name in ofEtcd || name in ofKeys;
 }
 

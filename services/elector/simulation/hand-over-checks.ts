@@ -3,6 +3,7 @@
  * compares them with the moments at which its leaderships end. P1 holds until those moments, so
  * work that has ended by then overlaps no other leader's.
  */
+import { messageOf } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { Ending } from '#src/term/ending';
 import type { AwaitedWork } from '#src/term/hand-over-mode';
@@ -60,9 +61,11 @@ export class HandOverChecks {
    * has ended.
    */
   #told(term: Term): void {
-    const { held, ticket } = term;
+    const { held, open, ticket } = term;
     const toldAtMs = this.#clock.nowMs();
     if (ticket.ending !== undefined && !onPurpose.includes(ticket.ending)) return;
+    // P15.12: this hand-over has only the time that the pledges leave.
+    if (messageOf(open.signal.reason).includes('the pulse has expired')) return;
     const sinceMs = Math.min(...[...this.#calls].map((call) => call.sinceMs));
     this.#checkWait(term, sinceMs, 'stopped', ({ isOfJob }) => isOfJob);
     const checkEnd = (): void => {

@@ -2,9 +2,15 @@
  * One machine of a simulation. It runs a program with the real elector, and restarts it whenever it
  * ends, unless that program is `herald once`.
  */
-import { parseAddress, parseNodeId, type ElectionName, type NodeId } from '@herald/core';
+import {
+  parseAddress,
+  parseNodeId,
+  type Address,
+  type ElectionName,
+  type NodeId,
+} from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import { Network } from './network.ts';
+import { Network, type Call } from './network.ts';
 import type { Surroundings } from './surroundings.ts';
 import { VirtualDisk } from './virtual-disk.ts';
 import { VirtualProcess, type ClockErrors } from './virtual-process.ts';
@@ -40,6 +46,7 @@ interface MachineOptions {
 
 export class Machine {
   readonly id: NodeId;
+  readonly address: Address;
   readonly network: Network;
   readonly disk = new VirtualDisk();
   /** What its health check answers, if it has one. */
@@ -59,7 +66,13 @@ export class Machine {
     this.id = parseNodeId(options.id);
     this.#options = options;
     this.#around = around;
-    this.network = new Network({ etcd, random, time, onCall: () => around.onCall(this.id) });
+    this.address = parseAddress(`127.0.0.1:${options.port}`);
+    const onCall = ({ method, request }: Call): void => {
+      around.onCall(this.id);
+      if (method === 'leaseRevoke')
+        around.pledges.revoking(this.#life, BigInt((request as { ID: string }).ID));
+    };
+    this.network = new Network({ etcd, random, time, onCall });
     this.#life = this.#begin();
     if (!options.isOnce) return;
     this.#life.process.kill();
@@ -124,18 +137,23 @@ export class Machine {
   }
 
   async #start(life: Life): Promise<void> {
-    const { elector, id, isOnce, port } = this.#options;
+    const { elector, id, isOnce } = this.#options;
+    const { pledges } = this.#around;
     const { gossip, process } = life;
     const settings = takeSettings({ ...elector, id, insecure: true, logger: this.#logger() });
-    life.runtime = await startRuntime(settings, gossip, parseAddress(`127.0.0.1:${port}`), {
+    life.runtime = await startRuntime(settings, gossip, this.address, {
       ...(isOnce && { isMember: false }),
       clock: process,
       meter: { ...noMeter, tookOverUnplanned: () => this.unplannedCount++ },
       random: this.#around.random,
       openChannel: (endpoint, _, token) => this.network.open(process, endpoint, token),
+      pledgeCalls: pledges.open(this, life),
       stateDisk: this.disk.of(process),
       leaseObserver: {
-        keep: (_, untilMs) => (life.guardedUntilMs = untilMs),
+        keep: (leaseId, untilMs) => {
+          life.guardedUntilMs = untilMs;
+          pledges.kept(life, leaseId, untilMs);
+        },
         drop: () => undefined,
       },
     });

@@ -1,5 +1,9 @@
 /** `npm run sim`: the scenarios of the gossip, of the clients and of the electors. */
 import { clientsScenario, runSimulator } from '@herald/simulator';
-import { electorsScenario } from './electors-scenario.ts';
+import { electorsScenario, outagesScenario } from './electors-scenario.ts';
 
-process.exitCode = await runSimulator({ clients: clientsScenario, electors: electorsScenario });
+process.exitCode = await runSimulator({
+  clients: clientsScenario,
+  electors: electorsScenario,
+  outages: outagesScenario,
+});

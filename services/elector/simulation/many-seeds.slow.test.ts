@@ -4,5 +4,8 @@ import { test } from 'node:test';
 import { simulate } from './simulate.ts';
 
 test('P1, P2, P4, P6, P11, P12: 180 seeds of random faults break no rule', async () => {
-  assert.match(await simulate('--seed', '31', '--seeds', '180'), /\n180 runs, 0 broken\n$/);
+  assert.match(
+    await simulate('electors', '--seed', '31', '--seeds', '180'),
+    /\n180 runs, 0 broken\n$/,
+  );
 });

@@ -35,7 +35,7 @@ export interface NetworkOptions {
   readonly time: VirtualTime;
   readonly etcd: EtcdCluster;
   readonly random: Random;
-  readonly onCall: () => void;
+  readonly onCall: (call: Call) => void;
 }
 
 export class Network {
@@ -79,7 +79,7 @@ export class Network {
   ): Promise<ResponseOf<Of>> {
     const { etcd, onCall, time } = this.#options;
     const { token } = call;
-    onCall();
+    onCall(call);
     const { isEndless, isInMinority, replyMs, requestMs } = this.#fateOf(call);
     return new Promise((resolve, reject) => {
       const cancelDeadline = process.after(timeoutMs, () => {
@@ -159,7 +159,7 @@ export class Network {
         wake();
       });
     };
-    onCall();
+    onCall(call);
     const { requestMs } = this.#fateOf(call);
     let end = time.after(requestMs, () => {
       etcd.model.answerAs(endpoint);

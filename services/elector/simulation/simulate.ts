@@ -8,9 +8,9 @@ const main = fileURLToPath(new URL('main.js', import.meta.url));
  * @returns the simulator's output. It rejects with the broken runs, and the commands that repeat
  *   them.
  */
-export function simulate(...options: readonly string[]): Promise<string> {
+export function simulate(scenario: string, ...options: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    execFile(process.execPath, [main, '--scenario', 'electors', ...options], (error, stdout) => {
+    execFile(process.execPath, [main, '--scenario', scenario, ...options], (error, stdout) => {
       if (error === null) resolve(stdout);
       else reject(new Error(stdout.match(/^(broken|replay).*/gm)?.join('\n') ?? error.message));
     });

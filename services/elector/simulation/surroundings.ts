@@ -2,11 +2,13 @@
 import type { LeaderRecord, NodeId, Random } from '@herald/core';
 import type { VirtualTime } from '@herald/simulator';
 import type { EtcdCluster } from './etcd-cluster.ts';
+import type { Pledges } from './pledges.ts';
 
 export interface Surroundings {
   readonly time: VirtualTime;
   readonly random: Random;
   readonly etcd: EtcdCluster;
+  readonly pledges: Pledges;
   /** Ends the run as broken. */
   readonly report: (error: unknown) => void;
   /** Logs an event; undefined if logging is off. */

@@ -20,6 +20,7 @@ import type { EtcdModelOptions } from './etcd-model/index.ts';
 import { JobChecks } from './job-checks.ts';
 import { Lines } from './lines.ts';
 import { endpoints, Machine } from './machine.ts';
+import { Pledges } from './pledges.ts';
 import type { Surroundings } from './surroundings.ts';
 import type { ClockErrors } from './virtual-process.ts';
 import type { GivenOptions } from '#src/options/settings';
@@ -46,6 +47,7 @@ export class World implements Surroundings {
   readonly random: Random;
   readonly etcd: EtcdCluster;
   readonly lines: Lines;
+  readonly pledges: Pledges;
   readonly checks: Checks;
   readonly jobChecks: JobChecks;
   readonly elections: readonly ElectionName[];
@@ -66,6 +68,7 @@ export class World implements Surroundings {
     this.password = password;
     if (password !== undefined) this.etcd.model.setPassword(password);
     this.lines = new Lines(this.etcd.model, this.elections, () => this.time.nowMs);
+    this.pledges = new Pledges(this);
     this.checks = new Checks(this, this.lines, this.ttlMs, elections.length);
     this.jobChecks = new JobChecks(this, this.elections, this.machines);
     const round = (): void => {

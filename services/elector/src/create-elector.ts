@@ -264,7 +264,7 @@ async function joinGossip(
   if (extras.meter) member.observers.add(extras.meter);
   try {
     await waitForRecords(member, settings);
-    const withCalls = { openPledgeCalls: () => openPledgeCalls(tls), ...extras };
+    const withCalls = { pledgeCalls: openPledgeCalls(tls), ...extras };
     const runtime = await startRuntime(settings, member, member.address, withCalls);
     const elector = new Elector(member, runtime, services, onClosed);
     services.serve(runtime, member);

@@ -262,7 +262,7 @@ export async function startRuntime(
     await lastWill?.[Symbol.asyncDispose]();
     throw error;
   }
-  const { changeLevel, isMember, openPledgeCalls } = extras;
+  const { changeLevel, isMember, pledgeCalls } = extras;
   // Resolve the other etcd endpoints in advance. Skipped for `herald once`, because a DNS lookup cannot be cancelled
   // and could delay its exit, and for a simulated etcd, which has no addresses.
   if (isMember !== false && extras.openChannel === undefined) void etcd.lookUpSpares();
@@ -280,14 +280,8 @@ export async function startRuntime(
     random,
   };
   const jobs = new ElectorJobs(sharedContext, renewal);
-  const longLeaseSeconds = longLeaseSecondsOf(ttlSeconds, settings.surviveOutageMs);
-  const backer =
-    longLeaseSeconds === undefined || openPledgeCalls === undefined
-      ? undefined
-      : new Backer({ ...sharedContext, longLeaseSeconds, openPledgeCalls, ttlSeconds });
   const context: LoopContext = {
     ...sharedContext,
-    longLeases: backer,
     allowForeign: settings.allowForeign,
     health: extras.checker ?? settings.health,
     leaseObserver: extras.leaseObserver ?? lastWill,
@@ -307,6 +301,11 @@ export async function startRuntime(
     ttlSeconds,
     warn: extras.warn ?? ((field, text) => logger.warn(`${field}: ${text}`)),
   };
+  const longLeaseSeconds = longLeaseSecondsOf(ttlSeconds, settings.surviveOutageMs);
+  const backer =
+    longLeaseSeconds && pledgeCalls
+      ? new Backer(context, longLeaseSeconds, pledgeCalls)
+      : undefined;
   const profile = {
     id,
     electorAddress,
@@ -320,7 +319,7 @@ export async function startRuntime(
       return [name, { ...profile, address, metadata }] as const;
     }),
   );
-  const loop: ControlLoop = new ControlLoop(profiles, context);
+  const loop: ControlLoop = new ControlLoop(profiles, { ...context, longLeases: backer });
   const candidacies = [...loop.campaigns.values()].map(
     (each) => new Candidacy(each, loop, jobs, context),
   );

@@ -151,7 +151,7 @@ export const conditionKinds = {
     section: 'heraldleaderflapping',
   },
   LEADS_ON_PLEDGES: {
-    severity: 'warning',
+    severity: 'problem',
     meaning: 'a leader leads on the pledges of its backers, because etcd does not renew its lease',
     remedy: 'bring etcd back. Until then, do not stop or restart the leader or its standbys',
     section: 'etcd-is-down',

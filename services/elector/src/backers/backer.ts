@@ -2,7 +2,7 @@
  * An elector with the option: it takes long leases, revokes those whose pulse is missing, and pledges not to.
  *
  * Rule P1.18: An elector revokes another's lease only after a read that cannot be stale showed no pulse and a list that
- * allows it, and only if no pledge of its own was in force at any time during that read.
+ * allows it. Its own pledge has run out before that read, and it gives none meanwhile (P1.19).
  *
  * Rule P1.19: A backer pledges only if it is the process that the leader has named, and if its last read showed the
  * leader's pulse, in a history of etcd that it still accepts. So a leader ends if it alone has lost etcd.
@@ -13,61 +13,71 @@
 import { Backoff } from '@herald/core';
 import type { PledgeRequest } from '@herald/wire';
 import type { Campaign } from '../campaign/campaign.ts';
-import type { LongLeases, Mark } from '../campaign/context.ts';
+import type { LongLeases, LoopContext, Mark } from '../campaign/context.ts';
 import { pace } from '../config.ts';
 import { isElectorError, oneLineMessage } from '../errors.ts';
 import { formatLeaseId } from '../etcd/etcd.ts';
 import { Changes } from '../time/wait.ts';
-import { backersPrefix, readPeers, type Peer } from './keys.ts';
-import { grantLongLease, type BackerContext, type BackedLease } from './long-lease.ts';
+import { backersPrefix, formatList, keysOf, readPeers, type Peer } from './keys.ts';
+import { BackedLease, type Holder } from './long-lease.ts';
+import type { PledgeCalls } from './pledge-calls.ts';
 
-export class Backer implements LongLeases {
-  readonly #context: BackerContext;
+export class Backer implements LongLeases, Holder {
+  readonly context: LoopContext;
+  readonly calls: PledgeCalls;
+  campaigns: readonly Campaign[] = [];
   /** See `StoredList.process`. It is this process's first long lease, which etcd grants to nobody else. */
-  #process: string | undefined;
-  #seen = { lineage: 0, peers: new Map<bigint, Peer>() };
+  process = '';
+  /** As the last read showed them, in the lineage `#lineage`. */
+  peers = new Map<bigint, Peer>();
+  #lineage = 0;
+  readonly #longLeaseSeconds: number;
   readonly #pledgedUntilMs = new Map<bigint, number>();
   readonly #grants = new Changes();
 
-  constructor(context: BackerContext) {
-    this.#context = context;
+  constructor(context: LoopContext, longLeaseSeconds: number, calls: PledgeCalls) {
+    this.context = context;
+    this.#longLeaseSeconds = longLeaseSeconds;
+    this.calls = calls;
   }
 
-  async grant(campaigns: readonly Campaign[], mark: Mark, isProxy: boolean) {
-    const { conditions } = this.#context;
-    if (isProxy) {
-      const text = 'it cannot lead through an outage, because it reaches etcd through grpc-proxy';
-      conditions.set('SURVIVAL_IGNORED', { text });
-      return undefined;
-    }
+  async grant(mark: Mark, isProxy: boolean): Promise<BackedLease | undefined> {
+    const { clock, clusterPath, conditions, etcd, ttlSeconds } = this.context;
+    const text = 'it cannot lead through an outage, because it reaches etcd through grpc-proxy';
+    if (isProxy) return void conditions.set('SURVIVAL_IGNORED', { text });
     conditions.clear('SURVIVAL_IGNORED');
-    const granted: BackedLease = await grantLongLease(this.#context, mark, {
-      campaigns,
-      peers: () => this.#seen.peers,
-      processOf: (leaseId) => (this.#process ??= formatLeaseId(leaseId)),
-    });
+    const sentAtMs = clock.nowMs();
+    const grants = [etcd.grant(ttlSeconds), etcd.grant(this.#longLeaseSeconds)] as const;
+    const [pulse, long] = await Promise.all(grants);
+    const keys = keysOf(clusterPath, long.leaseId);
+    this.process ||= formatLeaseId(long.leaseId);
+    const created = [
+      { key: keys.pulse, value: '', leaseId: pulse.leaseId },
+      { key: keys.list, value: formatList(this.process, []), leaseId: long.leaseId },
+    ].map((key) => ({ do: 'create', key }) as const);
+    await etcd.edit(created, mark);
     this.#grants.notify();
-    return granted;
+    return new BackedLease({ long, pulse }, sentAtMs, this);
   }
 
   pledge({ backer, forMs, leaseId }: PledgeRequest): boolean {
-    const { clock, lineageTracker } = this.#context;
-    const { lineage, peers } = this.#seen;
-    if (backer !== this.#process || lineageTracker.accepted?.lineage !== lineage) return false;
-    if (peers.get(leaseId)?.hasPulse !== true) return false;
+    const { clock, lineageTracker } = this.context;
+    if (backer !== this.process || lineageTracker.accepted?.lineage !== this.#lineage) return false;
+    if (this.peers.get(leaseId)?.hasPulse !== true) return false;
     this.#pledgedUntilMs.set(leaseId, Math.max(clock.nowMs() + forMs, this.#untilMs(leaseId)));
     return true;
   }
 
   /** Reads the keys after each change, and once in each TTL, because a watch can fall silent. */
   async run(campaigns: readonly Campaign[], closing: AbortSignal): Promise<void> {
-    const { clock, clusterPath, etcd, logger, random, ttlSeconds } = this.#context;
+    const { clock, clusterPath, etcd, logger, random, ttlSeconds } = this.context;
+    this.campaigns = campaigns;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
     await this.#grants.next(closing);
     while (!closing.aborted) {
       try {
         const revision = await this.#read(false);
-        const leaseId = this.#nextToRevoke(campaigns);
+        const leaseId = this.#nextToRevoke();
         const waitMs = leaseId === undefined ? Infinity : this.#untilMs(leaseId) - clock.nowMs();
         if (leaseId !== undefined && waitMs <= 0) await this.#revoke(leaseId);
         else {
@@ -90,45 +100,39 @@ export class Backer implements LongLeases {
   }
 
   /** An elector without backers is left to the candidates of its own elections, who have etcd's permission for its keys. */
-  #nextToRevoke(campaigns: readonly Campaign[]): bigint | undefined {
+  #nextToRevoke(): bigint | undefined {
     const isRival = (id: bigint): boolean =>
-      campaigns.some(({ candidates }) => candidates.some(({ leaseId }) => leaseId === id));
-    return [...this.#seen.peers]
+      this.campaigns.some(({ candidates }) => candidates.some(({ leaseId }) => leaseId === id));
+    return [...this.peers]
       .filter(([id, { backers }]) => this.#mayRevoke(id) && (backers.length > 0 || isRival(id)))
       .map(([id]) => id)
       .sort((a, b) => (this.#untilMs(a) < this.#untilMs(b) ? -1 : 1))[0];
   }
 
   #mayRevoke(leaseId: bigint): boolean {
-    const peer = this.#seen.peers.get(leaseId);
-    if (peer?.hasPulse !== false || peer.process === this.#process) return false;
-    return peer.backers.length === 0 || peer.backers.some((each) => each === this.#process);
+    const peer = this.peers.get(leaseId);
+    if (peer?.hasPulse !== false || peer.process === this.process) return false;
+    return peer.backers.length === 0 || peer.backers.some((each) => each === this.process);
   }
 
   async #revoke(leaseId: bigint): Promise<void> {
-    const { clock, etcd, logger, meter } = this.#context;
-    const sinceMs = clock.nowMs();
+    const { etcd, logger, meter } = this.context;
     await this.#read(true);
-    if (this.#untilMs(leaseId) > sinceMs || !this.#mayRevoke(leaseId)) return;
-    if ((await etcd.revoke(leaseId)) === undefined) return;
+    if (!this.#mayRevoke(leaseId) || (await etcd.revoke(leaseId)) === undefined) return;
     meter.revoked();
-    logger.info(
-      { leaseId: formatLeaseId(leaseId) },
-      'revoked a long lease whose pulse was missing',
-    );
+    logger.info({ leaseId: formatLeaseId(leaseId) }, 'revoked a long lease without a pulse');
   }
 
   /** @returns the revision of the read */
   async #read(isThroughLog: boolean): Promise<bigint> {
-    const { clock, clusterPath, etcd, lineageTracker } = this.#context;
+    const { clock, clusterPath, etcd, lineageTracker } = this.context;
     const read = await lineageTracker.verify(() =>
       etcd.readPrefix(lineageTracker.markKey, backersPrefix(clusterPath), isThroughLog),
     );
     if (read === undefined) return this.#read(isThroughLog);
-    const peers = readPeers(clusterPath, read.keys);
-    this.#seen = { lineage: read.lineage, peers };
+    [this.peers, this.#lineage] = [readPeers(clusterPath, read.keys), read.lineage];
     for (const [id, untilMs] of this.#pledgedUntilMs)
-      if (!peers.has(id) && untilMs < clock.nowMs()) this.#pledgedUntilMs.delete(id);
+      if (!this.peers.has(id) && untilMs < clock.nowMs()) this.#pledgedUntilMs.delete(id);
     return read.revision;
   }
 }

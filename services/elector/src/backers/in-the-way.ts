@@ -17,21 +17,20 @@ export async function watchLeasesInTheWay(
 ): Promise<void> {
   for (; !closing.aborted; await clock.sleep(lookEveryMs, closing)) {
     const leases = new Map<bigint, LeaseTimeToLive | undefined>();
-    for (const campaign of campaigns) {
-      const { election } = campaign;
-      const [first] = campaign.candidates;
-      const isSuspect =
-        first?.proposal.longLeaseSeconds !== undefined &&
-        campaign.state === 'waiting' &&
-        gossip.answer(election).status !== 'current';
+    for (const { candidates, election, state } of campaigns) {
+      const [first] = candidates;
+      const isLong = state === 'waiting' && first?.proposal.longLeaseSeconds !== undefined;
+      const isSuspect = isLong && gossip.answer(election).status !== 'current';
       // The control loop reports it if etcd does not answer.
       if (isSuspect && !leases.has(first.leaseId))
         leases.set(first.leaseId, await etcd.timeToLive(first.leaseId).catch(() => undefined));
       const { remainingMs = 0, ttlMs = 0 } = (isSuspect && leases.get(first.leaseId)) || {};
-      const { leader, ttlSeconds = Infinity } = first?.proposal ?? {};
-      if (remainingMs > 0 && ttlMs - remainingMs >= (ttlSeconds + slackSeconds) * 1_000) {
-        const text = `the long lease of ${leader?.id} is in the way for about ${remainingMs / 1_000} s more, because no backer has revoked it`;
-        conditions.set('LEASE_IN_THE_WAY', { election, text, topic: leader?.id });
+      const { leader, ttlSeconds = 0 } = first?.proposal ?? {};
+      if (ttlMs - remainingMs >= (ttlSeconds + slackSeconds) * 1_000) {
+        const keys = candidates.filter(({ proposal }) => proposal.leader.id === leader?.id);
+        const whose = `${keys.length > 1 ? 'an earlier process of ' : ''}${leader?.id}`;
+        const text = `the long lease of ${whose} is in the way for about ${remainingMs / 1_000} s more, because no backer has revoked it`;
+        conditions.set('LEASE_IN_THE_WAY', { election, text, topic: whose });
       } else conditions.clear('LEASE_IN_THE_WAY', election);
     }
   }

@@ -12,4 +12,4 @@
 export { watchLeasesInTheWay } from './in-the-way.ts';
 export { longLeaseSecondsOf } from './long-lease.ts';
 export { Backer } from './backer.ts';
-export { openPledgeCalls, type OpenPledgeCalls } from './pledge-calls.ts';
+export { openPledgeCalls, type PledgeCalls } from './pledge-calls.ts';

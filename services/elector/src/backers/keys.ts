@@ -20,7 +20,8 @@ export function keysOf(clusterPath: string, leaseId: bigint): Record<'list' | 'p
   return { list, pulse: `${list}.pulse` };
 }
 
-export const formatList = (list: StoredList): string => JSON.stringify(list);
+export const formatList = (process: string, backers: readonly string[]): string =>
+  JSON.stringify({ process, backers });
 
 /** The electors that have a list, by their long lease. One whose list cannot be read is left out, so nobody revokes its lease. */
 export function readPeers(clusterPath: string, keys: readonly EtcdKey[]): Map<bigint, Peer> {

@@ -5,9 +5,9 @@
  * pledge from before the write that names it, until etcd has confirmed a later write without it.
  */
 import type { Address } from '@herald/core';
-import type { Campaign } from '../campaign/campaign.ts';
 import type { Etcd } from '../etcd/etcd.ts';
-import { formatList, type Peer } from './keys.ts';
+import { formatList } from './keys.ts';
+import type { Holder } from './long-lease.ts';
 
 /** With one backer, two lost machines would cost the long lease. Each further backer is one more that has to answer. */
 const backersMax = 2;
@@ -16,17 +16,12 @@ const backersMax = 2;
 export type Backers = ReadonlyMap<string, Address>;
 
 /** The first living standbys with the option, in the elections that this elector leads. So a mere standby has none. */
-export function chooseBackers(
-  campaigns: readonly Campaign[],
-  peers: ReadonlyMap<bigint, Peer>,
-  ownProcess: string,
-): Backers {
+export function chooseBackers({ campaigns, peers, process }: Holder): Backers {
   const chosen = new Map<string, Address>();
   for (const { candidates, term } of campaigns) {
     for (const { leaseId, proposal } of term === undefined ? [] : candidates) {
       const [peer, address] = [peers.get(leaseId), proposal.leader.electorAddress];
-      if (peer?.hasPulse && peer.process !== ownProcess && address)
-        chosen.set(peer.process, address);
+      if (peer?.hasPulse && peer.process !== process && address) chosen.set(peer.process, address);
       if (chosen.size === backersMax) return chosen;
     }
   }
@@ -60,7 +55,7 @@ export class BackerList {
     const stored = await this.#etcd.get(this.#key);
     if (stored === undefined) return false;
     const { key, leaseId, modRevision } = stored;
-    const value = formatList({ process: this.#process, backers: [...wanted.keys()] });
+    const value = formatList(this.#process, [...wanted.keys()]);
     // The condition keeps an earlier write from arriving after this one.
     const revision = await this.#etcd.putIf({ key, value }, [{ key, modRevision }], leaseId);
     if (revision === undefined) return false;

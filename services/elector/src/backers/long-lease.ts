@@ -10,14 +10,14 @@
  */
 import type { Address } from '@herald/core';
 import type { Campaign } from '../campaign/campaign.ts';
-import type { LongLease, LoopContext, Mark } from '../campaign/context.ts';
+import type { LongLease, LoopContext } from '../campaign/context.ts';
 import { ElectorError, isElectorError, oneLineMessage } from '../errors.ts';
 import { isEarlierTerm, type GrantedLease } from '../etcd/lease-calls.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import { Lease } from '../term/lease.ts';
-import { formatList, keysOf, type Peer } from './keys.ts';
+import { keysOf, type Peer } from './keys.ts';
 import { BackerList, chooseBackers } from './list.ts';
-import type { OpenPledgeCalls, PledgeCalls } from './pledge-calls.ts';
+import type { PledgeCalls } from './pledge-calls.ts';
 
 const usableShare = 0.9;
 
@@ -26,50 +26,24 @@ export function longLeaseSecondsOf(ttlSeconds: number, outageMs: number): number
   return outageMs === 0 ? undefined : Math.ceil((ttlSeconds + outageMs / 1_000) / usableShare);
 }
 
-type Shared = 'clock' | 'clusterPath' | 'conditions' | 'etcd' | 'lineageTracker' | 'logger';
+type Granted = Readonly<Record<'long' | 'pulse', GrantedLease>>;
 
-export interface BackerContext extends Pick<
-  LoopContext,
-  Shared | 'meter' | 'random' | 'ttlSeconds'
-> {
-  readonly longLeaseSeconds: number;
-  readonly openPledgeCalls: OpenPledgeCalls;
-}
-
-interface Holder {
+/** The elector that holds the lease. */
+export interface Holder {
+  readonly context: LoopContext;
   readonly campaigns: readonly Campaign[];
-  readonly peers: () => ReadonlyMap<bigint, Peer>;
-  readonly processOf: (leaseId: bigint) => string;
-}
-
-export async function grantLongLease(
-  context: BackerContext,
-  mark: Mark,
-  holder: Holder,
-): Promise<BackedLease> {
-  const { clock, clusterPath, etcd, longLeaseSeconds, ttlSeconds } = context;
-  const sentAtMs = clock.nowMs();
-  const [pulse, long] = await Promise.all([etcd.grant(ttlSeconds), etcd.grant(longLeaseSeconds)]);
-  const { leaseId } = long;
-  const keys = keysOf(clusterPath, leaseId);
-  const value = formatList({ process: holder.processOf(leaseId), backers: [] });
-  const created = [
-    { do: 'create', key: { key: keys.pulse, value: '', leaseId: pulse.leaseId } },
-    { do: 'create', key: { key: keys.list, value, leaseId } },
-  ] as const;
-  await etcd.edit(created, mark);
-  const lease = new Lease({ leaseId, ttlMs: pulse.ttlMs }, sentAtMs, clock);
-  return new BackedLease(lease, { long, pulse }, holder, context);
+  readonly calls: PledgeCalls;
+  readonly process: string;
+  readonly peers: ReadonlyMap<bigint, Peer>;
 }
 
 export class BackedLease implements LongLease {
   readonly lease: Lease;
   shortfall: string | undefined;
-  readonly #granted: Readonly<Record<'long' | 'pulse', GrantedLease>>;
+  readonly #granted: Granted;
   readonly #holder: Holder;
-  readonly #context: BackerContext;
+  readonly #context: LoopContext;
   readonly #list: BackerList;
-  readonly #calls: PledgeCalls;
   /** How much longer than the pulse etcd keeps the long lease. */
   readonly #extraMs: number;
   #hasPulse = true;
@@ -77,23 +51,16 @@ export class BackedLease implements LongLease {
   #aloneSinceMs: number | undefined;
   #triedAtMs = -Infinity;
 
-  constructor(
-    lease: Lease,
-    granted: Record<'long' | 'pulse', GrantedLease>,
-    holder: Holder,
-    context: BackerContext,
-  ) {
-    const { clusterPath, conditions, etcd } = context;
-    this.lease = lease;
-    this.#granted = granted;
+  constructor({ long, pulse }: Granted, sentAtMs: number, holder: Holder) {
+    const { clock, clusterPath, conditions, etcd } = holder.context;
+    this.lease = new Lease({ ...long, ttlMs: pulse.ttlMs }, sentAtMs, clock);
+    this.#granted = { long, pulse };
     this.#holder = holder;
-    this.#context = context;
-    const { list } = keysOf(clusterPath, lease.id);
-    this.#list = new BackerList(etcd, list, holder.processOf(lease.id));
-    this.#calls = context.openPledgeCalls();
-    this.#extraMs = granted.long.ttlMs - granted.pulse.ttlMs;
-    lease.signal.addEventListener('abort', () => {
-      this.#calls.close();
+    this.#context = holder.context;
+    this.#list = new BackerList(etcd, keysOf(clusterPath, long.leaseId).list, holder.process);
+    this.#extraMs = long.ttlMs - pulse.ttlMs;
+    this.lease.signal.addEventListener('abort', () => {
+      holder.calls.close();
       conditions.clear('LEADS_ON_PLEDGES');
       conditions.clear('NO_BACKER');
     });
@@ -151,15 +118,14 @@ export class BackedLease implements LongLease {
 
   async #nameBackers(): Promise<void> {
     const { clock, logger } = this.#context;
-    const { campaigns, peers, processOf } = this.#holder;
-    const { id, ttlMs } = this.lease;
-    const wanted = chooseBackers(campaigns, peers(), processOf(id));
+    const { ttlMs } = this.lease;
+    const wanted = chooseBackers(this.#holder);
     // Standbys rejoin after an outage, and etcd may fail again before they have.
     this.#aloneSinceMs = wanted.size > 0 ? undefined : (this.#aloneSinceMs ?? clock.nowMs());
     if (clock.nowMs() - (this.#aloneSinceMs ?? -Infinity) < ttlMs) return;
     if (await this.#list.write(wanted)) {
       logger.info({ backers: [...wanted.values()] }, 'backers named');
-      this.#calls.close();
+      this.#holder.calls.close();
       this.#triedAtMs = -Infinity;
     }
     if (clock.nowMs() - this.#triedAtMs >= ttlMs && this.lease.isHeld()) void this.#tryBackers();
@@ -182,7 +148,7 @@ export class BackedLease implements LongLease {
   async #ask(forMs: number): Promise<ReadonlyMap<string, string>> {
     const { id: leaseId, ttlMs } = this.lease;
     const askOne = async ([backer, address]: readonly [string, Address]) => {
-      const answer = await this.#calls.ask(address, { backer, forMs, leaseId }, ttlMs).then(
+      const answer = await this.#holder.calls.ask(address, { backer, forMs, leaseId }, ttlMs).then(
         (hasPledged) => (hasPledged ? '' : 'refuses to pledge'),
         (error: unknown) => `does not answer (${oneLineMessage(error)})`,
       );
@@ -194,9 +160,8 @@ export class BackedLease implements LongLease {
   async #handOver(): Promise<void> {
     this.#hasPulse = false;
     const request = { waitsFor: 'all-but-runs', ending: 'pulse-expired' } as const;
-    await Promise.allSettled(
-      this.#holder.campaigns.map(async ({ term }) => term?.handOver(request)),
-    );
+    const { campaigns } = this.#holder;
+    await Promise.allSettled(campaigns.map(async ({ term }) => term?.handOver(request)));
     this.lease.end('pulse-expired');
   }
 }

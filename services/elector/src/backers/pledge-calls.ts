@@ -10,8 +10,6 @@ export interface PledgeCalls {
   close(): void;
 }
 
-export type OpenPledgeCalls = () => PledgeCalls;
-
 /** @param tls Undefined for plain text. */
 export function openPledgeCalls(tls: TlsKeeper | undefined): PledgeCalls {
   const clients = new Map<Address, ElectorClient>();

@@ -59,11 +59,7 @@ export type Mark = Pick<EtcdKey, 'key' | 'modRevision'>;
 /** The control loop's door to the option `surviveOutageMs`. See `backers/`. */
 export interface LongLeases {
   /** Resolves to undefined if the elector has to take a plain lease. */
-  grant(
-    campaigns: readonly Campaign[],
-    mark: Mark,
-    isProxy: boolean,
-  ): Promise<LongLease | undefined>;
+  grant(mark: Mark, isProxy: boolean): Promise<LongLease | undefined>;
   run(campaigns: readonly Campaign[], closing: AbortSignal): Promise<void>;
 }
 

@@ -226,7 +226,7 @@ export class LeaseKeeper {
   async #grant(mark: Mark): Promise<Lease> {
     const { clock, etcd, logger, longLeases, ttlSeconds } = this.#context;
     const { isProxy } = await etcd.prepareGrant();
-    const long = longLeases && (await longLeases.grant(this.#campaigns, mark, isProxy));
+    const long = longLeases && (await longLeases.grant(mark, isProxy));
     const sentAtMs = clock.nowMs();
     this.#lease = long?.lease ?? new Lease(await etcd.grant(ttlSeconds), sentAtMs, clock);
     this.#onGranted(this.#lease, long);

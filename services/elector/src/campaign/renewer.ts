@@ -118,7 +118,8 @@ export class Renewer {
    */
   get #intervalMs(): number {
     const { campaigns } = this.#parts;
-    const { ttlMs } = this.#lease;
+    const { isPledged, ttlMs } = this.#lease;
+    if (isPledged) return pace.renewIntervalMs(ttlMs);
     if (this.#latest.state === 'failed') return pace.retryMsMax(ttlMs);
     const ledCount = campaigns.filter(({ ticket }) => ticket?.phase === 'leading').length;
     const isFast = this.#latest.state === 'open' || 2 * ledCount >= campaigns.length;

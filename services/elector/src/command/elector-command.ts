@@ -181,11 +181,10 @@ function describeReadiness(elector: Elector): Readiness {
   // maintenance.
   if (elector.isPaused) return { ready: true, reason: 'paused, until "herald resume"' };
   // A Service must keep a leader that leads through an outage, also before its first pledge.
-  const survives = elector.elections.some(({ profile, term }) => term && profile.longLeaseSeconds);
-  const problems = elector.elections.flatMap(({ election, problem }) =>
-    problem ? { ...problem, election } : [],
-  );
-  const reason = problems.map(({ election, text }) => `${election}: ${text}`).join('; ');
-  const ready = problems.every(({ code }) => survives && code.startsWith('ETCD_'));
+  const leader = elector.elections.find(({ profile, term }) => term && profile.longLeaseSeconds);
+  const excused = leader?.term?.ticket.lease.isPledged ? 'ETCD_' : leader && 'ETCD_UNREACHABLE';
+  const troubled = elector.elections.filter(({ problem }) => problem !== undefined);
+  const reason = troubled.map(({ election, trouble }) => `${election}: ${trouble}`).join('; ');
+  const ready = troubled.every(({ problem }) => excused && problem?.code.startsWith(excused));
   return { ready, reason: reason || 'in every election' };
 }

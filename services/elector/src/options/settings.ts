@@ -50,7 +50,7 @@ import {
   takeServiceAddress,
   type ListenAddress,
 } from '@herald/program/embedding';
-import { longLeaseSecondsOf, type OpenPledgeCalls } from '../backers/index.ts';
+import { longLeaseSecondsOf, type PledgeCalls } from '../backers/index.ts';
 import type { ProfileChange } from '../candidacy.ts';
 import { checkProfile, parsePrefix } from '../campaign/candidate.ts';
 import type { Checker } from '../campaign/health.ts';
@@ -127,7 +127,7 @@ export interface ElectorExtras {
   readonly openChannel?: OpenChannel;
   readonly stateDisk?: StateDisk;
   readonly leaseObserver?: LeaseObserver;
-  readonly openPledgeCalls?: OpenPledgeCalls;
+  readonly pledgeCalls?: PledgeCalls;
   /**
    * Reports corrected options and mistakes in the program. Default: the logger, or else a process
    * warning.

@@ -10,7 +10,7 @@ const endings = {
   'pulse-expired': [
     'the pulse has expired in etcd',
     'etcd-unreachable',
-    'it led through the outage on pledges, and then handed over because its pulse had expired',
+    'it led through the outage on pledges, but its short lease (pulse) expired meanwhile, so it handed over',
   ],
   'key-lost': ['the key is gone from etcd', 'revoked', "the leader's key was gone"],
   'key-stays': [
