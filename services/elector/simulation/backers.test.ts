@@ -107,8 +107,8 @@ describe('pledges', () => {
   });
 
   test('P1.1: do not bring back a leader whose deadline has passed', async () => {
-    const { world, a } = await backed(['b']);
-    world.etcd.stop(20_000);
+    const { world, a, b } = await backed(['b']);
+    cutOff([a, b]);
     await world.until('a pledge', () => world.pledges.figures.pledges > 0);
     // The answer waits in the socket, and is read before any timer fires.
     a.life.process.pause(candidacyOf(a).leadingForMs() + 10, true);

@@ -14,3 +14,7 @@ test('the same seed gives the same run', async () => {
   assert.match(first, /FAULT/);
   assert.equal(await story(), first);
 });
+
+test('P1.15 to P1.19: 30 seeds with surviveOutageMs break no rule', async () => {
+  assert.match(await simulate('outages', '--seeds', '30'), /\n30 runs, 0 broken\n$/);
+});

@@ -172,7 +172,8 @@ describe('the price', () => {
   test('a standby without the option waits for the long lease, and reports why', async () => {
     const world = new World();
     const [a, b] = [await join(world, 'a', withOption), await join(world, 'b')];
-    await world.run(10_000);
+    // Only a lease that has outlasted two of its TTLs is vouched for.
+    await world.run(2 * longLeaseMs);
     assert.match(conditionAt(a, 'NO_BACKER') ?? '', /no standby has --survive-outage/);
     assert.deepEqual(b.runtime?.conditions.list(), []);
     a.crash(Infinity);
