@@ -22,16 +22,10 @@ export class ElectorMeter implements Meter {
     'herald_elector_etcd_calls_total',
     'Calls to etcd, about data or about a lease',
   );
-  readonly #countPledges = this.#metrics.events(
-    'herald_elector_pledge_rounds_total',
-    'Times that this leader asked its backers for pledges; ok: all of them pledged',
-  );
-  readonly #countRevocation = this.#metrics.events(
-    'herald_elector_revocations_total',
-    'Long leases that this elector revoked, because their pulse was missing',
-  );
+  readonly #pledgeRounds = { ok: 0, failed: 0 };
   readonly #unplannedTakeoverCounts = new Map<ElectionName, number>();
   #lateRenewalCount = 0;
+  #revocationCount = 0;
 
   applied(held: HeldRecord, isChange: boolean): void {
     this.#leaderMeter.applied(held, isChange);
@@ -52,12 +46,12 @@ export class ElectorMeter implements Meter {
     );
   }
 
-  askedForPledges(outcome: string): void {
-    this.#countPledges({ outcome });
+  askedForPledges(outcome: 'ok' | 'failed'): void {
+    this.#pledgeRounds[outcome]++;
   }
 
   revoked(): void {
-    this.#countRevocation({});
+    this.#revocationCount++;
   }
 
   etcdCall(connection: string, outcome: string): void {
@@ -89,6 +83,16 @@ export class ElectorMeter implements Meter {
           labels: { election },
           value: this.#unplannedTakeoverCounts.get(election) ?? 0,
         })),
+    );
+    metrics.counter(
+      'herald_elector_pledge_rounds_total',
+      'Times that this leader asked its backers for pledges; ok: all of them pledged',
+      () => samplesOf('outcome', this.#pledgeRounds),
+    );
+    metrics.counter(
+      'herald_elector_revocations_total',
+      'Long leases that this elector revoked, because their pulse was missing',
+      () => [{ value: this.#revocationCount }],
     );
     metrics.gauge(
       'herald_elector_history_lost',
