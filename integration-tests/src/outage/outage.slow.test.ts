@@ -66,7 +66,7 @@ describe('--survive-outage', { concurrency: 3 }, () => {
     await Promise.all(['a', 'b'].map((id) => replicas.stop(id, 'SIGKILL')));
     await Promise.all(['a', 'b'].map((id) => replicas.start(id, elector)));
     const { exit, stdout } = await replicas.untilPrinted(
-      /the long lease of b is in the way for about 3\d\d s more/,
+      /the long lease of an earlier process of b is in the way for about 3\d\d s more/,
       'status',
     );
     assert.equal(exit, 5);
@@ -167,8 +167,12 @@ describe('--survive-outage', { concurrency: 3 }, () => {
     await replicas.leader();
     await replicas.untilPrinted(/cannot lead through an outage.*grpc-proxy/, 'status');
     assert.deepEqual(await replicas.etcd.keys('herald/default/.backers/'), []);
-    const [{ key = '' } = {}] = await replicas.etcd.keys(`herald/default/${election}/`);
-    const lease = await replicas.etcd.ctl('lease', 'timetolive', key.split('/').at(-1) ?? '');
+    const [candidate] = await replicas.etcd.keys(`herald/default/${election}/`);
+    const lease = await replicas.etcd.ctl(
+      'lease',
+      'timetolive',
+      candidate?.key.split('/').at(-1) ?? '',
+    );
     assert.match(lease, /granted with TTL\(\ds\)/, 'it is a short one');
   });
 });
