@@ -174,7 +174,7 @@ describe('the price', () => {
     const [a, b] = [await join(world, 'a', withOption), await join(world, 'b')];
     // Only a lease that has outlasted two of its TTLs is vouched for.
     await world.run(2 * longLeaseMs);
-    assert.match(conditionAt(a, 'NO_BACKER') ?? '', /no standby has --survive-outage/);
+    assert.match(conditionAt(a, 'NO_BACKER') ?? '', /it has no standby with the option/);
     assert.deepEqual(b.runtime?.conditions.list(), []);
     a.crash(Infinity);
     await world.run(10_000);

@@ -138,7 +138,7 @@ export class BackedLease implements LongLease {
     this.#triedAtMs = clock.nowMs();
     const answers = [...(await this.#ask(0)).values()];
     if (needed !== this.#list.needed) return;
-    const why = needed.size === 0 ? 'no standby has --survive-outage' : answers.find(Boolean);
+    const why = needed.size === 0 ? 'it has no standby with the option' : answers.find(Boolean);
     if (why === undefined || this.#holder.campaigns.every(({ term }) => term === undefined))
       conditions.clear('NO_BACKER');
     else conditions.set('NO_BACKER', { text: `it cannot lead through an outage of etcd: ${why}` });

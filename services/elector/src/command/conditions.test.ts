@@ -126,7 +126,7 @@ const scenes: Readonly<Record<ConditionCode, readonly [text: RegExp, raise: Rais
       return elector;
     },
   ],
-  NO_BACKER: [/no standby has --survive-outage/, leadInHaste],
+  NO_BACKER: [/it has no standby with the option/, leadInHaste],
   SURVIVAL_IGNORED: [
     /through grpc-proxy/,
     (scene) => {
