@@ -52,6 +52,9 @@ electors:
   # its own volume and also survives the pod. Kubernetes accepts that only for a new StatefulSet, so delete the current
   # one with --cascade=orphan first.
   state: { size: '', storageClass: '' }
+  # How long a leader may lead on while etcd does not answer, from 1s to 5m, such as 30s. For two or three replicas.
+  # The price: if the leader fails together with its standbys, nobody leads for about that long.
+  surviveOutage: ''
   # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}, or
   # {name: HERALD_CHECK_COMMAND, value: payments-probe}, whose program must be in the elector's image. Without one of
   # them only the port of your service is checked, so a service that hangs keeps leading. For production, also add

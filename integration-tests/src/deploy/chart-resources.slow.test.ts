@@ -187,6 +187,18 @@ describe('the pods of the chart', { skip }, () => {
     assert.deepEqual(await holders({ operatorKeys: true }), ['elector']);
   });
 
+  test('electors survive an outage of etcd only on request, and env takes precedence', async () => {
+    const variable = 'HERALD_SURVIVE_OUTAGE';
+    const given = async (values: object) =>
+      valuesOf((await electorPod(values)).containers[0], variable);
+    const surviveOutage = '30s';
+    assert.deepEqual(await given({}), []);
+    assert.deepEqual(await given({ surviveOutage }), ['30s']);
+    assert.deepEqual(await given({ surviveOutage, containers: [], run: ['payments'] }), ['30s']);
+    assert.deepEqual(await given({ surviveOutage, env: envOf({ [variable]: '1m' }) }), ['1m']);
+    await assert.rejects(given({ surviveOutage: 30 }), /surviveOutage/);
+  });
+
   test('account, priority class, annotations and volumes reach their pods', async () => {
     const common = { serviceAccountName: 'a', priorityClassName: 'b', podAnnotations: { c: 'd' } };
     const [volume, mount] = [

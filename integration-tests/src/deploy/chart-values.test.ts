@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { limits, parseAddress, parseClusterName, parseElectionName } from '@herald/core';
-import { takeEndpoint } from '@herald/program';
+import { durationMs, takeEndpoint } from '@herald/program';
 import { deployFolder } from './tools.ts';
 
 /** The part of a JSON schema that the test reads. */
@@ -65,6 +65,13 @@ test('names, addresses and etcd endpoints follow the same rules as in the progra
   compare(joined?.items?.pattern, addresses, parseAddress);
   compare(etcd?.properties?.['endpoints']?.items?.pattern, urls, (url) => takeEndpoint(url, ''));
   assert.equal(electors?.properties?.['port']?.maximum, 65_535);
+});
+
+test('surviveOutage is a duration with its unit, or empty', () => {
+  const pattern = schema.properties?.['electors']?.properties?.['surviveOutage']?.pattern;
+  const durations = ['30s', '1m30s', '1.5m', '1500ms', '0', '0s', '30', '30 s', '-1s', 's', 'true'];
+  compare(pattern, durations, (text) => durationMs({}).parse(text));
+  assert.match('', new RegExp(pattern ?? '.'));
 });
 
 test('one text may hold several values, as in the environment variable that it becomes', () => {

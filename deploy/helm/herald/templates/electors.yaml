@@ -17,6 +17,9 @@
 - { name: HERALD_ADVERTISE, value: 'own-address:7400' }
 - { name: HERALD_HTTP_LISTEN, value: '[::]:9400' }
 - { name: HERALD_STATE, value: /state }
+{{- with $values.surviveOutage }}
+- { name: HERALD_SURVIVE_OUTAGE, value: {{ . | quote }} }
+{{- end }}
 {{- if $values.run }}
 - { name: HERALD_ELECTION, value: {{ $values.election | quote }} }
 {{- with $address }}
