@@ -25,11 +25,17 @@ function herald(title: string, tuning: Herald.Tuning): System {
   return { title: `Herald, ${title}`, store: etcd, usage: { recipe: 'herald', tuning } };
 }
 
+const surviveOutageMs = 30_000;
+
 export const systems = {
   herald: herald('defaults', {}),
   'herald-will': herald('last will', { elector: { lastWill: true } }),
   'herald-verify': herald('`verify`', { call: { verify: true } }),
-  'herald-30s': herald('30 s, last will', { elector: { ttlSeconds: 30, lastWill: true } }),
+  'herald-survive': herald('survives 30 s', { elector: { surviveOutageMs } }),
+  'herald-all': herald('survives 30 s, last will, `verify`', {
+    elector: { surviveOutageMs, lastWill: true },
+    call: { verify: true },
+  }),
   etcd3: { title: '`etcd3`, defaults', store: etcd, usage: { recipe: 'etcd3', tuning: {} } },
   'etcd3-tuned': {
     title: '`etcd3`, tuned',
@@ -92,7 +98,6 @@ export const longestFirst = new Set<SystemName>([
   'consul',
   'zookeeper',
   'kubernetes',
-  'herald-30s',
   'zookeeper-tuned',
   'consul-tuned',
   'kubernetes-tuned',

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { election, port, post, timeoutMs, type Handler, type Place } from './recipe.ts';
 
 export interface Tuning {
-  readonly elector?: { readonly ttlSeconds?: number; readonly lastWill?: boolean };
+  readonly elector?: { readonly surviveOutageMs?: number; readonly lastWill?: boolean };
   readonly call?: { readonly verify?: boolean };
 }
 
