@@ -108,7 +108,8 @@ export class Checks {
     return Math.min(etcd.leaseEndMs(leaseId), hasPulse ? time.nowMs + this.#ttlMs : Infinity);
   }
 
-  called(id: NodeId): void {
+  /** @param hasLongLease Each of its renewals then takes three requests instead of two. */
+  called(id: NodeId, hasLongLease: boolean): void {
     const { nowMs } = this.#around.time;
     const last = this.#calls.get(id);
     const isOver = last === undefined || nowMs - last.sinceMs >= callBound.windowMs;
@@ -116,7 +117,7 @@ export class Checks {
     this.#calls.set(id, window);
     this.figures.calls++;
     this.figures.busiestCalls = Math.max(this.figures.busiestCalls, ++window.count);
-    if (window.count <= this.#callsMax) return;
+    if (window.count <= this.#callsMax * (hasLongLease ? 3 / 2 : 1)) return;
     this.#break(
       'BOUND',
       `${id} called etcd ${window.count} times in ${(nowMs - window.sinceMs).toFixed(0)} ms`,

@@ -68,7 +68,7 @@ export class Machine {
     this.#around = around;
     this.address = parseAddress(`127.0.0.1:${options.port}`);
     const onCall = ({ method, request }: Call): void => {
-      around.onCall(this.id);
+      around.onCall(this.id, options.elector.surviveOutageMs !== undefined);
       if (method === 'leaseRevoke')
         around.pledges.revoking(this.#life, BigInt((request as { ID: string }).ID));
     };

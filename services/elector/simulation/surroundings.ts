@@ -14,7 +14,7 @@ export interface Surroundings {
   /** Logs an event; undefined if logging is off. */
   readonly log: ((line: string) => void) | undefined;
   /** Called when an elector calls etcd. */
-  readonly onCall: (id: NodeId) => void;
+  readonly onCall: (id: NodeId, hasLongLease: boolean) => void;
   /** Called when an elector has published a new record. */
   readonly onPublish: (id: NodeId, record: LeaderRecord) => void;
 }

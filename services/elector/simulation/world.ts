@@ -134,8 +134,8 @@ export class World implements Surroundings {
     this.#broken ??= { error };
   };
 
-  readonly onCall = (id: NodeId): void => {
-    this.checks.called(id);
+  readonly onCall: Surroundings['onCall'] = (id, hasLongLease) => {
+    this.checks.called(id, hasLongLease);
   };
 
   readonly onPublish: Surroundings['onPublish'] = (id, record) => {
