@@ -13,6 +13,7 @@ import {
   longLeaseMs,
   untilBackers,
   withOption,
+  writesBackers,
 } from './outage-scene.ts';
 import { candidacyOf, election, join, newsAt, threeInLine, untilLeads } from './scene.ts';
 import { World } from './world.ts';
@@ -73,10 +74,10 @@ describe('a leader with backers', () => {
     const c = await join(world, 'c', { ...withOption, priority: 1 });
     await untilBackers(world, 2);
     world.etcd.stop(15_000);
-    await world.run(2_000);
+    await world.run(3_000);
     const refusal = { code: 'HAND_OVER_REFUSED', message: /no standby could follow/ };
     await assert.rejects(candidacyOf(a).handOverIfFollowed('', planned), refusal);
-    await world.run(12_000);
+    await world.run(11_000);
     assert.ok(candidacyOf(a).isLeader());
     await untilLeads(world, c);
   });
@@ -86,6 +87,28 @@ describe('a leader with backers', () => {
     slowDown(world, 700);
     await world.run(20_000);
     assert.equal(world.pledges.figures.pledges, 0);
+  });
+
+  test('P15.11: reports no outage, and steps down, if etcd answers after more than a second', async () => {
+    const { world, a, b } = await backed(['b']);
+    slowDown(world, 1_100);
+    for (let count = 0; count < 50; count++) {
+      await world.run(200);
+      assert.equal(conditionAt(a, 'LEADS_ON_PLEDGES'), undefined);
+    }
+    assert.ok(world.pledges.figures.pledges > 0);
+    a.call(() => candidacyOf(a).handOverIfFollowed('', planned));
+    await untilLeads(world, b);
+  });
+
+  test("is replaced in time although its backer's watch is silent", async () => {
+    const world = new World();
+    const a = await join(world, 'a', withOption);
+    const b = await join(world, 'b', { ...withOption, ttlSeconds: 30 });
+    await world.run(2_000);
+    b.network.disturb(({ method }) => (method === 'watch' ? { replyMs: 20_000 } : undefined));
+    a.crash(Infinity);
+    await untilLeads(world, b, world.ttlMs + 1_500);
   });
 
   test('P15.12: lets its work end before it hands over, if its pulse has expired in the outage', async () => {
@@ -183,10 +206,10 @@ describe('the price', () => {
     await untilLeads(world, b, longLeaseMs - 9_000);
   });
 
-  test('a leader that was alone is replaced by its own restart after one lease', async () => {
+  test('a leader whose backer has just left is replaced by its own restart after one lease', async () => {
     const { world, a, b } = await backed(['b']);
-    b.crash(Infinity);
-    await untilBackers(world, 0);
+    b.call((runtime) => runtime.close());
+    await world.run(1_000);
     a.crash(500);
     await untilLeads(world, a, world.ttlMs + 1_000);
   });
@@ -199,6 +222,14 @@ describe('the price', () => {
     end();
     await world.run(2.5 * world.ttlMs);
     assert.equal(conditionAt(a, 'NO_BACKER'), undefined);
+  });
+
+  test('a leader reports a backer that has left, if it cannot change its list', async () => {
+    const { world, a, c } = await backed(['b', 'c']);
+    a.network.disturb((call) => (writesBackers(call) ? lost : undefined));
+    c.crash(Infinity);
+    await world.run(4 * world.ttlMs);
+    assert.match(conditionAt(a, 'NO_BACKER') ?? '', /its backer at 127.0.0.1:7402 does not answer/);
   });
 
   test("P15.13: behind etcd's proxy the option is ignored, and reported", async () => {

@@ -66,8 +66,8 @@ export const pace = {
    */
   renewIntervalMs: (ttlMs: number): number => ttlMs / 6,
   /**
-   * When a leader next asks its backers for pledges. It begins after 40 % of the TTL without a renewal, which an etcd
-   * within the margins of P15 that is only slow never causes. It then asks a little more often than it would renew.
+   * When a leader next asks its backers for pledges. It begins after 40 % of the TTL without a renewal, which leaves time
+   * for a lost call before `noticeMs`. It then asks with about each renewal.
    */
   askForPledgesAtMs: (ttlMs: number, renewedAtMs: number, askedAtMs: number): number =>
     Math.max(renewedAtMs + 0.4 * ttlMs, askedAtMs + ttlMs / 7),

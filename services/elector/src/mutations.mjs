@@ -71,8 +71,8 @@ export const lists = [
       [
         'P12.1',
         'StepDown makes an unplanned change',
-        'handOver(why, { ...planned, cause }, to)',
-        "handOver(why, { waitsFor: 'cleanup' }, to)",
+        '(why, { ...planned, cause }, to)',
+        "(why, { waitsFor: 'cleanup' }, to)",
       ],
       [
         'P12.1',

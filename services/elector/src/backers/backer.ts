@@ -17,7 +17,7 @@ import type { LongLeases, LoopContext, Mark } from '../campaign/context.ts';
 import { pace } from '../config.ts';
 import { isElectorError, oneLineMessage } from '../errors.ts';
 import { formatLeaseId } from '../etcd/etcd.ts';
-import { Changes } from '../time/wait.ts';
+import { firstOf } from '../time/wait.ts';
 import { backersPrefix, formatList, keysOf, readPeers, type Peer } from './keys.ts';
 import { BackedLease, type Holder } from './long-lease.ts';
 import type { PledgeCalls } from './pledge-calls.ts';
@@ -33,7 +33,7 @@ export class Backer implements LongLeases, Holder {
   #lineage = 0;
   readonly #longLeaseSeconds: number;
   readonly #pledgedUntilMs = new Map<bigint, number>();
-  readonly #grants = new Changes();
+  #waiting = new AbortController();
 
   constructor(context: LoopContext, longLeaseSeconds: number, calls: PledgeCalls) {
     this.context = context;
@@ -56,7 +56,7 @@ export class Backer implements LongLeases, Holder {
       { key: keys.list, value: formatList(this.process, []), leaseId: long.leaseId },
     ].map((key) => ({ do: 'create', key }) as const);
     await etcd.edit(created, mark);
-    this.#grants.notify();
+    this.look();
     return new BackedLease({ long, pulse }, sentAtMs, this);
   }
 
@@ -68,20 +68,27 @@ export class Backer implements LongLeases, Holder {
     return true;
   }
 
-  /** Reads the keys after each change, and once in each TTL, because a watch can fall silent. */
+  look(): void {
+    this.#waiting.abort();
+    this.#waiting = new AbortController();
+  }
+
+  /** Reads the keys after each change. A watch can fall silent, so it also reads at each `look`, and once in each TTL. */
   async run(campaigns: readonly Campaign[], closing: AbortSignal): Promise<void> {
     const { clock, clusterPath, etcd, logger, random, ttlSeconds } = this.context;
     this.campaigns = campaigns;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
-    await this.#grants.next(closing);
+    closing.addEventListener('abort', () => this.look());
+    while (this.process === '' && !closing.aborted) await firstOf([], this.#waiting.signal);
     while (!closing.aborted) {
+      const { signal } = this.#waiting;
       try {
         const revision = await this.#read(false);
         const leaseId = this.#nextToRevoke();
         const waitMs = leaseId === undefined ? Infinity : this.#untilMs(leaseId) - clock.nowMs();
         if (leaseId !== undefined && waitMs <= 0) await this.#revoke(leaseId);
         else {
-          using limit = clock.timeout(Math.min(waitMs, ttlSeconds * 1_000), closing);
+          using limit = clock.timeout(Math.min(waitMs, ttlSeconds * 1_000), signal);
           const changes = etcd.watch([backersPrefix(clusterPath)], revision + 1n, limit.signal);
           for await (const each of changes) if (each.length > 0) break;
         }
@@ -90,7 +97,7 @@ export class Backer implements LongLeases, Holder {
         // The control loop reports an outage. A lease that stays becomes `LEASE_IN_THE_WAY`.
         const level = isElectorError(error, 'ETCD_REFUSED') ? 'warn' : 'debug';
         logger[level]({ trouble: oneLineMessage(error) }, 'cannot act as a backer');
-        await clock.sleep(backoff.nextMs(), closing, this.#grants);
+        await clock.sleep(backoff.nextMs(), signal);
       }
     }
   }

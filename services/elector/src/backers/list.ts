@@ -5,8 +5,7 @@
  * pledge from before the write that names it, until etcd has confirmed a later write without it.
  */
 import type { Address } from '@herald/core';
-import type { Etcd } from '../etcd/etcd.ts';
-import { formatList } from './keys.ts';
+import { formatList, keysOf } from './keys.ts';
 import type { Holder } from './long-lease.ts';
 
 /** With one backer, two lost machines would cost the long lease. Each further backer is one more that has to answer. */
@@ -35,29 +34,20 @@ export class BackerList {
   isOpen = true;
   /** What the list certainly names; undefined after a write whose outcome is unknown. */
   #written: string | undefined = '';
-  readonly #etcd: Etcd;
-  readonly #key: string;
-  readonly #process: string;
-
-  constructor(etcd: Etcd, key: string, process: string) {
-    this.#etcd = etcd;
-    this.#key = key;
-    this.#process = process;
-  }
 
   /** Resolves to whether the list has changed. Calls must not overlap. */
-  async write(wanted: Backers): Promise<boolean> {
+  async write(wanted: Backers, leaseId: bigint, { context, process }: Holder): Promise<boolean> {
     const names = [...wanted].sort().join();
     if (names === this.#written) return false;
     this.#written = undefined;
     this.needed = new Map([...this.needed, ...wanted]);
     this.isOpen ||= wanted.size === 0;
-    const stored = await this.#etcd.get(this.#key);
+    const stored = await context.etcd.get(keysOf(context.clusterPath, leaseId).list);
     if (stored === undefined) return false;
-    const { key, leaseId, modRevision } = stored;
-    const value = formatList(this.#process, [...wanted.keys()]);
+    const { key, modRevision } = stored;
+    const value = formatList(process, [...wanted.keys()]);
     // The condition keeps an earlier write from arriving after this one.
-    const revision = await this.#etcd.putIf({ key, value }, [{ key, modRevision }], leaseId);
+    const revision = await context.etcd.putIf({ key, value }, [{ key, modRevision }], leaseId);
     if (revision === undefined) return false;
     [this.needed, this.isOpen, this.#written] = [wanted, wanted.size === 0, names];
     return true;

@@ -15,7 +15,7 @@ import { ElectorError, isElectorError, oneLineMessage } from '../errors.ts';
 import { isEarlierTerm, type GrantedLease } from '../etcd/lease-calls.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import { Lease } from '../term/lease.ts';
-import { keysOf, type Peer } from './keys.ts';
+import type { Peer } from './keys.ts';
 import { BackerList, chooseBackers } from './list.ts';
 import type { PledgeCalls } from './pledge-calls.ts';
 
@@ -42,22 +42,20 @@ export class BackedLease implements LongLease {
   shortfall: string | undefined;
   readonly #granted: Granted;
   readonly #holder: Holder;
-  readonly #context: LoopContext;
-  readonly #list: BackerList;
+  readonly #list = new BackerList();
   /** How much longer than the pulse etcd keeps the long lease. */
   readonly #extraMs: number;
   #hasPulse = true;
   #isNaming = false;
-  #aloneSinceMs: number | undefined;
-  #triedAtMs = -Infinity;
+  #askedAtMs = -Infinity;
+  #triedAtMs: number;
 
   constructor({ long, pulse }: Granted, sentAtMs: number, holder: Holder) {
-    const { clock, clusterPath, conditions, etcd } = holder.context;
+    const { clock, conditions } = holder.context;
     this.lease = new Lease({ ...long, ttlMs: pulse.ttlMs }, sentAtMs, clock);
     this.#granted = { long, pulse };
     this.#holder = holder;
-    this.#context = holder.context;
-    this.#list = new BackerList(etcd, keysOf(clusterPath, long.leaseId).list, holder.process);
+    this.#triedAtMs = sentAtMs;
     this.#extraMs = long.ttlMs - pulse.ttlMs;
     this.lease.signal.addEventListener('abort', () => {
       holder.calls.close();
@@ -67,7 +65,7 @@ export class BackedLease implements LongLease {
   }
 
   async renew(limits: CallLimits, knownTerm: string): ReturnType<LongLease['renew']> {
-    const { etcd } = this.#context;
+    const { etcd } = this.#holder.context;
     const [pulse, long] = await Promise.all([
       etcd.renew(this.#granted.pulse, limits, knownTerm).catch((error: unknown) => {
         if (!isElectorError(error, 'LEASE_LOST') || !this.lease.isPledged) throw error;
@@ -83,10 +81,11 @@ export class BackedLease implements LongLease {
   }
 
   async askForPledges(): Promise<boolean> {
-    const { clock, conditions, meter } = this.#context;
+    const { clock, conditions, meter } = this.#holder.context;
     const { lease } = this;
     const list = this.#list;
-    const untilMs = clock.nowMs() + lease.ttlMs;
+    this.#askedAtMs = clock.nowMs();
+    const untilMs = this.#askedAtMs + lease.ttlMs;
     if (!this.#hasPulse || list.needed.size === 0) return false;
     this.shortfall ??= 'its backers did not answer in time';
     const answers = await this.#ask(lease.ttlMs);
@@ -100,40 +99,39 @@ export class BackedLease implements LongLease {
     this.shortfall = untilMs > limitMs ? 'the outage outlasted --survive-outage' : undefined;
     const leftSeconds = Math.ceil((limitMs - clock.nowMs()) / 1_000);
     const text = `etcd does not renew its lease, so it leads on the pledges of its backers, for at most ${leftSeconds} s more`;
-    if (lease.isPledged) conditions.set('LEADS_ON_PLEDGES', { text });
+    // A slow etcd causes pledges too, but its renewals leave more than a quarter of the TTL.
+    if (lease.endsAtMs - clock.nowMs() < lease.ttlMs / 4)
+      conditions.set('LEADS_ON_PLEDGES', { text });
     return true;
   }
 
   renewed(): void {
-    const { conditions, logger } = this.#context;
-    if (this.lease.isPledged) return;
+    this.#holder.context.conditions.clear('LEADS_ON_PLEDGES');
+    if (this.lease.isPledged || this.#isNaming) return;
     this.shortfall = undefined;
-    conditions.clear('LEADS_ON_PLEDGES');
-    if (this.#isNaming) return;
     this.#isNaming = true;
-    this.#nameBackers()
-      .catch((error: unknown) => logger.debug({ err: error }, 'backers were not named'))
-      .finally(() => (this.#isNaming = false));
+    void this.#nameBackers().finally(() => (this.#isNaming = false));
   }
 
   async #nameBackers(): Promise<void> {
-    const { clock, logger } = this.#context;
-    const { ttlMs } = this.lease;
+    const { clock, logger } = this.#holder.context;
+    const { id, ttlMs } = this.lease;
     const wanted = chooseBackers(this.#holder);
     // Standbys rejoin after an outage, and etcd may fail again before they have.
-    this.#aloneSinceMs = wanted.size > 0 ? undefined : (this.#aloneSinceMs ?? clock.nowMs());
-    if (clock.nowMs() - (this.#aloneSinceMs ?? -Infinity) < ttlMs) return;
-    if (await this.#list.write(wanted)) {
+    if (wanted.size === 0 && clock.nowMs() - this.#askedAtMs < ttlMs) return;
+    const failed = (err: unknown): void => logger.debug({ err }, 'backers were not named');
+    if (await this.#list.write(wanted, id, this.#holder).catch(failed)) {
       logger.info({ backers: [...wanted.values()] }, 'backers named');
       this.#holder.calls.close();
-      this.#triedAtMs = -Infinity;
+      // A standby that has just left gets one TTL to return before it is reported.
+      this.#triedAtMs = wanted.size === 0 ? clock.nowMs() : -Infinity;
     }
     if (clock.nowMs() - this.#triedAtMs >= ttlMs && this.lease.isHeld()) void this.#tryBackers();
   }
 
   /** A pledge for no time shows a blocked path before an outage does, and keeps the connections open. */
   async #tryBackers(): Promise<void> {
-    const { clock, conditions } = this.#context;
+    const { clock, conditions } = this.#holder.context;
     const { needed } = this.#list;
     this.#triedAtMs = clock.nowMs();
     const answers = [...(await this.#ask(0)).values()];

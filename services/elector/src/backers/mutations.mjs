@@ -49,12 +49,17 @@ export const lists = [
         '[...list.needed.keys()].filter(',
         '[...answers.keys()].filter(',
       ],
-      ['P1.17', 'the list changes while pledges count', 'if (this.lease.isPledged) return;', ''],
+      [
+        'P1.17',
+        'the list changes while pledges count',
+        'this.lease.isPledged || this.#isNaming',
+        'this.#isNaming',
+      ],
       [
         'P15.11',
         'a leader without a standby empties its list at once',
-        '?? -Infinity) < ttlMs',
-        '?? -Infinity) < 0',
+        'this.#askedAtMs < ttlMs',
+        'this.#askedAtMs < 0',
       ],
       [
         'P15.12',
@@ -181,6 +186,11 @@ export const lists = [
       ],
       ['P15.11', 'records do not follow pledges', 'await this.#publishIfDue(nowMs);', ''],
     ],
+  },
+  {
+    file: '../campaign/control-loop.ts',
+    tests,
+    edits: [['P15.11', 'a backer relies on its watch', 'this.#context.longLeases?.look();', ';']],
   },
   {
     file: '../campaign/lease-keeper.ts',

@@ -60,6 +60,8 @@ export type Mark = Pick<EtcdKey, 'key' | 'modRevision'>;
 export interface LongLeases {
   /** Resolves to undefined if the elector has to take a plain lease. */
   grant(mark: Mark, isProxy: boolean): Promise<LongLease | undefined>;
+  /** Called while a leader's record is overdue. */
+  look(): void;
   run(campaigns: readonly Campaign[], closing: AbortSignal): Promise<void>;
 }
 

@@ -270,6 +270,7 @@ export class ControlLoop implements LoopHandle {
       const own = this.campaigns.get(election)?.profile.electorAddress;
       this.#seeds.update(election, this.#reader.cache.of(election).candidates, own);
     });
+    if (silent.length > 0) this.#context.longLeases?.look();
     for (const work of this.#vouching.vouchFor(silent)) this.inBackground(work);
   }
 

@@ -262,8 +262,8 @@ export const lists = [
       [
         'P1.1',
         'the deadline counts from the reply to the grant',
-        'new Lease(granted, sentAtMs, clock)',
-        'new Lease(granted, clock.nowMs(), clock)',
+        '(ttlSeconds), sentAtMs, clock)',
+        '(ttlSeconds), clock.nowMs(), clock)',
       ],
     ],
   },

@@ -28,7 +28,7 @@ export const lists = [
       [
         'P4.3',
         'a lease is valid for its whole TTL at any time',
-        'Math.max(0, this.#endsAtMs - this.clock.nowMs())',
+        'Math.max(0, Math.max(this.#endsAtMs, this.#pledgedUntilMs) - this.clock.nowMs())',
         'this.ttlMs',
       ],
     ],
