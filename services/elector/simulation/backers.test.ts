@@ -59,6 +59,17 @@ describe('a renewal', () => {
     await untilEnds(world, a, longLeaseMs);
   });
 
+  test('P1.1: the first deadline counts from the request for the two leases', async () => {
+    const world = new World();
+    const a = world.add('a', withOption);
+    a.network.disturb(({ method }) => {
+      if (method === 'leaseKeepAlive') return lost;
+      return method === 'leaseGrant' ? { replyMs: 1_500 } : undefined;
+    });
+    await untilLeads(world, a);
+    await untilEnds(world, a, 1_500);
+  });
+
   test('P1.15: the list and the pulse exist before any key in an election', async () => {
     const world = new World();
     const a = world.add('a', withOption);

@@ -99,6 +99,12 @@ export const lists = [
     tests,
     edits: [
       [
+        'P1.1',
+        'a long lease counts from the reply to the grant',
+        '{ long, pulse }, sentAtMs,',
+        '{ long, pulse }, clock.nowMs(),',
+      ],
+      [
         'P1.15',
         'keys are created before the pulse and the list',
         'await etcd.edit(created, mark);',
