@@ -37,6 +37,12 @@ async function pause(world: World, machine: Machine): Promise<void> {
   await world.until('it is paused', () => candidacyOf(machine).state === 'paused');
 }
 
+/** Makes the leader empty its list: its only backer leaves the election, and does not answer for a moment. */
+function loseBacker(world: World, backer: Machine): Promise<void> {
+  world.pledges.disturb(() => lost, 1_000);
+  return pause(world, backer);
+}
+
 /** Runs until `a` has sent a renewal whose answer is late by `replyMs`. No later renewal reaches the pulse. */
 async function lastRenewal(world: World, a: Machine, replyMs: number): Promise<void> {
   const pulse = world.pledges.pulseOf(leaderLease(world));
@@ -168,7 +174,7 @@ describe('the list of backers', () => {
   test('P1.17: lets no pledge count once it may have become empty', async () => {
     const { world, a, b } = await backed(['b']);
     disturbLists(a, { replyMs: Infinity });
-    await pause(world, b);
+    await loseBacker(world, b);
     await untilBackers(world, 0);
     world.etcd.stop(20_000);
     await untilEnds(world, a, world.ttlMs);
@@ -198,7 +204,7 @@ describe('the list of backers', () => {
     const { world, a, b } = await backed(['b']);
     let count = 0;
     a.network.disturb((call) => (writesBackers(call) && !count++ ? { requestMs: 12_000 } : {}));
-    await pause(world, b);
+    await loseBacker(world, b);
     await world.until('the list is emptied', () => count > 0);
     b.call((runtime) => runtime.resume());
     await world.run(6_000);

@@ -60,6 +60,16 @@ describe('a leader with backers', () => {
     assert.ok(isLeader());
   });
 
+  test('P15.11: leads through an outage that has begun earlier for its only backer', async () => {
+    const { world, a, b } = await backed(['b']);
+    const { isLeader } = candidacyOf(a).currentLeadership()!;
+    cutOff([b], 18_000);
+    await world.run(8_000);
+    world.etcd.stop(10_000);
+    await world.run(15_000);
+    assert.ok(isLeader());
+  });
+
   test('P15.11: keeps its other elections if its program steps down from one in an outage', async () => {
     const { world, a } = await backed(['b'], { elections: ['payments', 'reports'] });
     const { isLeader } = candidacyOf(a).currentLeadership()!;
@@ -74,7 +84,7 @@ describe('a leader with backers', () => {
     const c = await join(world, 'c', { ...withOption, priority: 1 });
     await untilBackers(world, 2);
     world.etcd.stop(15_000);
-    await world.run(3_000);
+    await world.run(1_600);
     const refusal = { code: 'HAND_OVER_REFUSED', message: /no standby could follow/ };
     await assert.rejects(candidacyOf(a).handOverIfFollowed('', planned), refusal);
     await world.run(11_000);

@@ -100,6 +100,7 @@ export class Backer implements LongLeases, Holder {
         await clock.sleep(backoff.nextMs(), signal);
       }
     }
+    this.peers.clear(); // It revokes nothing any more, so it must not stay on a list.
   }
 
   #untilMs(leaseId: bigint): number {

@@ -47,7 +47,6 @@ export class BackedLease implements LongLease {
   readonly #extraMs: number;
   #hasPulse = true;
   #isNaming = false;
-  #askedAtMs = -Infinity;
   #triedAtMs: number;
 
   constructor({ long, pulse }: Granted, sentAtMs: number, holder: Holder) {
@@ -84,8 +83,7 @@ export class BackedLease implements LongLease {
     const { clock, conditions, meter } = this.#holder.context;
     const { lease } = this;
     const list = this.#list;
-    this.#askedAtMs = clock.nowMs();
-    const untilMs = this.#askedAtMs + lease.ttlMs;
+    const untilMs = clock.nowMs() + lease.ttlMs;
     if (!this.#hasPulse || list.needed.size === 0) return false;
     this.shortfall ??= 'its backers did not answer in time';
     const answers = await this.#ask(lease.ttlMs);
@@ -107,8 +105,8 @@ export class BackedLease implements LongLease {
 
   renewed(): void {
     this.#holder.context.conditions.clear('LEADS_ON_PLEDGES');
-    if (this.lease.isPledged || this.#isNaming) return;
     this.shortfall = undefined;
+    if (this.#isNaming) return;
     this.#isNaming = true;
     void this.#nameBackers().finally(() => (this.#isNaming = false));
   }
@@ -117,10 +115,11 @@ export class BackedLease implements LongLease {
     const { clock, logger } = this.#holder.context;
     const { id, ttlMs } = this.lease;
     const wanted = chooseBackers(this.#holder);
-    // Standbys rejoin after an outage, and etcd may fail again before they have.
-    if (wanted.size === 0 && clock.nowMs() - this.#askedAtMs < ttlMs) return;
+    // Backers that still pledge are better than none. They may only have lost etcd, or be about to rejoin.
+    const answers = wanted.size === 0 && this.#leads ? [...(await this.#ask(0)).values()] : [];
+    const isKept = this.lease.isPledged || (answers.length > 0 && !answers.some(Boolean));
     const failed = (err: unknown): void => logger.debug({ err }, 'backers were not named');
-    if (await this.#list.write(wanted, id, this.#holder).catch(failed)) {
+    if (!isKept && (await this.#list.write(wanted, id, this.#holder).catch(failed))) {
       logger.info({ backers: [...wanted.values()] }, 'backers named');
       this.#holder.calls.close();
       // A standby that has just left gets one TTL to return before it is reported.
@@ -137,9 +136,12 @@ export class BackedLease implements LongLease {
     const answers = [...(await this.#ask(0)).values()];
     if (needed !== this.#list.needed) return;
     const why = needed.size === 0 ? 'it has no standby with the option' : answers.find(Boolean);
-    if (why === undefined || this.#holder.campaigns.every(({ term }) => term === undefined))
-      conditions.clear('NO_BACKER');
+    if (why === undefined || !this.#leads) conditions.clear('NO_BACKER');
     else conditions.set('NO_BACKER', { text: `it cannot lead through an outage of etcd: ${why}` });
+  }
+
+  get #leads(): boolean {
+    return this.#holder.campaigns.some(({ term }) => term !== undefined);
   }
 
   /** Resolves to why each backer has not pledged, by its process. The reason is empty if it has. */

@@ -52,14 +52,14 @@ export const lists = [
       [
         'P1.17',
         'the list changes while pledges count',
-        'this.lease.isPledged || this.#isNaming',
-        'this.#isNaming',
+        'isKept = this.lease.isPledged ||',
+        'isKept =',
       ],
       [
         'P15.11',
         'a leader without a standby empties its list at once',
-        'this.#askedAtMs < ttlMs',
-        'this.#askedAtMs < 0',
+        'answers.length > 0 &&',
+        'false &&',
       ],
       [
         'P15.12',
