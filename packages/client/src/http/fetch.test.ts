@@ -392,6 +392,14 @@ test('an HTTPS request is never sent in plain text', async (t) => {
   }
 });
 
+test('a text that begins with a slash is a path, and keeps all its segments', async (t) => {
+  const { fetch, seen } = await setUp(t, (_request, response) => response.end());
+  for (const path of ['//drafts/orders/7?a', '/\\drafts/7', '//', '//user:secret@a/b'])
+    await fetch(path);
+  const paths = seen.map((each) => each.replace('first GET ', ''));
+  assert.deepEqual(paths, ['//drafts/orders/7?a', '//drafts/7', '//', '//user:secret@a/b']);
+});
+
 test('invalid arguments are rejected with an error that names the field', async (t) => {
   const { client, fetch, tier } = await setUp(t, (_request, response) => response.end());
   await assert.rejects(fetch('file:///a'), { code: 'INVALID_ARGUMENT', message: /^input:/ });

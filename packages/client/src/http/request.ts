@@ -161,9 +161,11 @@ export function redirected(
 
 function parseUrl(text: string, { scheme }: HttpOptions): URL {
   const rule = 'must be a path, or an HTTP URL without a user and password';
+  const base = 'http://leader.invalid';
   let url: URL;
   try {
-    url = new URL(text, 'http://leader.invalid');
+    // As a relative URL, `//drafts/7` would name the host `drafts`.
+    url = new URL(text.startsWith('/') ? base + text : text, base);
   } catch (error) {
     throw invalid('input', rule, error);
   }
