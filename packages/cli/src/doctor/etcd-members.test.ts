@@ -25,6 +25,12 @@ test('a voting member that --etcd leaves out is named', () => {
   assert.deepEqual(check({ 'http://localhost:2379': '1' }), [`wrong: ${m2}`]);
 });
 
+test('the remedy excepts a load balancer, which may listen on loopback', () => {
+  const url = 'http://127.0.0.1:2379';
+  const [finding] = checkMembersNamed([url], new Map([[url, { memberId: '1', members }]]));
+  assert.match(finding?.remedy ?? '', /does not apply to a load balancer$/);
+});
+
 test('a member counts as named if --etcd reaches it under another name, or if it is down', () => {
   assert.deepEqual(check({ 'http://one:2379': '1', 'http://two:2379': '2' }), []);
   assert.deepEqual(check({ 'http://10.0.0.1:2379': '1', 'http://10.0.0.2:2379': undefined }), []);
