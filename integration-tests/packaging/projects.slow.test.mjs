@@ -26,7 +26,7 @@ import {
   takeFreePorts,
   temporaryFolder,
 } from '@herald/testbed';
-import { execute } from '../../scripts/documents.mjs';
+import { execute, readDocument } from '../../scripts/documents.mjs';
 import { assemblePackage } from '../../scripts/pack.mjs';
 import { bun, deno, esbuildVersion, runtimeVersions } from './runtimes.mjs';
 
@@ -203,6 +203,34 @@ describe('Herald leads in a test', () => {
   it('of Vitest', () => {
     const options = ['--globals', `--testTimeout=${RUN_MS}`, '--disableConsoleIntercept'];
     return leads(shared, [tool('vitest'), 'run', ...options, 'vitest.spec.mjs']);
+  });
+});
+
+describe("Herald fits the tools of a user's tests and logs", () => {
+  let cwd;
+  before(async () => {
+    const runners = ['jest@30.5.2', 'jest-environment-jsdom@30.5.2', 'vitest@4.1.12'];
+    const mocks = ['msw@2.15.0', 'nock@14.0.10', 'node-mocks-http@1.18.1'];
+    cwd = await install('beside', tarballs.herald, ...runners, ...mocks, 'winston@3.19.0');
+  });
+
+  it("under Jest's jsdom the test elector works, and the real one names its environment", () =>
+    run(cwd, [tool('jest', cwd), '--no-watchman', '--env=jsdom', 'jsdom.spec.js']));
+
+  it("under Vitest's jsdom it leads", () => {
+    const options = ['--globals', `--testTimeout=${RUN_MS}`, '--disableConsoleIntercept'];
+    const words = ['run', ...options, '--environment=jsdom', 'vitest.spec.mjs'];
+    return leads(cwd, [tool('vitest', cwd), ...words]);
+  });
+
+  it('the guard takes a mocked request, and etcd starts under msw and nock', () =>
+    run(cwd, ['node', 'mocks.cjs']));
+
+  it("winston causes one warning, and keeps each line's text through the reference's adapter", () => {
+    const { blocks } = readDocument('docs/reference/elector-library.md');
+    const { file, text } = blocks.find((each) => each.file === 'winston-adapter.mjs');
+    writeFileSync(join(cwd, file), text);
+    return run(cwd, ['node', 'winston.mjs'], { env: { ETCD: etcd.endpoint } });
   });
 });
 

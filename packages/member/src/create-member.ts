@@ -1,4 +1,5 @@
 /** Starts a member. The port is opened first, because the advertised address includes the port number. */
+import { setMaxListeners } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
 import { ServerCredentials, type Server } from '@grpc/grpc-js';
 import { ownHost, parseAddress } from '@herald/core';
@@ -29,6 +30,7 @@ export interface MemberOptions extends MemberSettings {
  */
 export async function createMember(options: MemberOptions): Promise<Member> {
   const { connectionsPerAddressMax: perAddressMax, listen, tls } = options;
+  requireNodeSignals();
   const logger = options.logger ? safeLogger(options.logger) : silentLogger;
   if (tls !== undefined) checkOwnIdentity(tls, options);
   const listener = await listenOn(listen);
@@ -78,4 +80,14 @@ export async function createMember(options: MemberOptions): Promise<Member> {
     logger.debug({ reason: message }, 'a connection could not be accepted');
   });
   return member;
+}
+
+/** Jest's jsdom replaces `AbortController` with one that Node's own functions refuse. */
+function requireNodeSignals(): void {
+  try {
+    setMaxListeners(0, new AbortController().signal);
+  } catch (cause) {
+    const remedy = 'Under Jest, begin this test file with /** @jest-environment node */';
+    throw new TypeError(`Herald needs Node's AbortController, not jsdom's. ${remedy}`, { cause });
+  }
 }

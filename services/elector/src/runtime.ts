@@ -3,7 +3,7 @@
  * uses it on its own, and `elector.ts` combines it with a gossip member.
  */
 import { setMaxListeners } from 'node:events';
-import { shellWord, type Address, type ElectionName } from '@herald/core';
+import { shellWord, tryRead, type Address, type ElectionName } from '@herald/core';
 import {
   conditionKinds,
   Conditions,
@@ -61,8 +61,8 @@ export class ElectorRuntime implements AsyncDisposable {
     this.lastWill = parts.lastWill;
     this.#parts = parts;
     this.#context = context;
-    // A shutdown adds one abort listener per election, which can exceed Node's default limit.
-    setMaxListeners(0, this.#stopWaiting.signal);
+    // A shutdown adds one abort listener per election, which can exceed Node's default limit. jsdom's signals have none.
+    tryRead(() => setMaxListeners(0, this.#stopWaiting.signal));
   }
 
   start(): void {

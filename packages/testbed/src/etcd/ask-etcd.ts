@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { request as requestHttp, type IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
+import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { timeLimit } from '../time-limit.ts';
 
@@ -85,11 +86,25 @@ export async function touchKey(
 
 /** Whether the member serves clients, and follows a leader with a quorum. */
 export async function isHealthy(endpoint: string, { tls }: EtcdCredentials = {}): Promise<boolean> {
+  if (endpoint.startsWith('http:')) return /"health": ?"true"/.test(await plainHealth(endpoint));
   // `/health` needs no user. The routes of etcd's gateway do, and they reject a user whose
   // certificate has a common name.
   const asked = ask(endpoint, '/health', undefined, { tls }, stateTimeoutMs);
   const { health } = (await asked) as { health: string };
   return health === 'true';
+}
+
+/** Asks without `node:http`, because a user's tests may run under msw or nock, which refuse unknown requests. */
+async function plainHealth(endpoint: string): Promise<string> {
+  const { hostname, port } = new URL(endpoint);
+  using limit = timeLimit(stateTimeoutMs);
+  const socket = connect({
+    host: hostname.replace(/[[\]]/g, ''),
+    port: Number(port || 80),
+    signal: limit.signal,
+  });
+  socket.write('GET /health HTTP/1.0\r\n\r\n');
+  return await text(socket);
 }
 
 /** Reads the status that a member reports. */

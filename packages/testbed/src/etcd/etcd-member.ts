@@ -72,9 +72,9 @@ export async function untilServing(
   access: () => EtcdCredentials = () => ({}),
   limits?: WaitLimits,
 ): Promise<void> {
-  const serves = async (): Promise<boolean> => {
+  const serves = async (note: (error: unknown) => undefined): Promise<boolean | undefined> => {
     if (etcd.exit !== undefined) throw new TestbedError('failed', etcd.describeEnd());
-    return isHealthy(endpoint, access()).catch(() => false);
+    return isHealthy(endpoint, access()).catch(note);
   };
   await eventually(`${etcd.name} to answer`, serves, { pollMs: 50, ...limits });
 }

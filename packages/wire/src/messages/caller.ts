@@ -55,7 +55,7 @@ export function readCaller(from: Metadata | HttpHeaders): Caller | undefined {
 
 /** Like `readCaller`, but without `toJSON`, which costs more than the reading. */
 export function callerIn(from: Metadata | HttpHeaders): Caller | undefined {
-  const metadata = isMetadata(from) ? from : valuesOf(from);
+  const metadata = valuesOf(from);
   try {
     const election = textIn(metadata, keys.election);
     const lineage = decimalIn(metadata, keys.lineage, BigInt(wireBounds.uint32Max));
@@ -84,15 +84,13 @@ export function hasDialled(headers: HttpHeaders, address: string): boolean {
   return !isProxied && headers[dialledKey] === dialledHeader(address)[dialledKey];
 }
 
-/** Also recognises the metadata of another copy of grpc-js. */
-function isMetadata(from: Metadata | HttpHeaders): from is Metadata {
-  return typeof from['get'] === 'function';
-}
-
-function valuesOf(headers: HttpHeaders): MetadataValues {
+/** Metadata has a method `get`, also that of another copy of grpc-js. So have the headers of `fetch`, and of mocked requests. */
+function valuesOf(from: Metadata | HttpHeaders): MetadataValues {
+  const hasGet = typeof from['get'] === 'function';
   return {
     get: (key) => {
-      const value = headers[key] ?? [];
+      const value: unknown =
+        (hasGet ? (from as Metadata).get(key) : (from as HttpHeaders)[key]) ?? [];
       return Array.isArray(value) ? (value as string[]) : [value as string];
     },
   };

@@ -322,6 +322,15 @@ describe("the caller's election and token", () => {
     }
   });
 
+  it('are read from headers with a method `get`, as in a mocked request', () => {
+    const told = { 'herald-election': election, 'herald-lineage': '1', 'herald-epoch': '17' };
+    const mocked = (headers: Record<string, string>) => ({ get: (key: string) => headers[key] });
+    for (const make of [mocked, (headers: Record<string, string>) => new Headers(headers)]) {
+      assert.deepEqual(readCaller(make(told) as never), { election, lineage: 1, epoch: 17n });
+      assert.equal(readCaller(make({}) as never), undefined);
+    }
+  });
+
   it('replace earlier entries in the metadata of a call', () => {
     const metadata = new Metadata();
     metadata.set('authorization', 'secret');
