@@ -6,39 +6,23 @@ on:
   pull_request:
   # Users get new versions of the dependencies, and advisories appear, without any change here.
   schedule:
-    - cron: '17 4 * * 1'
+    - cron: '17 4 * * *'
 
 permissions:
   contents: read
 
 jobs:
-  ci:
-    strategy:
-      fail-fast: false
-      matrix:
-        script: [run, release, other-etcd, mutations]
-    runs-on: ubuntu-24.04
-    timeout-minutes: 150
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          fetch-depth: 0 # the upgrade tests build earlier commits
-          persist-credentials: false
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 24
-      # The Go of the machine may be too old to build etcd.
-      - uses: actions/setup-go@v6
-        with:
-          go-version: stable
-          cache: false
-      # As root, because the tests install etcd and other tools, and create network namespaces. Ubuntu would keep the
-      # users of those tests from creating their own, and from entering the clone.
-      - run: |
-          chmod o+x "$HOME"
-          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-          sudo git config --system --add safe.directory '*'
-          sudo --preserve-env=GITHUB_ACTIONS,CI,JAVA_HOME env "PATH=$PATH" .ci/${{ matrix.script }}
+  run:
+    uses: ./.github/workflows/scripts.yml
+    with:
+      scripts: '["run"]'
+
+  # These take hours of machine time, so a pull request does not wait for them.
+  nightly:
+    if: github.event_name == 'schedule'
+    uses: ./.github/workflows/scripts.yml
+    with:
+      scripts: '["release", "other-etcd", "mutations"]'
 
   oldest-node:
     runs-on: ubuntu-24.04

@@ -9,7 +9,13 @@ permissions:
   contents: read
 
 jobs:
+  checks:
+    uses: ./.github/workflows/scripts.yml
+    with:
+      scripts: '["run", "release", "other-etcd", "mutations"]'
+
   release:
+    needs: checks
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

@@ -18,11 +18,15 @@ it('the runner finds every test file of the repository', () => {
   );
 });
 
-it('each script of CI runs all of its files, and the workflow reaches each script', () => {
+it('each script of CI runs all of its files, and the workflows reach each script', () => {
   const has = (path, line) => assert.match(readFileSync(path, 'utf8'), line);
   has('.ci/run', /^step npm test -- --ci run$/m);
   for (const name of ciScripts)
     has(`.ci/${name}`, new RegExp(`^[^#\\n]*npm test -- --slow --ci ${name}\\)?$`, 'm'));
   has('.ci/release', /^step \.ci\/kubernetes$/m);
-  has('.github/workflows/ci.yml', /script: \[run, release, other-etcd, mutations\]/);
+  has('.github/workflows/ci.yml', /'\["run"\]'[^]*'\["release", "other-etcd", "mutations"\]'/);
+  has(
+    '.github/workflows/release.yml',
+    /"run", "release", "other-etcd", "mutations"[^]*needs: checks/,
+  );
 });
