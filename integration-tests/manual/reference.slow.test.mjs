@@ -5,6 +5,7 @@ import { before, describe, it } from 'node:test';
 import { createGrpcTransport } from '@herald/client';
 import { createTestTier } from '@herald/client/testing';
 import { runCommandLine } from '@herald/program';
+import ts from 'typescript';
 import { showCluster } from '../dist/test-support/shown-cluster.js';
 import { overGrpc } from '../../packages/cli/dist/ask/command-io.js';
 import { createProgram } from '../../packages/cli/dist/program.js';
@@ -87,8 +88,9 @@ describe('the reference', () => {
 
   it('has every option and field of the libraries, including inherited ones, and no internals', async () => {
     const declaredIn = (path, type) => {
-      const [body] = new RegExp(`interface ${type}\\b.*?\\n}`, 's').exec(read(path));
-      return body.match(/(?<=^ {2}readonly )\w+/gm);
+      const { statements } = ts.createSourceFile(path, read(path), ts.ScriptTarget.Latest);
+      const { members } = statements.find((each) => each.name?.text === type);
+      return members.map(({ name }) => name.text);
     };
     const tier = createTestTier({ election: 'payments' });
     const client = tier.createClient();

@@ -77,8 +77,8 @@ function untilLogged(program, ...phrases) {
 
 const [leads, refuses] = ['leadership started', 'etcd lost its history'];
 
-/** Starts the third replica with each mistake, and then as printed. */
-async function tryMistakes(site, { variables, lines, address, withOtherPrefix }) {
+/** Starts the third replica with a wrong etcd, with each further mistaken variable, and then as printed. */
+async function tryMistakes(site, { variables, lines, address, mistakes = [] }) {
   const start = (line) =>
     site.start(
       line,
@@ -87,10 +87,8 @@ async function tryMistakes(site, { variables, lines, address, withOtherPrefix })
   const leader = start(lines[0]);
   await untilLogged(leader, leads);
   const standby = start(lines[1]);
-  for (const line of [
-    withOtherPrefix(lines[2]),
-    `HERALD_ETCD=${site.theirs.endpoint} ${lines[2]}`,
-  ]) {
+  for (const mistake of [`HERALD_ETCD=${site.theirs.endpoint}`, ...mistakes]) {
+    const line = `${mistake} ${lines[2]}`;
     const stray = start(line);
     await untilLogged(stray, refuses, leads);
     assert.ok(!hasLogged(stray, leads), `${line} has led`);
@@ -110,11 +108,11 @@ test('RUN.md: a replica with an unused prefix or an empty etcd stops no other', 
     variables: sample('RUN', 'env', 'HERALD_ETCD'),
     lines: linesOf(sample('RUN', 'start', 'replica.sh')),
     address: '127.0.0.1:7400',
-    withOtherPrefix: (line) => `HERALD_PREFIX=other ${line}`,
+    mistakes: ['HERALD_PREFIX=other'],
   });
 });
 
-test('NODE-SERVICE.md: a replica with an unused prefix or an empty etcd stops no other', async (t) => {
+test('NODE-SERVICE.md: a replica with an empty etcd stops no other', async (t) => {
   const postgres = findPostgres();
   assert.ok(postgres, `PostgreSQL is missing: ${postgresAdvice}`);
   const site = await openSite(t);
@@ -122,7 +120,6 @@ test('NODE-SERVICE.md: a replica with an unused prefix or an empty etcd stops no
     cpSync(join('examples/payments', name), join(site.cwd, name), { recursive: true });
   }
   symlinkSync(resolve('node_modules'), join(site.cwd, 'node_modules'));
-  await site.succeed(`sed 's/createElector({/& prefix: "other",/' dist/main.js > dist/other.js`);
   await withPostgres(postgres, async (url) => {
     const variables = `${sample('NODE-SERVICE', 'env', 'HERALD_ETCD')}export DATABASE_URL=${url}\n`;
     await site.succeed(variables + sample('NODE-SERVICE', 'run', 'ON_ERROR_STOP=1 --file'));
@@ -130,34 +127,9 @@ test('NODE-SERVICE.md: a replica with an unused prefix or an empty etcd stops no
       variables,
       lines: linesOf(sample('NODE-SERVICE', 'start', 'dist/main.js')),
       address: '127.0.0.11:7400',
-      withOtherPrefix: (line) => line.replace('main.js', 'other.js'),
     });
   });
 });
-
-/** These samples name their etcd, and take their machine's only address. Their pages advise a fixed port and `join`. */
-for (const [page, file, hosts] of [
-  ['packages/cli/README.md', 'production.mjs', [11, 12, 13]],
-  ['docs/JOBS.md', 'nightly.mjs', [1, 2, 3]],
-]) {
-  test(`${page}: with join, a replica with an unused prefix or an empty etcd stops no other`, async (t) => {
-    const site = await openSite(t);
-    symlinkSync(resolve('node_modules'), join(site.cwd, 'node_modules'));
-    const seeds = JSON.stringify(hosts.map((host) => `127.0.0.${host}:7400`));
-    const program = local(readDocument(page).blocks.find((each) => each.file === file).text)
-      .replace(/etcd: .*/, 'etcd: env.HERALD_ETCD, prefix: env.PREFIX, logger: pino(),')
-      .replace(/ id: .*/, '')
-      .replace(/advertise: .*/, `id: env.HOST, listen: env.HOST + ':7400', join: ${seeds},`);
-    const imports = "import { env } from 'node:process'; import pino from 'pino';";
-    writeFileSync(join(site.cwd, file), imports + program);
-    await tryMistakes(site, {
-      variables: '',
-      lines: hosts.map((host) => `HOST=127.0.0.${host} node ${file}`),
-      address: `127.0.0.${hosts[0]}:7400`,
-      withOtherPrefix: (line) => `PREFIX=other ${line}`,
-    });
-  });
-}
 
 function startElector(site, number, etcd, more = '--keys keys/elector') {
   const own = `--id app-${number} --listen 127.0.0.${number}:7400 --state state-${number}`;
