@@ -4,6 +4,11 @@ export interface ReleasedBuild {
   /** As in CHANGELOG.md. The build of 0.2.0 itself reports 0.1.0. */
   readonly version: string;
   readonly commit: string;
+  /**
+   * Why fleets with this build still run after the next release. Each other build has a sample of what it has stored
+   * (`scripts/stored.test.mjs`).
+   */
+  readonly keepsFleet?: string;
 }
 
 /** The newest is first. */
@@ -13,13 +18,13 @@ export const releases = [
   { version: '0.9.0', commit: '5c0986a5' },
   { version: '0.8.0', commit: '80e0c73d' },
   { version: '0.7.0', commit: '1e02886e' },
-  { version: '0.6.0', commit: 'e06b860e' },
+  { version: '0.6.0', commit: 'e06b860e', keepsFleet: 'the last without conditions' },
   { version: '0.5.0', commit: 'b7a36701' },
-  { version: '0.4.0', commit: '6422eba0' },
+  { version: '0.4.0', commit: '6422eba0', keepsFleet: 'the first of format 4' },
   { version: '0.3.0', commit: 'ebf47594' },
-  { version: '0.3.0', commit: 'd89f032c' },
-  { version: '0.2.0', commit: '6b7fa89' },
-  { version: '0.1.0', commit: 'ccbb35d' },
+  { version: '0.3.0', commit: 'd89f032c', keepsFleet: 'the first of format 3' },
+  { version: '0.2.0', commit: '6b7fa89', keepsFleet: 'the first of format 2' },
+  { version: '0.1.0', commit: 'ccbb35d', keepsFleet: 'the first of format 1' },
 ] as const satisfies readonly ReleasedBuild[];
 
 export const [newestRelease, ...olderReleases] = releases;

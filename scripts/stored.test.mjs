@@ -1,0 +1,81 @@
+/** What each release has stored opens, whole. `record-stored.mjs` makes the samples, and this covers the releases without a fleet. */
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, it } from 'node:test';
+import { temporaryFolder } from '@herald/testbed';
+import { createTrustSet, keyFileNames, readIdentity } from '@herald/wire';
+import { releases } from '../integration-tests/dist/deploy/releases.js';
+import { readRemembered } from '../packages/cli/dist/remembered.js';
+import { formatProposal, readProposal } from '../services/elector/dist/campaign/candidate.js';
+import { formatEntries, readEntries } from '../services/elector/dist/history/entries.js';
+import { formatOrders, readOrders } from '../services/elector/dist/jobs/orders.js';
+import { formatJob, readJob } from '../services/elector/dist/jobs/record.js';
+import { formatMark, readMark } from '../services/elector/dist/lineage/judge.js';
+import { StateFile } from '../services/elector/dist/lineage/state-file.js';
+import { processClock } from '../services/elector/dist/time/clock.js';
+
+/** For each kind of key, reads a value as this build does, and writes back what it has understood. */
+const roundTrips = {
+  '.lineage': (value) => formatMark(readMark(value)),
+  '.jobs/nightly': (value) => formatJob({ ...readJob(value), laterFields: {} }),
+  '.jobs/.orders/nightly': (value) => formatOrders({ ...readOrders(value), laterFields: {} }),
+  '.history/': (value) =>
+    formatEntries(readEntries(value).map((each) => ({ ...each, stored: undefined }))),
+  'payments/': (value) => {
+    const { leader, priority, ttlSeconds } = readProposal(value, 1n);
+    return formatProposal({ ...leader, priority, ttlSeconds });
+  },
+};
+
+for (const { commit, version } of releases.filter(({ keepsFleet }) => !keepsFleet)) {
+  describe(`what ${version} (${commit}) has stored`, () => {
+    const read = () => JSON.parse(readFileSync(`integration-tests/stored/${commit}.json`, 'utf8'));
+
+    it('in etcd is read without a loss', () => {
+      const { 'herald/prod/.paused/two': pause, ...others } = read().etcd;
+      assert.equal(pause, 'paused');
+      assert.ok(Object.keys(others).length >= 4);
+      for (const [key, value] of Object.entries(others)) {
+        const kind = Object.keys(roundTrips).find((each) => key.startsWith(`herald/prod/${each}`));
+        assert.deepEqual(JSON.parse(roundTrips[kind](value)), JSON.parse(value), key);
+      }
+    });
+
+    it('in its state folder, its key folder and the file of "herald use" is read', async (t) => {
+      const { files } = read();
+      const folder = await temporaryFolder('herald-stored');
+      t.after(() => folder[Symbol.asyncDispose]());
+      const at = (path) => join(folder.path, path);
+      for (const [path, text] of Object.entries(files)) {
+        mkdirSync(dirname(at(path)), { recursive: true });
+        writeFileSync(at(path), text);
+      }
+
+      const own = {
+        folder: at('state'),
+        clusterPath: 'herald/prod',
+        id: 'one',
+        clock: processClock,
+      };
+      const { clusterId, revision } = await new StateFile(own).read();
+      const saved = Object.entries(files)
+        .filter(([path]) => path.startsWith('state/'))
+        .map(([, text]) => JSON.parse(text));
+      assert.equal(clusterId, saved[0].clusterId);
+      assert.equal(Number(revision), Math.max(...saved.map((each) => Number(each.revision))));
+
+      assert.equal(readRemembered(at('cluster.env')).HERALD_KEYS, '/srv/payments/keys/operator');
+
+      const { subjectAltName } = new X509Certificate(files['keys/elector/cert.pem']);
+      assert.equal(readIdentity(subjectAltName).identity.role, 'elector');
+      const trustedKeys = files['keys/elector/trusted-keys.pem'];
+      assert.doesNotThrow(() => createTrustSet({ cluster: 'prod', trustedKeys }));
+      const names = ['ca', 'cert', 'key', 'signingKey', 'trustedKeys'].map(
+        (each) => keyFileNames[each],
+      );
+      assert.deepEqual(readdirSync(at('keys/elector')).sort(), names.sort());
+    });
+  });
+}
