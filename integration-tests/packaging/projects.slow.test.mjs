@@ -210,7 +210,12 @@ describe("Herald fits the tools of a user's tests and logs", () => {
   let cwd;
   before(async () => {
     const runners = ['jest@30.5.2', 'jest-environment-jsdom@30.5.2', 'vitest@4.1.12'];
-    const mocks = ['msw@2.15.0', 'nock@14.0.10', 'node-mocks-http@1.18.1'];
+    const mocks = [
+      'msw@2.15.0',
+      'nock@14.0.10',
+      'nock-15@npm:nock@15.0.2',
+      'node-mocks-http@1.18.1',
+    ];
     cwd = await install('beside', tarballs.herald, ...runners, ...mocks, 'winston@3.19.0');
   });
 

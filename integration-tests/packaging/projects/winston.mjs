@@ -22,3 +22,7 @@ assert.deepEqual(warnings, []);
 await logOf((logger) => logger);
 assert.equal(warnings.length, 1);
 assert.match(warnings[0], /"A winston logger" in docs\/reference\/elector-library\.md/);
+
+// The look for winston must not hide the error for an option that is no logger.
+const wrong = { elections: ['logs'], insecure: true, logger: true };
+await assert.rejects(createElector(wrong), { code: 'INVALID_ARGUMENT' });

@@ -74,7 +74,11 @@ export async function untilServing(
 ): Promise<void> {
   const serves = async (note: (error: unknown) => undefined): Promise<boolean | undefined> => {
     if (etcd.exit !== undefined) throw new TestbedError('failed', etcd.describeEnd());
-    return isHealthy(endpoint, access()).catch(note);
+    return isHealthy(endpoint, access()).catch((error: Error) => {
+      if (error.name !== 'NetConnectNotAllowedError') return note(error);
+      const remedy = "allow loopback with nock.enableNetConnect('127.0.0.1')";
+      throw new TestbedError('failed', `nock blocks the connection to etcd: ${remedy}`);
+    });
   };
   await eventually(`${etcd.name} to answer`, serves, { pollMs: 50, ...limits });
 }

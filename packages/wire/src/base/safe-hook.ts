@@ -52,10 +52,13 @@ type AnyLogger = Partial<
 /** A logger with the levels and the `child` of pino, none of which throws. */
 export function safeLogger<Logger extends object>(logger: Logger): Logger {
   const given: AnyLogger = logger;
-  if ('transports' in logger && !warnedOf.has('winston')) {
+  if ('transports' in Object(logger) && !warnedOf.has('winston')) {
     warnedOf.add('winston');
     const adapter = 'pass the adapter of "A winston logger" in docs/reference/elector-library.md';
-    process.emitWarning(`logger: winston would lose each line's text: ${adapter}`, 'HeraldWarning');
+    process.emitWarning(
+      `logger: winston loses the text of pino's calls: ${adapter}`,
+      'HeraldWarning',
+    );
   }
   const child = safeHook('logger', (...args: unknown[]) => given.child?.(...args));
   const safe: AnyLogger = { child: (...args) => safeLogger(child(...args) ?? logger) };
