@@ -9,7 +9,6 @@ import { elections } from './elections/elections.ts';
 import { services } from './elections/services.ts';
 import { hop } from './hop/hop.ts';
 import { largeFleet } from './large-fleet.ts';
-import { members } from './members.ts';
 import { overload } from './overload/overload.ts';
 import { page } from './page.ts';
 import { projection } from './projection.ts';
@@ -29,7 +28,6 @@ export const program: ProgramDefinition = {
       staleness,
       steadiness,
       storm,
-      members,
       overload,
       hop,
       projection,
