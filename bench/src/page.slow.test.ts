@@ -65,7 +65,7 @@ const skip = !hasTraefik && 'NOT RUN, since traefik cannot be run';
 
 // A crash has no goal that depends on the machine's speed.
 test('in the deployment benchmark, every route reaches the successor', { skip }, async () => {
-  const written = await measured('deployment --part routes --event crash --repeats 1');
+  const written = await measured('deployment --event crash --repeats 1');
   const rows = written.match(/^\| .+ \| [\d.]+ \([\d.]+\) +\| (\d+|–) +\|$/gm);
   assert.equal(rows?.length, 10, written);
 });

@@ -4,16 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runProgram, temporaryFolder } from '@herald/testbed';
 import type { BenchReport } from './benchmark.ts';
-import { brokenInDeployment, brokenInOutage, brokenInStall, brokenOnRoute } from './promises.ts';
-
-test('a deployment must not overlap, cut or repeat work, or fail calls', () => {
-  const good = { failures: [], overlapMs: 0, spoiledCalls: 0, spoiledWork: 0 };
-  const failed = { failures: ['refused'] };
-  assert.deepEqual(brokenInDeployment(good), []);
-  for (const bad of [failed, { overlapMs: 0.1 }, { spoiledCalls: 1 }, { spoiledWork: 1 }]) {
-    assert.equal(brokenInDeployment({ ...good, ...bad }).length, 1);
-  }
-});
+import { brokenInOutage, brokenInStall, brokenOnRoute } from './promises.ts';
 
 test('a route must reach the successor and meet its goal in every repeat', () => {
   const good = { outageMs: 2_000, failed: 0 };

@@ -1,5 +1,4 @@
 /** Which figures break a promise of docs/SPEC.md, or miss a route's goal. Each function returns one sentence for each broken promise. */
-import type { FrontCosts } from './deployment/rolling-restart.ts';
 import type { Cost, Goal } from './deployment/routes/outage.ts';
 import { sum } from './figures.ts';
 import type { Recovery } from './overload/recovery.ts';
@@ -9,18 +8,6 @@ const stallSecondsMax = 9;
 
 const sentences = (...all: readonly (string | false)[]): string[] =>
   all.filter((each) => each !== false);
-
-export function brokenInDeployment(
-  costs: Pick<FrontCosts, 'failures' | 'overlapMs' | 'spoiledCalls' | 'spoiledWork'>,
-): string[] {
-  const { failures, overlapMs, spoiledCalls, spoiledWork } = costs;
-  return sentences(
-    overlapMs > 0 && `two replicas worked for ${overlapMs.toFixed(1)} ms (P12)`,
-    spoiledWork > 0 && `${spoiledWork} pieces and runs were cut off or done twice (P12)`,
-    spoiledCalls > 0 && `${spoiledCalls} calls were cut off or done twice (P12)`,
-    failures.length > 0 && `${failures.length} calls failed (P12)`,
-  );
-}
 
 /** @param costs What each repeat of one kind of event cost the callers of one route. */
 export function brokenOnRoute(costs: readonly Cost[], goal: Goal = {}): string[] {

@@ -1,18 +1,17 @@
 /** The ways in which callers reach the leader. None of them repeats a call that may have run. */
 import { randomUUID } from 'node:crypto';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import { createClient, NotLeaderError } from '@herald/client';
+import { createClient } from '@herald/client';
 import { leaderChannel } from '@herald/client/grpc';
 import { eventually, type WaitLimits } from '@herald/testbed';
-import { election, payPath, type CopyOptions } from './service.ts';
+import type { RoutedCopy } from './routes/stage.ts';
+import { election, payPath } from './service.ts';
 
 export interface Front {
   /** Resolves with the answer, and rejects if the call has failed. */
   pay(id: string): Promise<string>;
   close(): unknown;
 }
-
-export type OpenFront = (copies: readonly CopyOptions[]) => Front | Promise<Front>;
 
 /** The time limit of each call. */
 export const timeoutMs = 5_000;
@@ -23,10 +22,7 @@ export async function firstCall(front: Front, name: string, limits: WaitLimits):
   await eventually(`a call through ${name} to succeed`, answer, limits);
 }
 
-export function clientOf(
-  copies: readonly Pick<CopyOptions, 'electorPort' | 'keys'>[],
-  name: string = election,
-) {
+export function clientOf(copies: readonly RoutedCopy[], name: string = election) {
   const seeds = copies.map(({ electorPort }) => `127.0.0.1:${electorPort}`);
   return createClient({
     seeds,
@@ -42,26 +38,6 @@ export async function paid(response: Response): Promise<string> {
   return answer;
 }
 
-export const withLeader: OpenFront = (copies) => {
-  const client = clientOf(copies);
-  return {
-    pay: (id) =>
-      client.withLeader(
-        async ({ address }, { headers, signal }) => {
-          const response = await fetch(`http://${address}/${id}`, {
-            method: 'POST',
-            headers,
-            signal,
-          });
-          NotLeaderError.throwIfRefused(response);
-          return await paid(response);
-        },
-        { lastAnswerMs: 5_000 },
-      ),
-    close: () => client.close(),
-  };
-};
-
 export function payByGrpc(stub: Client, id: string, metadata: Metadata): Promise<string> {
   const serialize = (text: string): Buffer => Buffer.from(text);
   const options = { deadline: new Date().getTime() + timeoutMs };
@@ -74,8 +50,8 @@ export function payByGrpc(stub: Client, id: string, metadata: Metadata): Promise
 }
 
 /** A stub that follows the leader with the help of `client`, and closes it. */
-export function stubOf(client: ReturnType<typeof clientOf>, { waitForReady = false } = {}): Front {
-  const { target, options } = leaderChannel(client, { waitForReady });
+export function stubOf(client: ReturnType<typeof clientOf>): Front {
+  const { target, options } = leaderChannel(client, { waitForReady: true });
   const stub = new Client(target, credentials.createInsecure(), options);
   return {
     pay: (id) => payByGrpc(stub, id, new Metadata()),
@@ -85,5 +61,3 @@ export function stubOf(client: ReturnType<typeof clientOf>, { waitForReady = fal
     },
   };
 }
-
-export const grpcStub: OpenFront = (copies) => stubOf(clientOf(copies));

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { Server, ServerCredentials, type handleUnaryCall } from '@grpc/grpc-js';
 import { createElector, leaderGuard } from '@herald/elector';
 import { WebSocketServer } from 'ws';
-import { election, payPath, work } from '../service.ts';
+import { election, payPath } from '../service.ts';
 import { grpcElection, type RoutedCopy } from './stage.ts';
 
 const callMs = 10;
@@ -33,6 +33,12 @@ const candidacy = elector.election(election);
 const guard = leaderGuard(elector, election);
 const guarded = guard.middleware({ status: 425 });
 
+/** Prints the id of the call, so that the benchmark notices one that runs twice. */
+function work(callId: string): Promise<void> {
+  console.log(callId);
+  return delay(callMs);
+}
+
 /** Sends events until the stream closes or a hand-over begins. */
 function feed(stream: NodeJS.EventEmitter, send: () => void, goodbye: () => void): void {
   const signal = candidacy.currentLeadership()?.signal;
@@ -52,7 +58,7 @@ function feed(stream: NodeJS.EventEmitter, send: () => void, goodbye: () => void
 
 function serve({ method, url = '' }: IncomingMessage, response: ServerResponse): void {
   if (method === 'POST') {
-    void work('call', url.slice(1), callMs).then(() => response.end(pid));
+    void work(url.slice(1)).then(() => response.end(pid));
     return;
   }
   response.writeHead(200, { 'content-type': 'text/event-stream' });
@@ -80,7 +86,7 @@ await once(http.listen(ports.http, host), 'listening');
 
 const grpc = new Server({ interceptors: [leaderGuard(elector, grpcElection).interceptor()] });
 const pay: handleUnaryCall<string, string> = ({ request }, answer) => {
-  void work('call', request, callMs).then(() => answer(null, pid));
+  void work(request).then(() => answer(null, pid));
 };
 grpc.register(payPath, pay, (text: string) => Buffer.from(text), String, 'unary');
 await promisify(grpc.bindAsync.bind(grpc))(

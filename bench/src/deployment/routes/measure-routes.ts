@@ -20,7 +20,7 @@ import { events, type EventName } from './events.ts';
 import { costOf, isBack, type Call, type Cost } from './outage.ts';
 import { Proxies } from './proxies.ts';
 import { routes, type Route } from './routes.ts';
-import type { RoutedCopy, Stage } from './stage.ts';
+import type { Stage } from './stage.ts';
 
 const callEveryMs = 50;
 /** Each event waits for a random part of this, the longest period of any check, cache or renewal. */
@@ -43,7 +43,7 @@ export async function measureRoutes(
 ): Promise<Table> {
   await using etcd = await startEtcd();
   await using folder = await temporaryFolder('herald-routes');
-  await using copies = new Copies<RoutedCopy>(new URL('./copy.js', import.meta.url));
+  await using copies = new Copies();
   const keys = await makeKeys(`${folder.path}/keys`);
   const stage = await planStage(etcd.endpoint, keys, folder.path);
   for (const copy of stage.copies) await copies.start(copy, bench.limits);
@@ -69,8 +69,7 @@ export async function measureRoutes(
     // The repeats of one event follow each other, so that it hits every position in a proxy's list of servers.
     let former: number | undefined;
     for (const name of names.flatMap((each) => Array<EventName>(repeats).fill(each))) {
-      if (former !== undefined)
-        await copies.start(await copies.stop(former, 'SIGKILL'), bench.limits);
+      if (former !== undefined) await copies.start(await copies.kill(former), bench.limits);
       former = await changeLeader(bench, name, copies, callers);
     }
   } finally {
@@ -78,8 +77,7 @@ export async function measureRoutes(
     for (const { front } of callers) await front.close();
   }
 
-  const begun = copies.spans.map(({ id }) => id);
-  const twice = begun.length - new Set(begun).size;
+  const twice = copies.begunCalls.length - new Set(copies.begunCalls).size;
   if (twice > 0) bench.noteBroken([`${twice} calls ran twice`]);
   for (const { route, costs } of callers) {
     for (const name of names)
@@ -117,7 +115,7 @@ function call({ front, calls }: Caller): void {
 async function changeLeader(
   { limits, log }: BenchContext,
   name: EventName,
-  copies: Copies<RoutedCopy>,
+  copies: Copies,
   callers: readonly Caller[],
 ): Promise<number> {
   const former = await eventually('all routes to reach one copy', () => leaderOf(callers), limits);

@@ -26,7 +26,7 @@ function clientFetch({ copies }: Stage): Front {
 }
 
 function grpcStub({ copies }: Stage): Front {
-  return stubOf(clientOf(copies, grpcElection), { waitForReady: true });
+  return stubOf(clientOf(copies, grpcElection));
 }
 
 const haproxyHttp = haproxy('haproxy-http.cfg');

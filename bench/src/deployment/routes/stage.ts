@@ -1,5 +1,4 @@
 /** Where the service runs that all routes call. */
-import type { CopyOptions } from '../service.ts';
 
 /** An election has one address, so the gRPC port has its own. The same copy leads both. */
 export const grpcElection = 'payments-grpc';
@@ -13,7 +12,12 @@ export interface Ports {
 }
 
 /** The argument of a copy, in JSON. */
-export interface RoutedCopy extends Pick<CopyOptions, 'id' | 'etcd' | 'electorPort' | 'keys'> {
+export interface RoutedCopy {
+  readonly id: string;
+  readonly etcd: string;
+  readonly electorPort: number;
+  /** The key folders of the cluster. */
+  readonly keys: string;
   readonly host: string;
   readonly ports: Ports;
 }
