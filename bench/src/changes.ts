@@ -2,12 +2,8 @@
  * Compares how fast a change of leader spreads through Herald, through bare relays in Herald's tree,
  * and through direct watches of etcd, with the same number of processes.
  */
-import { realpathSync } from 'node:fs';
-import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { formatMs, labDefaults, spreadOf, type Spread } from '@herald/lab';
-import { parsedBy } from '@herald/program';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
   eventually,
@@ -56,7 +52,6 @@ interface MeasuredFleet extends Measured {
 }
 
 type Plan = BenchContext<Readonly<Record<'changes' | 'nodes' | 'runs', number>>>;
-type StartLab = BenchContext['startLab'];
 
 export const changes = defineBenchmark({
   name: 'changes',
@@ -66,26 +61,19 @@ export const changes = defineBenchmark({
     nodes: countOption('nodes', 500, 'Gossip nodes, and direct watchers', { min: 2, max: 2_000 }),
     changes: countOption('changes', 7, `Changes that count, after ${warmUps} to warm up`),
     runs: countOption('runs', 3, 'Runs of each side, whose median is shown'),
-    beside: {
-      flag: '--beside <checkouts>',
-      schema: parsedBy((list) => list.split(',').map((folder) => realpathSync(folder))),
-      optional: true,
-      description: 'Also measure these built checkouts of other versions, in turns',
-    },
   },
   run: async (bench) => {
     await using etcd = await openEtcd(bench);
     await using folder = await temporaryFolder('herald-bench');
     const tls = await makeEtcdKeys(folder.path);
     await using secureEtcd = await startEtcd({ tls, signal: bench.signal });
-    const builds = await buildsOf(bench, bench.options.beside);
-    const secure = await measureInTurns(bench, 'TLS', builds, {
-      herald: (startLab) => measureHerald(bench, startLab, etcd, false),
+    const secure = await measureInTurns(bench, 'TLS', {
+      herald: () => measureHerald(bench, etcd, false),
       floor: (tree) => measureFloor(bench, tree, folder.path),
       direct: () => measureWatchers(bench, secureEtcd, tls.client),
     });
-    const plain = await measureInTurns(bench, 'plain text', builds, {
-      herald: (startLab) => measureHerald(bench, startLab, etcd, true),
+    const plain = await measureInTurns(bench, 'plain text', {
+      herald: () => measureHerald(bench, etcd, true),
       floor: (tree) => measureFloor(bench, tree),
       direct: () => measureWatchers(bench, etcd),
     });
@@ -104,28 +92,15 @@ export const changes = defineBenchmark({
   },
 });
 
-async function buildsOf(
-  bench: Plan,
-  checkouts: readonly string[] = [],
-): Promise<ReadonlyMap<string, StartLab>> {
-  const builds = new Map<string, StartLab>([['Herald', (options) => bench.startLab(options)]]);
-  for (const folder of checkouts) {
-    const { href } = pathToFileURL(join(folder, 'packages/lab/dist/index.js'));
-    builds.set(basename(folder), ((await import(href)) as { startLab: StartLab }).startLab);
-  }
-  return builds;
-}
-
 /**
  * Direct watchers are measured before and after each run, in case the machine's speed changes. The bare relays follow
- * this checkout's fleet, in its tree, and all builds of that run are compared with them.
+ * Herald's fleet, in its tree.
  */
 async function measureInTurns(
   { log, options }: Plan,
   form: string,
-  builds: ReadonlyMap<string, StartLab>,
   measure: {
-    herald(startLab: StartLab): Promise<MeasuredFleet>;
+    herald(): Promise<MeasuredFleet>;
     floor(tree: Tree): Promise<Measured>;
     direct(): Promise<Measured>;
   },
@@ -134,29 +109,23 @@ async function measureInTurns(
     log(`${name}, ${form}: p99 ${formatMs(medianMs(measured, 'p99Ms'))}`);
     return measured;
   };
-  const sides = [...builds].map(([name, startLab]) => ({ name, startLab, runs: [] as Measured[] }));
+  const fleets: Measured[] = [];
   const direct = [logged('direct watch', await measure.direct())];
   const floors: Measured[] = [];
   for (let run = 0; run < options.runs; run++) {
-    for (const side of run % 2 === 0 ? sides : sides.toReversed()) {
-      const fleet = await measure.herald(side.startLab);
-      side.runs.push(logged(side.name, fleet));
-      if (side === sides[0]) floors.push(logged('bare relays', await measure.floor(fleet.tree)));
-    }
+    const fleet = await measure.herald();
+    fleets.push(logged('Herald', fleet));
+    floors.push(logged('bare relays', await measure.floor(fleet.tree)));
     direct.push(logged('direct watch', await measure.direct()));
   }
   const ratioOf = (measured: Measured, others: readonly Measured[]): number =>
     medianMs(measured, 'p99Ms') / medianMs(pooled(others), 'p99Ms');
-  const columns = sides.map(({ name, runs }): [string, Measured] => [
-    `${name}, ${form}`,
-    {
-      ...pooled(runs),
-      timesDirect: runs.map((each, run) => ratioOf(each, direct.slice(run, run + 2))),
-      timesFloor: runs.map((each, run) => ratioOf(each, floors.slice(run, run + 1))),
-    },
-  ]);
   return {
-    ...Object.fromEntries(columns),
+    [`Herald, ${form}`]: {
+      ...pooled(fleets),
+      timesDirect: fleets.map((each, run) => ratioOf(each, direct.slice(run, run + 2))),
+      timesFloor: fleets.map((each, run) => ratioOf(each, floors.slice(run, run + 1))),
+    },
     [`bare relays, ${form}`]: pooled(floors),
     [`direct watch, ${form}`]: pooled(direct),
   };
@@ -173,13 +142,12 @@ function medianMs({ runs }: Measured, share: keyof Spread): number {
 
 async function measureHerald(
   bench: Plan,
-  startLab: StartLab,
   etcd: EtcdCluster,
   insecure: boolean,
 ): Promise<MeasuredFleet> {
-  const { limits, options, signal } = bench;
+  const { limits, options } = bench;
   const { nodes } = options;
-  await using lab = await startLab({ etcd, nodes, insecure, signal });
+  await using lab = await bench.startLab({ etcd, nodes, insecure });
   await lab.settle(limits);
   const measured = await atPace(bench, async () => {
     const { epoch } = await lab.stepDown('the bench');

@@ -1,18 +1,14 @@
 /**
- * Measures the start-up cost of this checkout's published program and client, and optionally of
- * another checkout.
+ * Measures the start-up cost of this checkout's published program and client.
  *
  * Leave `NODE_EXTRA_CA_CERTS` unset, because Node reads those certificates at each start.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { parseElectionName } from '@herald/core';
 import { readKeys } from '@herald/lab';
-import { parsedBy } from '@herald/program';
 import {
   putEtcdOnPath,
   startEtcd,
@@ -34,14 +30,10 @@ const watchers = 1_000;
 /** Makes Node print its peak memory when it exits. */
 const printMemory = `data:text/javascript,process.on('exit',()=>process.stderr.write('\\nmemory '+process.resourceUsage().maxRSS))`;
 
+const checkout = new URL('../../', import.meta.url);
 /** The published files that users load. */
-interface PublishedBuild {
-  /** Appended to the names of its rows. */
-  readonly label: string;
-  readonly program: string;
-  /** The URL of the client's module. */
-  readonly client: string;
-}
+const program = fileURLToPath(new URL('dist/herald/bin/herald.js', checkout));
+const clientUrl = new URL('dist/client/library/index.mjs', checkout).href;
 
 /** One kind of start. Each call starts a new process. */
 interface Start {
@@ -55,19 +47,9 @@ export const start = defineBenchmark({
     'what a start of herald costs, beside bare Node and etcdctl; a node at rest, and a watcher',
   options: {
     runs: countOption('runs', 15, 'How often each command is started'),
-    beside: {
-      flag: '--beside <checkout>',
-      schema: parsedBy((folder) => {
-        readFileSync(join(folder, 'scripts/pack.mjs'));
-        return resolve(folder);
-      }),
-      optional: true,
-      description: 'Also measure this built checkout of another version',
-    },
   },
-  run: async ({ options: { beside, runs }, signal, log }) => {
-    const own = await publish(fileURLToPath(new URL('../../', import.meta.url)), '');
-    const builds = beside === undefined ? [own] : [own, await publish(beside, ', beside')];
+  run: async ({ options: { runs }, signal, log }) => {
+    await execute(process.execPath, ['scripts/pack.mjs', '--folder'], { cwd: checkout });
     await putEtcdOnPath();
     await using etcd = await startEtcd({ signal });
     await using folder = await temporaryFolder('herald-bench');
@@ -81,7 +63,7 @@ export const start = defineBenchmark({
       `payments=${new URL(etcd.endpoint).host}`,
     ];
     const elects = ['elector', '--id', 'elector', ...listen, ...stands];
-    await using elector = startHerald(elects, keyVariables(keys, 'elector'), own);
+    await using elector = startHerald(elects, keyVariables(keys, 'elector'), { program });
     const address = String((await elector.logged('elector ready'))['address']);
     await elector.logged('leadership started');
 
@@ -101,48 +83,27 @@ export const start = defineBenchmark({
       ['bare Node', command(node, '-e', '0')],
       ['`etcdctl version`', command('etcdctl', 'version')],
     ]);
-    for (const words of [['--version'], ['--help'], asks]) {
-      for (const { label, program } of builds)
-        starts.set(`\`herald ${words[0] ?? ''}\`${label}`, command(node, program, ...words));
-    }
-    for (const build of builds) {
-      const words = [...listen, ...stands, '--join', address];
-      starts.set(`\`herald elector\` until standby${build.label}`, standby(words, keys, build));
-    }
-    for (const { client, label } of builds)
-      starts.set(`\`import '@herald/client'\`${label}`, command(...imports(client)));
+    for (const words of [['--version'], ['--help'], asks])
+      starts.set(`\`herald ${words[0] ?? ''}\``, command(node, program, ...words));
+    const standsBy = [...listen, ...stands, '--join', address];
+    starts.set('`herald elector` until standby', standby(standsBy, keys));
+    starts.set("`import '@herald/client'`", command(...imports(clientUrl)));
     starts.set(grpcImport, command(...imports(import.meta.resolve('@grpc/grpc-js'))));
     log('starts');
-    const rows = [['', 'CPU', 'times grpc-js', 'memory'], ...(await measureStarts(starts, runs))];
-    for (const [index, build] of builds.entries()) {
-      log(`a node${build.label}`);
-      const serves = ['node', '--id', `node-${index}`, '--join', address, ...listen];
-      await using served = startHerald(serves, keyVariables(keys, 'node'), build);
-      const nodeAddress = String((await served.logged('node ready'))['address']);
-      const { eventUs, rssMiB } = await measureNode(served.pid, nodeAddress, keys, signal);
-      rows.push(
-        [`a node at rest${build.label}`, unknown, unknown, withUnit(rssMiB, 0, 'MiB')],
-        [
-          `a watch event, for each watcher${build.label}`,
-          withUnit(eventUs, 1, 'µs'),
-          unknown,
-          unknown,
-        ],
-      );
-    }
-    return rows;
+    const rows = await measureStarts(starts, runs);
+    log('a node');
+    const serves = ['node', '--id', 'node', '--join', address, ...listen];
+    await using served = startHerald(serves, keyVariables(keys, 'node'), { program });
+    const nodeAddress = String((await served.logged('node ready'))['address']);
+    const { eventUs, rssMiB } = await measureNode(served.pid, nodeAddress, keys, signal);
+    return [
+      ['', 'CPU', 'times grpc-js', 'memory'],
+      ...rows,
+      ['a node at rest', unknown, unknown, withUnit(rssMiB, 0, 'MiB')],
+      ['a watch event, for each watcher', withUnit(eventUs, 1, 'µs'), unknown, unknown],
+    ];
   },
 });
-
-async function publish(checkout: string, label: string): Promise<PublishedBuild> {
-  await execute(process.execPath, ['scripts/pack.mjs', '--folder'], { cwd: checkout });
-  const [current, former] = [
-    join(checkout, 'dist/client/library/index.mjs'),
-    join(checkout, 'dist/client/dist/index.js'),
-  ];
-  const client = pathToFileURL(existsSync(current) ? current : former).href;
-  return { label, client, program: join(checkout, 'dist/herald/bin/herald.js') };
-}
 
 /**
  * Returns a row for each start. The starts take turns, so that changes in the machine's speed
@@ -168,10 +129,10 @@ async function measureStarts(
 let standbyCount = 0;
 
 /** An elector with keys, from `exec` until it is ready. `words` name an election that has a leader. */
-function standby(words: readonly string[], keys: string, build: PublishedBuild): Start {
+function standby(words: readonly string[], keys: string): Start {
   const usage = async (): Promise<ProcessUsage | undefined> => {
     const elects = ['elector', '--id', `standby-${++standbyCount}`, ...words];
-    await using elector = startHerald(elects, keyVariables(keys, 'elector'), build);
+    await using elector = startHerald(elects, keyVariables(keys, 'elector'), { program });
     await elector.logged('elector ready');
     const used = await totalUsage([elector.pid]);
     await elector.stop();
@@ -192,11 +153,11 @@ async function cpuSecondsOf(words: readonly string[], signal: AbortSignal): Prom
 
 /** The peak memory is known only for Node programs. */
 async function memoryOf(
-  [program, ...rest]: readonly string[],
+  [command, ...rest]: readonly string[],
   signal: AbortSignal,
 ): Promise<string> {
-  if (program !== process.execPath) return unknown;
-  const { stderr } = await execute(program, ['--import', printMemory, ...rest], { signal });
+  if (command !== process.execPath) return unknown;
+  const { stderr } = await execute(command, ['--import', printMemory, ...rest], { signal });
   const kib = Number(/\nmemory (\d+)/.exec(stderr)?.[1]);
   return withUnit(kib / 1_024, 0, 'MiB');
 }

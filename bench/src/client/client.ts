@@ -5,7 +5,7 @@
  * garbage collector go on working between its slices.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { oneOf, text } from '@herald/program';
+import { oneOf } from '@herald/program';
 import { temporaryFolder, TestbedError } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import { median } from '../figures.ts';
@@ -97,14 +97,8 @@ export const client = defineBenchmark({
       min: 1,
       max: 100,
     }),
-    profiles: {
-      flag: '--profiles <folder>',
-      schema: text(),
-      optional: true,
-      description: 'With --row: write a CPU profile of each process there',
-    },
   },
-  run: async ({ log, options: { calls, profiles, row, runs }, signal }) => {
+  run: async ({ log, options: { calls, row, runs }, signal }) => {
     await using folder = await temporaryFolder('herald-bench');
     const keys = await makeKeys(folder.path);
     const table = [['', `Node ${Number.parseInt(process.versions.node)}`, 'cold', 'µs']];
@@ -113,7 +107,7 @@ export const client = defineBenchmark({
       const cold: Costs[] = [];
       const warm: Costs[] = [];
       while (warm.length < runs) {
-        await using stage = new Stage(keys, profiles);
+        await using stage = new Stage(keys);
         const sides = await start(stage);
         const firstSides = sides.map((side) => ({ ...side, times: 1 }));
         cold.push(await takeTurns(firstSides, firstCalls, atOnce, signal));

@@ -24,14 +24,11 @@ export interface Side {
 
 export class Stage implements AsyncDisposable {
   readonly #keys: string;
-  readonly #profiles: string | undefined;
   readonly #programs: Program[] = [];
   readonly #etcds: AsyncDisposable[] = [];
 
-  /** @param profiles A folder for a CPU profile of each process. */
-  constructor(keys: string, profiles: string | undefined) {
+  constructor(keys: string) {
     this.#keys = keys;
-    this.#profiles = profiles;
   }
 
   /** Calls to a leader. Each leader has its own etcd, so that all have the same election. */
@@ -51,7 +48,7 @@ export class Stage implements AsyncDisposable {
     const { keys, seed } = (await this.#leader('http', false)).target;
     const [grpc = '', http = '', dns = ''] = await freeAddresses(3);
     const node = startProgram([
-      ...[process.execPath, ...this.#nodeFlags('node'), heraldProgram(), 'node'],
+      ...[process.execPath, heraldProgram(), 'node'],
       ...['--cluster', cluster, '--keys', `${keys}/node`, '--join', seed],
       ...['--listen', grpc, '--http-listen', http, '--dns-listen', dns],
     ]);
@@ -79,9 +76,7 @@ export class Stage implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Only a process that ends by itself writes its profile.
-    const end = (each: Program) => (this.#profiles === undefined ? each.kill() : each.stop());
-    await Promise.all(this.#programs.map(end));
+    await Promise.all(this.#programs.map((each) => each.kill()));
     for (const etcd of this.#etcds) await etcd[Symbol.asyncDispose]();
   }
 
@@ -107,14 +102,10 @@ export class Stage implements AsyncDisposable {
   ) {
     const name = `${role}-${kind}`;
     const script = new URL(`./${role}-worker.js`, import.meta.url);
-    const worker = new Worker<Offered>(name, script, { nodeFlags: this.#nodeFlags(name) });
+    // Without the testbed's flags: a user's program has Node's own settings.
+    const worker = new Worker<Offered>(name, script, { nodeFlags: [] });
     this.#programs.push(worker);
     return worker;
-  }
-
-  #nodeFlags(name: string): string[] {
-    if (this.#profiles === undefined) return [];
-    return ['--cpu-prof', `--cpu-prof-dir=${this.#profiles}`, `--cpu-prof-name=${name}.cpuprofile`];
   }
 }
 

@@ -64,18 +64,13 @@ export async function startBareChain(
   };
 }
 
-/** @param program The `herald` of another checkout. */
-export async function startHeraldChain(
-  bench: Workbench,
-  copies: number,
-  program?: string,
-): Promise<Chain> {
+export async function startHeraldChain(bench: Workbench, copies: number): Promise<Chain> {
   const { keys, own, signal } = bench;
   const { signer } = own(openCredentials({ keys: `${keys}/elector` }, { keys: ['signingKey'] }));
   const source = await startEnd(bench, 'source', { seeds: [], ...(signer && { signer }) });
   const words = ['node', '--id', 'relay', '--listen', `${labNames.host}:0`];
   const variables = { ...keyVariables(keys, 'node'), NODE_OPTIONS: probeFlag };
-  const relay = own(startHerald([...words, '--join', source.address], variables, { program }));
+  const relay = own(startHerald([...words, '--join', source.address], variables));
   const seeds = [parseAddress(String((await relay.logged('node ready'))['address']))];
   const receivers = Array.from({ length: copies }, () => new EventEmitter());
   const ends = [source];

@@ -8,10 +8,7 @@
  * medians end 15 ms after the record has arrived, which includes the log but not the timers of lazy pushes. The means
  * vary widely, because V8 shrinks the heap of an idle process in some runs and not in others.
  */
-import { accessSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { parsedBy } from '@herald/program';
 import { monotonicNowMs } from '@herald/program/clock';
 import { temporaryFolder } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
@@ -55,17 +52,8 @@ export const hop = defineBenchmark({
       min: changeEvery,
       max: 100_000,
     }),
-    beside: {
-      flag: '--beside <checkout>',
-      schema: parsedBy((folder) => {
-        accessSync(resolve(folder, 'packages/cli/dist/main.js'));
-        return resolve(folder, 'packages/cli/bin/herald.js');
-      }),
-      optional: true,
-      description: 'Also measure this built checkout of another version',
-    },
   },
-  run: async ({ log, options: { beside, messages }, signal }) => {
+  run: async ({ log, options: { messages }, signal }) => {
     await using folder = await temporaryFolder('herald-bench');
     await using resources = new Resources();
     const bench: Workbench = { keys: await makeKeys(folder.path), own: resources.own, signal };
@@ -75,7 +63,6 @@ export const hop = defineBenchmark({
       'with a signature check': sideOf(await startBareChain(bench, { checksSignature: true })),
       [hopTable.oneCopy]: sideOf(await startHeraldChain(bench, 1)),
       [hopTable.manyCopies]: sideOf(await startHeraldChain(bench, hopTable.copies)),
-      ...(beside !== undefined && { beside: sideOf(await startHeraldChain(bench, 1, beside)) }),
     };
     log(`measuring for ${Math.round(((warmUps + messages) * paceMs) / 1_000)} s`);
     await measure(Object.values(sides), messages, signal);

@@ -1,6 +1,6 @@
 /**
  * Notes when the HTTP/2 streams of a process read and write records, and logs the times on SIGUSR2. It is loaded with
- * `--import`, so it measures a bare relay and any version of Herald alike.
+ * `--import`, so it measures a bare relay and Herald alike.
  *
  * Node hands a write to the socket just before the turn's first `setImmediate`, so the read reserves that place. The
  * write's own callback is too late, because with TLS it comes after the work that the node has deferred.

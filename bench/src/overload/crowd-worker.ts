@@ -1,17 +1,12 @@
-/** A process with many watching clients, of this build or of another one. It records what they report and what they cost. */
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import type * as ClientModule from '@herald/client';
-import type * as LabModule from '@herald/lab';
+/** A process with many watching clients. It records what they report and what they cost. */
+import { createClient, type Client } from '@herald/client';
+import { readKeys } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { countHandshakes, serveWorker } from '@herald/testbed';
 import type { Counts } from './growth.ts';
 import type { ClientUpdate } from './recovery.ts';
 
 export interface CrowdPlan {
-  /** The built checkout whose client is used. */
-  readonly checkout: string;
   /** The addresses of the electors. */
   readonly seeds: readonly string[];
   readonly election: string;
@@ -32,25 +27,14 @@ export interface CrowdCounts {
 }
 
 const handshakes = countHandshakes();
-const watchers: { readonly client: ClientModule.Client; readonly updates: ClientUpdate[] }[] = [];
-let prepared: ReturnType<typeof prepare> | undefined;
-
+const watchers: { readonly client: Client; readonly updates: ClientUpdate[] }[] = [];
 /**
  * The clients share their keys and therefore their signature checks, because the service is what is
  * measured, and real callers have their own processors. Each client has its own connections.
  */
-async function prepare({ checkout, election, keys, seeds }: CrowdPlan) {
-  const { resolve } = createRequire(join(checkout, 'bench/package.json'));
-  const load = (name: string): Promise<unknown> => import(pathToFileURL(resolve(name)).href);
-  const { createClient } = (await load('@herald/client')) as typeof ClientModule;
-  // A client accepts only the key objects of its own build.
-  const { readKeys } = (await load('@herald/lab')) as typeof LabModule;
-  const shared = readKeys(keys, 'client');
-  return () =>
-    createClient({ seeds: Math.random() < 0.5 ? seeds : seeds.toReversed(), election, ...shared });
-}
+let sharedKeys: ReturnType<typeof readKeys>;
 
-async function watch(client: ClientModule.Client): Promise<void> {
+async function watch(client: Client): Promise<void> {
   const updates: ClientUpdate[] = [];
   watchers.push({ client, updates });
   for await (const { epoch, status } of client.watchLeader({ onTrouble: () => undefined }))
@@ -58,10 +42,13 @@ async function watch(client: ClientModule.Client): Promise<void> {
 }
 
 const functions = {
-  open: async (count: number, plan: CrowdPlan): Promise<void> => {
-    const createClient = await (prepared ??= prepare(plan));
-    // A failure ends the process, and so the benchmark.
-    for (let index = 0; index < count; index++) void watch(createClient());
+  open: (count: number, { election, keys, seeds }: CrowdPlan): void => {
+    sharedKeys ??= readKeys(keys, 'client');
+    for (let index = 0; index < count; index++) {
+      const inOrder = Math.random() < 0.5 ? seeds : seeds.toReversed();
+      // A failure ends the process, and so the benchmark.
+      void watch(createClient({ seeds: inOrder, election, ...sharedKeys }));
+    }
   },
   /** Clients that have never had an update. Unlike `counts` it is cheap enough to poll. */
   unanswered: (): number => watchers.filter(({ updates }) => updates.length === 0).length,

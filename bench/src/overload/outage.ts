@@ -9,7 +9,6 @@
  * have connected. The nodes have no limit.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { formatMs, labNames } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { startEtcd, temporaryFolder } from '@herald/testbed';
@@ -26,11 +25,9 @@ import { recoveryOf, type Recovery } from './recovery.ts';
 const coresOfCopy = 0.25;
 /** The connections of the last clients settle before the limit begins. */
 const settleMs = 3_000;
-const ownCheckout = fileURLToPath(new URL('../../../', import.meta.url));
 
 interface OutageOptions {
   readonly clients: number;
-  readonly clientsFrom: string | undefined;
   readonly restSeconds: number;
   readonly outageSeconds: number;
   readonly afterSeconds: number;
@@ -51,9 +48,9 @@ export function measureOutage(
   bench: BenchContext<OutageOptions>,
   sides: readonly number[],
 ): Promise<Table> {
-  const { afterSeconds, clients, clientsFrom } = bench.options;
-  const crowd = `${grouped(clients)} ${clientsFrom === undefined ? '' : 'other '}clients`;
-  const nameOf = (nodes: number) => `${crowd}, ${nodes === 0 ? 'no' : nodes} nodes`;
+  const { afterSeconds, clients } = bench.options;
+  const nameOf = (nodes: number) =>
+    `${grouped(clients)} clients, ${nodes === 0 ? 'no' : nodes} nodes`;
   const forEachClient = ({ total }: Growth): string => (total / clients).toFixed(1);
   return bench.compare<OutageFigures>(
     Object.fromEntries(sides.map((nodes) => [nameOf(nodes), () => play(bench, nodes)])),
@@ -82,8 +79,7 @@ async function play(bench: BenchContext<OutageOptions>, nodes: number): Promise<
   const keys = await makeKeys(folder.path);
   await using cluster = new Cluster();
   const seeds = await cluster.start(etcd.endpoint, keys, nodes);
-  const checkout = options.clientsFrom ?? ownCheckout;
-  await using crowd = new Crowd({ checkout, seeds, election: labNames.election, keys });
+  await using crowd = new Crowd({ seeds, election: labNames.election, keys });
   await crowd.open(options.clients, bench);
   await wait(settleMs);
 

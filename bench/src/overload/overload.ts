@@ -2,9 +2,7 @@
  * Measures whether the load returns to normal after a fault: an outage of etcd under many clients,
  * and a stall in a fleet.
  */
-import { accessSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { oneOf, parsedBy } from '@herald/program';
+import { oneOf } from '@herald/program';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import { stacked, type Table } from '../figures.ts';
 import { ttlSeconds } from './cluster.ts';
@@ -22,15 +20,6 @@ export const overload = defineBenchmark({
       description: 'Only this part: outage, outage-without-nodes, outage-with-nodes or stall',
     },
     clients: countOption('clients', 1_000, 'Watching clients in the outage', { max: 2_000 }),
-    clientsFrom: {
-      flag: '--clients-from <checkout>',
-      schema: parsedBy((folder) => {
-        accessSync(join(folder, 'packages/client/dist/index.js'));
-        return resolve(folder);
-      }),
-      optional: true,
-      description: 'Take the clients from this built checkout of another version',
-    },
     nodes: countOption('nodes', 10, 'Gossip nodes in the outage with nodes', { max: 50 }),
     outageSeconds: countOption('outage-seconds', 10, 'How long etcd stands still', {
       min: ttlSeconds + 1,
