@@ -25,6 +25,7 @@ import {
   type FigureRows,
   type Table,
 } from './figures.ts';
+import { findOverlaps } from './overlaps.ts';
 
 /**
  * The shutdown time limit, which is long because hundreds of processes and connections have to end.
@@ -104,8 +105,10 @@ export class BenchContext<Options = unknown> {
   }
 
   async report(table: Table, file: string | undefined, caption?: string): Promise<BenchReport> {
-    const overlaps = this.#leadershipsOfLabs.flatMap((each) => each.overlaps());
-    this.noteBroken(overlaps.map(([a, b]) => `${a.electorId} and ${b.electorId} led at once (P1)`));
+    for (const { earlier, later } of this.#leadershipsOfLabs.flatMap(({ all }) =>
+      findOverlaps(all),
+    ))
+      this.noteBroken([`${earlier.electorId} and ${later.electorId} led at once (P1)`]);
     const report: BenchReport = {
       caption: [caption ?? (await measuredHere()), ...this.#remarks].join(' '),
       table,

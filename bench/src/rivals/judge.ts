@@ -1,5 +1,6 @@
 /** Computes the cost of one event from the history of the replicas and the caller. */
 import { sum } from '../figures.ts';
+import { findOverlaps } from '../overlaps.ts';
 
 /** Times come from the monotonic clock that all processes share. */
 export type Entry = { readonly atMs: number } & (
@@ -35,8 +36,8 @@ export interface Outcome {
 }
 
 interface Span {
-  readonly fromMs: number;
-  toMs: number;
+  readonly startMs: number;
+  endMs: number;
 }
 
 type Term = Span & { readonly host: string };
@@ -44,7 +45,7 @@ type Term = Span & { readonly host: string };
 /** Calls or a term count as interrupted after ten missing ticks. */
 export const interruptionMs = 500;
 
-const lengthOf = ({ fromMs, toMs }: Span): number => toMs - fromMs;
+const lengthOf = ({ startMs, endMs }: Span): number => endMs - startMs;
 
 export function judge(history: readonly Entry[], { beginMs, endMs, leader }: Trial): Outcome {
   const since = history.filter(({ atMs }) => atMs >= beginMs).sort((a, b) => a.atMs - b.atMs);
@@ -65,15 +66,15 @@ export function judge(history: readonly Entry[], { beginMs, endMs, leader }: Tri
   const ran = only(during, 'ran');
   const terms = termsOf(during);
   const otherLeadsAt = (atMs: number): boolean =>
-    terms.some(({ host, fromMs, toMs }) => host !== leader && fromMs < atMs && atMs < toMs);
+    terms.some((term) => term.host !== leader && term.startMs < atMs && atMs < term.endMs);
   return {
     outageMs: Math.max(...gaps.map(lengthOf), sum(interruptions.map(lengthOf))),
     failed: failed.length,
     reasons: [...new Set(failed.map(({ reason }) => reason))],
     ranTwice: ran.length - new Set(ran.map(({ id }) => id)).size,
-    overlapMs: sum(terms.flatMap((a, index) => terms.slice(index + 1).map((b) => overlapOf(a, b)))),
+    overlapMs: sum(findOverlaps(terms).map(({ forMs }) => forMs)),
     lateCalls: ran.filter(({ host, atMs }) => host === leader && otherLeadsAt(atMs)).length,
-    returnMs: longest && backMs !== undefined ? Math.max(0, longest.toMs - backMs) : undefined,
+    returnMs: longest && backMs !== undefined ? Math.max(0, longest.endMs - backMs) : undefined,
     callerPauseMs: Math.max(0, ...gapsBetween(timesOf('sent')).map(lengthOf)),
   };
 }
@@ -83,7 +84,7 @@ function only<Kind extends Entry['is']>(entries: readonly Entry[], kind: Kind) {
 }
 
 function gapsBetween(times: readonly number[]): Span[] {
-  return times.slice(1).map((toMs, index) => ({ fromMs: times[index] ?? toMs, toMs }));
+  return times.slice(1).map((endMs, index) => ({ startMs: times[index] ?? endMs, endMs }));
 }
 
 /** A term is an uninterrupted series of ticks at which one replica would have accepted a call. */
@@ -91,12 +92,8 @@ function termsOf(entries: readonly Entry[]): Term[] {
   const terms: Term[] = [];
   for (const { host, atMs } of only(entries, 'accepts')) {
     const term = terms.findLast((each) => each.host === host);
-    if (term && atMs - term.toMs < interruptionMs) term.toMs = atMs;
-    else terms.push({ host, fromMs: atMs, toMs: atMs });
+    if (term && atMs - term.endMs < interruptionMs) term.endMs = atMs;
+    else terms.push({ host, startMs: atMs, endMs: atMs });
   }
   return terms;
-}
-
-function overlapOf(a: Span, b: Span): number {
-  return Math.max(0, Math.min(a.toMs, b.toMs) - Math.max(a.fromMs, b.fromMs));
 }

@@ -1,4 +1,5 @@
 /** Judges a day by the records of the callers and the service. Herald's own reports play no part. */
+import { findOverlaps } from '@herald/bench';
 import { callLimitMs, type Activity, type Entry } from './programs/journal.ts';
 
 export interface Span extends Activity {
@@ -111,13 +112,11 @@ function cutWork(work: readonly Span[]): Violation[] {
 
 /** Only work of the same copy and the same leadership may run side by side. */
 function overlappingWork(work: readonly Span[]): Violation[] {
-  let running: Span[] = [];
-  return work.flatMap((piece) => {
-    running = running.filter(({ endMs }) => endMs !== undefined && endMs > piece.startMs);
-    const other = running.find(({ by, epoch }) => by !== piece.by || epoch !== piece.epoch);
-    running.push(piece);
-    return other === undefined ? [] : violation(piece, `began while ${other.by} ran ${other.id}`);
-  });
+  // Work without an end is reported as cut, so it does not count against all later work.
+  return findOverlaps(work.map((piece) => ({ ...piece, endMs: piece.endMs ?? piece.startMs })))
+    .filter(({ earlier, later }) => earlier.by !== later.by || earlier.epoch !== later.epoch)
+    .filter(({ later }, index, all) => later !== all[index - 1]?.later)
+    .map(({ earlier, later }) => violation(later, `began while ${earlier.by} ran ${earlier.id}`));
 }
 
 function unaskedEnds(leaderships: readonly Span[], requests: readonly StopRequest[]): Violation[] {

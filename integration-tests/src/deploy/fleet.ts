@@ -7,6 +7,7 @@ import {
   type LogLine,
   type Program,
 } from '@herald/testbed';
+import { findBrokenInLogs } from '../test-support/leaderships.ts';
 import { ownBuild, programOf, type Build } from './earlier-build.ts';
 
 /** A member that keeps its name and ports when its build changes. */
@@ -88,13 +89,7 @@ export class Fleet implements AsyncDisposable {
       for (const { id, line } of log)
         if (line['election'] === election) led.read(id, { ...line, leaderUntilMs: Infinity });
       if (led.all.length === 0) broken.push(`${election}: no leadership was logged`);
-      for (const [a, b] of led.overlaps())
-        broken.push(`${election}: ${a.electorId} and ${b.electorId} led at the same time`);
-      const inTime = led.all.toSorted((a, b) => a.startMs - b.startMs);
-      for (const [index, { epoch }] of inTime.entries()) {
-        const earlier = inTime[index - 1]?.epoch ?? 0n;
-        if (epoch <= earlier) broken.push(`${election}: epoch ${epoch} came after ${earlier}`);
-      }
+      broken.push(...findBrokenInLogs(led.all).map((text) => `${election}: ${text}`));
       return led.all;
     });
     return { broken, leaderships };

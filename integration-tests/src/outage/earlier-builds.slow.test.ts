@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { eventually, TcpProxy, temporaryFolder } from '@herald/testbed';
 import { buildCommit, hasCommit, programOf } from '../deploy/earlier-build.ts';
 import { commitOf } from '../deploy/releases.ts';
+import { findBrokenInLogs } from '../test-support/leaderships.ts';
 import { outlastTtl, Replicas } from './replicas.ts';
 
 const skip = !(await hasCommit(commitOf('0.1.0'))) && 'NOT RUN, since this clone has no history';
@@ -76,13 +77,6 @@ test(
     await makeLead('d');
     await downgrade('d', 'SIGKILL', eleventh);
 
-    assert.deepEqual(leaderships.overlaps(), []);
-    const epochs = leaderships.all
-      .toSorted((a, b) => a.startMs - b.startMs)
-      .map(({ epoch }) => epoch);
-    assert.ok(
-      epochs.every((epoch, index) => epoch > (epochs[index - 1] ?? 0n)),
-      epochs.join(),
-    );
+    assert.deepEqual(findBrokenInLogs(leaderships.all), []);
   },
 );

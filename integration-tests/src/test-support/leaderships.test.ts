@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { SeenLeadership } from './programs/protocol.ts';
-import { findBrokenLeaderships, longestVacancyMs } from './leaderships.ts';
+import { findBrokenInLogs, findBrokenLeaderships, longestVacancyMs } from './leaderships.ts';
 import { Overlaps } from './overlaps.ts';
 
 function led(
@@ -29,6 +29,10 @@ describe('findBrokenLeaderships', () => {
     assert.match(broken[1] ?? '', /two leaders at once for 1\.000 ms: a \(epoch 3.* and c/);
   });
 
+  it('finds two electors that led at the same sample', () => {
+    assert.match(findBrokenLeaderships([led('a', 3n, 0, 1), led('b', 5n, 1, 2)]).join(), /at once/);
+  });
+
   it('finds an epoch that does not grow, and an epoch that two electors claim', () => {
     assert.match(findBrokenLeaderships([led('a', 5n, 0, 1), led('b', 3n, 2, 3)])[0] ?? '', /grow/);
     assert.match(findBrokenLeaderships([led('a', 5n, 0, 1), led('b', 5n, 2, 3)])[0] ?? '', /grow/);
@@ -47,6 +51,14 @@ describe('findBrokenLeaderships', () => {
       /epoch 3 of lineage 1.*epoch 9 of lineage 0/,
     );
   });
+});
+
+it('findBrokenInLogs finds a leadership that never ended, and an epoch that does not grow', () => {
+  const a = { electorId: 'a', epoch: 3n, startMs: 0, endMs: 10 };
+  const b = { electorId: 'b', epoch: 5n, startMs: 20, endMs: undefined };
+  assert.deepEqual(findBrokenInLogs([b, a]), []);
+  assert.match(findBrokenInLogs([b, { ...a, endMs: undefined }]).join(), /two leaders at once/);
+  assert.match(findBrokenInLogs([{ ...b, epoch: 3n }, a]).join(), /did not grow/);
 });
 
 describe('Overlaps', () => {

@@ -1,5 +1,6 @@
 /** A deployment, seen from outside (P12): no work overlaps or is cut off, and no call fails. */
 import assert from 'node:assert/strict';
+import { findOverlaps } from '@herald/bench';
 import type { Cluster, ElectorTraits } from '../../test-support/cluster.ts';
 import type { TestProcess } from '../../test-support/test-process.ts';
 import { recoveryFrom, type FaultRow } from '../fault-row.ts';
@@ -57,8 +58,12 @@ function assertOneAfterTheOther(electors: readonly TestProcess[]): void {
   const pieces = electors.flatMap((elector) => [...elector.pieces.values()]);
   const cutOff = pieces.filter(({ endedMs }) => endedMs === Infinity);
   assert.deepEqual(cutOff, [], 'P12: no piece of work is cut off');
-  const overlapping = pieces
-    .toSorted((one, other) => one.beganMs - other.beganMs)
-    .filter(({ beganMs }, index, sorted) => beganMs < (sorted[index - 1]?.endedMs ?? 0));
+  const overlapping = findOverlaps(
+    pieces.map(({ electorId, beganMs, endedMs }) => ({
+      electorId,
+      startMs: beganMs,
+      endMs: endedMs,
+    })),
+  );
   assert.deepEqual(overlapping, [], 'P12: no piece begins before the one before it has ended');
 }
