@@ -18,11 +18,11 @@ export async function backed<Id extends string>(
   elector: GivenOptions = withOption,
 ): Promise<Readonly<Record<Id | 'a', Machine>> & { readonly world: World }> {
   const world = new World(options);
-  const machines: Record<string, Machine> = {};
-  for (const id of ['a', ...standbys]) machines[id] = await join(world, id, elector);
+  const machines = {} as Record<Id | 'a', Machine>;
+  for (const id of ['a' as const, ...standbys]) machines[id] = await join(world, id, elector);
   await untilBackers(world, Math.min(2, standbys.length));
   await world.run(500 + 1_000 * world.random());
-  return { ...(machines as Record<Id | 'a', Machine>), world };
+  return Object.assign(machines, { world });
 }
 
 export function leaderLease(world: World): bigint {

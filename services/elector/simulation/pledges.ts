@@ -2,7 +2,7 @@
  * Carries the calls between leaders and their backers, and keeps an outside view of long leases: whose they are, and what
  * each process has pledged. So a deadline that rests on too little shows at once, and not only if somebody revokes.
  */
-import type { Address } from '@herald/core';
+import { assert, type Address } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { PledgeRequest } from '@herald/wire';
 import { clusterPath } from './lines.ts';
@@ -132,7 +132,7 @@ export class Pledges {
   ): void {
     const { machines, random, time } = this.#world;
     const to = machines.find((each) => each.address === address);
-    if (to === undefined) return reply(1, undefined);
+    assert(to !== undefined, 'a backer is a machine of this world');
     const isApart = [from, to].some(({ isolatedUntilMs }) => isolatedUntilMs > time.nowMs);
     const fates = [...this.#disturbances].map((each) => each(from, to, request.forMs));
     const [requestMs = 0, replyMs = 0] = (['requestMs', 'replyMs'] as const).map((way) =>
@@ -141,7 +141,10 @@ export class Pledges {
     if (requestMs === Infinity) return;
     time.after(requestMs, () => {
       const { life, runtime } = to;
-      if (runtime === undefined) return reply(1, undefined);
+      if (runtime === undefined) {
+        reply(1, undefined);
+        return;
+      }
       life.process.receive(0, () => {
         const hasPledged = runtime.pledge(request);
         if (hasPledged && request.forMs > 0) {

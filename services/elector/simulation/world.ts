@@ -10,7 +10,6 @@ import {
   parseElectionName,
   seededRandom,
   type ElectionName,
-  type NodeId,
   type Random,
 } from '@herald/core';
 import { BrokenPromise, VirtualTime } from '@herald/simulator';

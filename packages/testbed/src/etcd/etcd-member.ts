@@ -72,12 +72,14 @@ export async function untilServing(
   access: () => EtcdCredentials = () => ({}),
   limits?: WaitLimits,
 ): Promise<void> {
-  const serves = async (note: (error: unknown) => undefined): Promise<boolean | undefined> => {
+  const serves = async (note: (error: unknown) => undefined): Promise<boolean> => {
     if (etcd.exit !== undefined) throw new TestbedError('failed', etcd.describeEnd());
-    return isHealthy(endpoint, access()).catch((error: Error) => {
-      if (error.name !== 'NetConnectNotAllowedError') return note(error);
+    return isHealthy(endpoint, access()).catch((error: unknown) => {
       const remedy = "allow loopback with nock.enableNetConnect('127.0.0.1')";
-      throw new TestbedError('failed', `nock blocks the connection to etcd: ${remedy}`);
+      if ((error as Error).name === 'NetConnectNotAllowedError')
+        throw new TestbedError('failed', `nock blocks the connection to etcd: ${remedy}`);
+      note(error);
+      return false;
     });
   };
   await eventually(`${etcd.name} to answer`, serves, { pollMs: 50, ...limits });

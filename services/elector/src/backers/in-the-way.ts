@@ -15,7 +15,7 @@ export async function watchLeasesInTheWay(
   { clock, conditions, etcd, gossip }: LoopContext,
   closing: AbortSignal,
 ): Promise<void> {
-  for (; !closing.aborted; await clock.sleep(lookEveryMs, closing)) {
+  while (!closing.aborted) {
     const leases = new Map<bigint, LeaseTimeToLive | undefined>();
     for (const { candidates, election, state } of campaigns) {
       const [first] = candidates;
@@ -24,7 +24,7 @@ export async function watchLeasesInTheWay(
       // The control loop reports it if etcd does not answer.
       if (isSuspect && !leases.has(first.leaseId))
         leases.set(first.leaseId, await etcd.timeToLive(first.leaseId).catch(() => undefined));
-      const { remainingMs = 0, ttlMs = 0 } = (isSuspect && leases.get(first.leaseId)) || {};
+      const { remainingMs = 0, ttlMs = 0 } = (isSuspect ? leases.get(first.leaseId) : {}) ?? {};
       const { leader, ttlSeconds = 0 } = first?.proposal ?? {};
       if (ttlMs - remainingMs >= (ttlSeconds + slackSeconds) * 1_000) {
         const keys = candidates.filter(({ proposal }) => proposal.leader.id === leader?.id);
@@ -33,5 +33,6 @@ export async function watchLeasesInTheWay(
         conditions.set('LEASE_IN_THE_WAY', { election, text, topic: whose });
       } else conditions.clear('LEASE_IN_THE_WAY', election);
     }
+    await clock.sleep(lookEveryMs, closing);
   }
 }

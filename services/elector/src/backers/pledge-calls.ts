@@ -24,10 +24,10 @@ export function openPledgeCalls(tls: TlsKeeper | undefined): PledgeCalls {
         const deadline = new Date().getTime() + timeoutMs;
         const call = client.pledge(request, { deadline }, (error, answer) => {
           calls.delete(call);
-          if (error === null) return resolve(answer?.pledged === true);
-          if (clients.get(address) === client) clients.delete(address);
-          client.close();
-          reject(error);
+          if (error === null) resolve(answer?.pledged === true);
+          else reject(error);
+          // A new connection need not wait for the back-off of the one that has failed.
+          if (error && clients.get(address) === client && clients.delete(address)) client.close();
         });
         calls.add(call);
       }),
