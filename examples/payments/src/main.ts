@@ -56,24 +56,44 @@ const service = await addService(app, createStore(pool), async (payment) => {
 // 1. Listen first, because callers arrive as soon as this replica leads.
 await app.listen({ host, port: Number(port) });
 
-// 2. Join the election.
+// 2. Join the election. These are the settings for production, each with its reason.
+const stopTimeoutMs = 8_000;
 const elector = await createElector({
   elections: { payments: `${host}:${port}` },
+  // A fixed port, so that `join` and the callers' seeds can name it.
   listen: `${host}:${setting('ELECTOR_PORT', '7400')}`,
+  // All three replicas, so that one with a wrong etcd does not become a second leader.
   join: setting('HERALD_JOIN', '').split(',').filter(Boolean),
-  etcd: setting('HERALD_ETCD').split(','),
+  etcd: {
+    // All members, so that Herald can switch to another if one fails.
+    endpoints: setting('HERALD_ETCD').split(','),
+    // A starting replica exits if etcd stays down this long. Raise it if restarts are slow.
+    waitMs: Number(setting('ETCD_WAIT_MS', '10000')),
+  },
+  // Mutual TLS, so that only holders of these keys can join or claim to lead.
   keys: setting('HERALD_KEYS'),
+  // The lease outlasts an election inside etcd. A lost machine is replaced after this time.
   ttlSeconds: Number(setting('TTL_SECONDS', '5')),
+  // Off, because it needs etcd on other machines. With 30000, a leader outlasts an outage of 30 s.
+  surviveOutageMs: Number(setting('SURVIVE_OUTAGE_MS', '0')),
+  // A leader that cannot reach its database is replaced.
   health: async () => (await healthPool.query('SELECT 1 FROM fence')).rowCount === 1,
+  // A crashed leader is replaced at once. This is safe because its work ends with this process.
   lastWill: true,
+  // With a folder that outlasts it, a restarted replica notices that etcd has lost data.
+  state: process.env['STATE_FOLDER'],
+  // A hand-over waits this long for work. The grace period must be twice this, plus 5 s.
+  stopTimeoutMs,
+  // The log explains each change of leader.
   logger,
+  // Herald's alerts read these from /metrics.
   metrics: register,
 });
 const working = service.campaign(elector);
 
 // 3. On a signal, finish the work and hand over. Only then close the server and the database.
 await new Promise((resolve) => process.on('SIGTERM', resolve).on('SIGINT', resolve));
-const deadline = performance.now() + 8_000; // the stop timeout
+const deadline = performance.now() + stopTimeoutMs;
 await elector.close({ graceful: true });
 // `close` would wait for a connection that a caller has opened and does not use.
 const cut = setTimeout(() => app.server.closeAllConnections(), 2_000).unref();

@@ -38,9 +38,10 @@ async function start(t: TestContext, given: Partial<Store> & { bank?: Bank } = {
 }
 
 describe('the payments service', { timeout: 60_000 }, () => {
-  it('refuses calls and is not ready before it has joined the election', async (t) => {
+  it('is live, but refuses calls and is not ready, before it has joined the election', async (t) => {
     const { campaign, pay, url } = await start(t);
     assert.equal(await pay('a'), 421);
+    assert.equal((await fetch(`${url}/livez`)).status, 200);
     assert.equal((await fetch(`${url}/readyz`)).status, 503);
     campaign();
     assert.equal((await fetch(`${url}/readyz`)).status, 200);

@@ -30,7 +30,9 @@ export async function addService(app: FastifyInstance, store: Store, sendToBank:
   };
 
   await app.register(websocket);
-  app.get('/readyz', (_, reply) => reply.code(isReady() ? 200 : 503).send());
+  const quiet = { logLevel: 'warn' } as const; // probes would fill the log
+  app.get('/livez', quiet, (_, reply) => reply.send());
+  app.get('/readyz', quiet, (_, reply) => reply.code(isReady() ? 200 : 503).send());
   app.get('/metrics', async (_, reply) =>
     reply.type(register.contentType).send(await register.metrics()),
   );
