@@ -1,5 +1,6 @@
 /** A real, empty PostgreSQL on a free port, which leaves nothing behind. */
-import { chownSync, existsSync, readdirSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { appendFileSync, chownSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import {
   eventually,
@@ -31,6 +32,7 @@ export function findPostgres(): string | undefined {
 export async function withPostgres(
   programs: string,
   use: (url: string) => Promise<void>,
+  host = '127.0.0.1',
 ): Promise<void> {
   await using folder = await temporaryFolder('herald-postgres');
   const cwd = folder.path;
@@ -46,6 +48,9 @@ export async function withPostgres(
     ...words,
   ];
 
+  // Only connections from other addresses than loopback are asked for it.
+  const password = randomUUID();
+  writeFileSync(join(cwd, 'password'), password);
   const initdb = command(
     'initdb',
     '-D',
@@ -53,21 +58,23 @@ export async function withPostgres(
     '-U',
     'payments',
     '--auth=trust',
+    '--pwfile=password',
     '--no-sync',
     '--no-locale',
   );
   const created = await runProgram(initdb, { cwd });
   if (created.exit !== 0) throw new Error(`initdb failed: ${created.stderr}`);
+  appendFileSync(join(cwd, 'data/pg_hba.conf'), 'host all all all scram-sha-256\n');
 
   const [port] = await takeFreePorts(1);
-  const flags = ['-D', 'data', '-h', '127.0.0.1', '-p', String(port), '-k', '', '-F'];
+  const flags = ['-D', 'data', '-h', host, '-p', String(port), '-k', '', '-F'];
   const server = startProgram(command('postgres', ...flags), { cwd, name: 'postgres' });
   try {
     await eventually('PostgreSQL to start', () => {
       if (!server.isRunning) throw new Error(server.describeEnd());
       return server.stderr.includes('ready to accept connections');
     });
-    await use(`postgres://payments@127.0.0.1:${port}/postgres`);
+    await use(`postgres://payments:${password}@${host}:${port}/postgres`);
   } finally {
     await server.stop({ signal: 'SIGQUIT' });
   }

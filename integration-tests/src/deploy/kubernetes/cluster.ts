@@ -4,7 +4,8 @@
  *
  *   HERALD_TEST_KUBECONFIG      the cluster's kubeconfig file
  *   HERALD_TEST_IMAGE           REPOSITORY:TAG of an image of this checkout, which the machines have or can pull
- *   HERALD_TEST_HOST            an IPv4 address of this machine that pods reach. etcd listens there
+ *   HERALD_TEST_PAYMENTS_IMAGE  an image of examples/payments with this checkout's package, built as docs/DEPLOY.md shows
+ *   HERALD_TEST_HOST            an IPv4 address of this machine that pods reach. etcd and PostgreSQL listen there
  *   HERALD_TEST_CUT_OFF         a shell command that makes the machine $1 unreachable
  *   HERALD_TEST_RECONNECT       a shell command that undoes it
  *   HERALD_TEST_NODE_IMAGE      an image with `node` that runs as root; default: node:24-bookworm-slim
@@ -13,6 +14,7 @@
  * The commands for kind with three workers, whose machines are containers, would be `docker pause "$1"` and
  * `docker unpause "$1"`. Its pods reach this machine at the gateway of the Docker network `kind`.
  */
+import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,6 +23,7 @@ import { runProgram, startProgram, type Program, type ProgramOptions } from '@he
 export interface Cluster {
   readonly kubeconfig: string;
   readonly image: { readonly repository: string; readonly tag: string };
+  readonly paymentsImage: string;
   readonly nodeImage: string;
   readonly haproxyImage: string | undefined;
   readonly host: string;
@@ -38,6 +41,7 @@ export interface Pod {
   };
   readonly spec: { readonly nodeName?: string };
   readonly status: {
+    readonly podIP?: string;
     readonly conditions?: readonly { readonly type: string; readonly status: string }[];
     readonly containerStatuses?: readonly { readonly restartCount: number }[];
   };
@@ -45,6 +49,8 @@ export interface Pod {
 
 /** Allows pods to start and stop one after the other on a busy machine. */
 export const rolloutLimits = { timeoutMs: 240_000, pollMs: 1_000 };
+
+export const withoutCluster = 'NOT RUN, since HERALD_TEST_KUBECONFIG names no Kubernetes cluster';
 
 /** The cluster that the environment names, or undefined if it names none. */
 export function givenCluster(env = process.env): Cluster | undefined {
@@ -68,12 +74,26 @@ export function givenCluster(env = process.env): Cluster | undefined {
   return {
     kubeconfig,
     image: { repository, tag },
+    paymentsImage: required('HERALD_TEST_PAYMENTS_IMAGE'),
     nodeImage: env['HERALD_TEST_NODE_IMAGE'] ?? 'node:24-bookworm-slim',
     haproxyImage: env['HERALD_TEST_HAPROXY_IMAGE'],
     host: required('HERALD_TEST_HOST'),
     cutOff: command('HERALD_TEST_CUT_OFF'),
     reconnect: command('HERALD_TEST_RECONNECT'),
   };
+}
+
+/** The machines that accept pods. */
+export async function machinesOf(
+  { kubeconfig }: Cluster,
+  needed = 3,
+): Promise<readonly [string, ...string[]]> {
+  const columns = '--output=custom-columns=NAME:.metadata.name,TAINTS:.spec.taints';
+  const table = await succeed(['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes', columns]);
+  const [first, ...more] = table.match(/^\S+(?= +<none>$)/gm) ?? [];
+  const problem = `HERALD_TEST_KUBECONFIG: the cluster needs ${needed} machines without taints\n${table}`;
+  assert.ok(first !== undefined && more.length + 1 >= needed, problem);
+  return [first, ...more];
 }
 
 /** Runs a program that has to end with 0, and resolves with what it printed. */
@@ -146,7 +166,11 @@ export class Namespace implements AsyncDisposable {
 
   /** Describes the namespace for the report of a failure. */
   async describe(): Promise<string> {
-    const logs = ['--selector=app.kubernetes.io/name=herald', '--all-containers', '--prefix'];
+    const logs = [
+      '--selector=app.kubernetes.io/name in (herald,payments)',
+      '--all-containers',
+      '--prefix',
+    ];
     const parts = await Promise.all([
       this.tryKubectl('get', 'pods', '--output=wide'),
       this.tryKubectl('get', 'events', '--field-selector=type=Warning'),

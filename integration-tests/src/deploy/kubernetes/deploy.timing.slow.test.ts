@@ -6,14 +6,15 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { eventually, temporaryFolder } from '@herald/testbed';
 import { printed, saveScripts } from '../canary/printed.ts';
 import { hasCommit } from '../earlier-build.ts';
 import { commitOf } from '../releases.ts';
-import { givenCluster, rolloutLimits, succeed, type Cluster, type Pod } from './cluster.ts';
+import { givenCluster, machinesOf, rolloutLimits, withoutCluster, type Pod } from './cluster.ts';
 import { Page } from './page.ts';
 import { Release, type Outcome } from './release.ts';
+import { assertAtMost, callFiguresOf, figuresOf, stepsOf } from './steps.ts';
 
 const earlierVersion = '0.2.0';
 const earlierChart = commitOf(earlierVersion);
@@ -46,7 +47,6 @@ const failedMax = {
 };
 
 const cluster = givenCluster();
-const withoutCluster = 'NOT RUN, since HERALD_TEST_KUBECONFIG names no Kubernetes cluster';
 
 test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (t) => {
   assert.ok(cluster);
@@ -60,7 +60,7 @@ test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (
   // That chart starts no image that runs as root.
   const serviceImage = `${cluster.image.repository}:${cluster.image.tag}`;
   await using release = await Release.install({ cluster, page, machine, serviceImage });
-  const step = stepsOf(t, release);
+  const step = stepsOf(t, release.namespace, figuresOf);
 
   await step(`an upgrade from the chart of ${earlierVersion} fails few calls`, async () => {
     await release.settle();
@@ -86,7 +86,7 @@ test('on Kubernetes, in HTTP mode', { skip: !cluster && withoutCluster }, async 
   const options = { cluster, page, machine: home, serviceImage: cluster.nodeImage };
   await using release = await Release.install(options);
   const { namespace, traffic } = release;
-  const step = stepsOf(t, release);
+  const step = stepsOf(t, release.namespace, figuresOf);
   const noCallFails = async (event: () => Promise<unknown>): Promise<Outcome> => {
     const outcome = await release.during(event);
     assert.deepEqual(outcome.failed, []);
@@ -209,7 +209,7 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
   });
   const { namespace, traffic } = release;
   // A canary's log is deleted in its rollback, so the changes of leader cannot be counted.
-  const step = stepsOf(t, release, callFiguresOf);
+  const step = stepsOf(t, namespace, callFiguresOf);
   const canary = 'herald-elector-2';
   await saveScripts(namespace.folder, 'ROLLOUT', 'deploy-chart.sh');
   const command = await printed('ROLLOUT', 'sh deploy-chart.sh');
@@ -288,61 +288,6 @@ test('on Kubernetes, with a canary', { skip: !cluster && withoutCluster }, async
     return outcome;
   });
 });
-
-function assertAtMost({ failed }: Outcome, count: number): void {
-  const calls = failed.map((call) => JSON.stringify(call)).join('\n');
-  assert.ok(
-    failed.length <= count,
-    `${failed.length} calls failed, not ${count} at most:\n${calls}`,
-  );
-}
-
-/** Each step is a subtest that reports its figures, or else the state of the pods. */
-function stepsOf(t: TestContext, { namespace }: Release, describe = figuresOf) {
-  return (title: string, step: () => Promise<Outcome>): Promise<void> =>
-    t.test(title, async (subtest) => {
-      try {
-        subtest.diagnostic(describe(await step()));
-      } catch (error) {
-        subtest.diagnostic(await namespace.describe());
-        throw error;
-      }
-    });
-}
-
-function figuresOf(outcome: Outcome): string {
-  const { gapsMs } = outcome;
-  return [
-    callFiguresOf(outcome),
-    `changes of leader: ${gapsMs.length}`,
-    `nobody led for ${seconds(gapsMs.reduce((sum, each) => sum + each, 0))}`,
-  ].join('; ');
-}
-
-function callFiguresOf({ calls, failed }: Outcome): string {
-  return [
-    `${failed.length} of ${calls.length} calls failed`,
-    ...new Set(failed.map(({ outcome }) => String(outcome))),
-    `slowest call: ${seconds(Math.max(...calls.map(({ tookMs }) => tookMs)))}`,
-  ].join('; ');
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1_000).toFixed(2)} s`;
-}
-
-/** The machines that accept pods. */
-async function machinesOf(
-  { kubeconfig }: Cluster,
-  needed = 3,
-): Promise<readonly [string, ...string[]]> {
-  const columns = '--output=custom-columns=NAME:.metadata.name,TAINTS:.spec.taints';
-  const table = await succeed(['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes', columns]);
-  const [first, ...more] = table.match(/^\S+(?= +<none>$)/gm) ?? [];
-  const problem = `HERALD_TEST_KUBECONFIG: the cluster needs ${needed} machines without taints\n${table}`;
-  assert.ok(first !== undefined && more.length + 1 >= needed, problem);
-  return [first, ...more];
-}
 
 /** Changes if a pod is replaced, or one of its containers restarts. */
 function lifeOf({ metadata, status }: Pod): unknown {

@@ -1,4 +1,4 @@
-/** The section on Kubernetes of docs/DEPLOY.md, whose commands the test runs as they stand. */
+/** A section on Kubernetes of docs/DEPLOY.md, whose commands the tests run as they stand. */
 import assert from 'node:assert/strict';
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,14 +12,14 @@ export class Page {
   readonly deployFolder: string;
   readonly #blocks: readonly string[];
 
-  private constructor(root: string, text: string) {
+  private constructor(root: string, text: string, heading: string) {
     this.deployFolder = join(root, 'deploy');
-    const [section = ''] = /^## Kubernetes\n.*?^## /ms.exec(text) ?? [];
+    const [section = ''] = new RegExp(`^## ${heading}\\n.*?^## `, 'ms').exec(text) ?? [];
     this.#blocks = Array.from(section.matchAll(/^```\w+\n(.*?)^```$/gms), ([, code = '']) => code);
   }
 
-  static async read(root = ownBuild.folder): Promise<Page> {
-    return new Page(root, await readFile(join(root, path), 'utf8'));
+  static async read(heading = 'Kubernetes', root = ownBuild.folder): Promise<Page> {
+    return new Page(root, await readFile(join(root, path), 'utf8'), heading);
   }
 
   /** @param root The folder to create for the commit's files. */
@@ -30,13 +30,13 @@ export class Page {
       cwd: ownBuild.folder,
     });
     await succeed(['tar', '-xf', archive], { cwd: root });
-    return Page.read(root);
+    return Page.read('Kubernetes', root);
   }
 
   /** The first block of code with these words. */
   block(words: string): string {
     const found = this.#blocks.find((block) => block.includes(words));
-    assert.ok(found !== undefined, `${path} has no block with "${words}" under Kubernetes`);
+    assert.ok(found !== undefined, `${path} has no block with "${words}" in this section`);
     return found;
   }
 }

@@ -13,9 +13,8 @@ import {
 } from '@herald/testbed';
 import { isReady, Namespace, rolloutLimits, type Cluster, type Pod } from './cluster.ts';
 import type { Page } from './page.ts';
-import type { Call } from './pods/caller.ts';
 import { Terms } from './terms.ts';
-import { commandOf, Traffic } from './traffic.ts';
+import { commandOf, Traffic, type Calls } from './traffic.ts';
 
 interface ReleaseOptions {
   readonly cluster: Cluster;
@@ -28,9 +27,7 @@ interface ReleaseOptions {
 }
 
 /** What callers and electors saw of an event. */
-export interface Outcome {
-  readonly calls: readonly Call[];
-  readonly failed: readonly Call[];
+export interface Outcome extends Calls {
   /** For each change of leader, how long nobody led. */
   readonly gapsMs: readonly number[];
 }
@@ -41,9 +38,6 @@ interface Workload {
   readonly spec: { readonly replicas?: number };
   readonly status: Readonly<Record<string, number | undefined>>;
 }
-
-/** The number of calls after the end of an event that still count towards it. */
-const trailingCalls = 40;
 
 /** Lets the page's commands find `herald`, and gives Helm further files of values that override the page's example. */
 const preamble = `
@@ -86,7 +80,12 @@ export class Release implements AsyncDisposable {
         // Not every page waits for a leader before it asks for one.
         await namespace.shell(preamble + page.block(words).replaceAll(/^kubectl exec .*$/gm, ''));
       }
-      const traffic = await Traffic.start(namespace, cluster.nodeImage, machine);
+      const caller = {
+        name: 'caller',
+        image: cluster.nodeImage,
+        command: await commandOf('caller'),
+      };
+      const traffic = await Traffic.start(namespace, machine, { containers: [caller] });
       return new Release(namespace, traffic, parts);
     } catch (error) {
       const state = await namespace?.describe();
@@ -146,9 +145,7 @@ export class Release implements AsyncDisposable {
     const [from, epoch] = [this.traffic.position, this.#terms.newestEpoch];
     await event();
     await this.settle();
-    const calls = await this.traffic.between(from, this.traffic.position + trailingCalls);
-    const failed = calls.filter(({ outcome }) => outcome !== 200);
-    return { calls, failed, gapsMs: this.#terms.gapsMsAfter(epoch) };
+    return { ...(await this.traffic.since(from)), gapsMs: this.#terms.gapsMsAfter(epoch) };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

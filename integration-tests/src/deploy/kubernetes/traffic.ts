@@ -5,10 +5,21 @@ import { eventually, type Program } from '@herald/testbed';
 import { isReady, rolloutLimits, type Namespace, type Pod } from './cluster.ts';
 import type { Call } from './pods/caller.ts';
 
+/** The calls that were made during an event. */
+export interface Calls {
+  readonly calls: readonly Call[];
+  readonly failed: readonly Call[];
+}
+
+/** The number of calls after the end of an event that still count towards it. */
+const trailingCalls = 40;
+const isServed = (call?: Call): boolean => call?.outcome === 200 || call?.outcome === 201;
 const limits = { timeoutMs: rolloutLimits.timeoutMs };
 
 /** The command of a container that runs a program of `pods/`. */
-export async function commandOf(program: 'caller' | 'service'): Promise<readonly string[]> {
+export async function commandOf(
+  program: 'caller' | 'payer' | 'service',
+): Promise<readonly string[]> {
   const source = await readFile(new URL(`pods/${program}.js`, import.meta.url), 'utf8');
   return ['node', '--input-type=module', '--eval', source];
 }
@@ -26,12 +37,10 @@ export class Traffic implements AsyncDisposable {
     });
   }
 
-  static async start(namespace: Namespace, image: string, machine: string): Promise<Traffic> {
+  /** @param pod Fields of the pod's spec. Its container is named `caller`, and prints a `Call` on each line. */
+  static async start(namespace: Namespace, machine: string, pod: object): Promise<Traffic> {
     const labels = { app: 'caller' };
-    const spec = {
-      nodeSelector: { 'kubernetes.io/hostname': machine },
-      containers: [{ name: 'caller', image, command: await commandOf('caller') }],
-    };
+    const spec = { nodeSelector: { 'kubernetes.io/hostname': machine }, ...pod };
     // A drain leaves the pod of a DaemonSet where it is.
     const daemonSet = {
       apiVersion: 'apps/v1',
@@ -41,12 +50,12 @@ export class Traffic implements AsyncDisposable {
     };
     await writeFile(join(namespace.folder, 'caller.json'), JSON.stringify(daemonSet));
     await namespace.kubectl('create', '--filename=caller.json');
-    const pod = await eventually(
+    const { metadata } = await eventually(
       "the caller's pod",
       async () => (await namespace.list<Pod>('pods', '--selector=app=caller')).find(isReady),
       rolloutLimits,
     );
-    return new Traffic(namespace, pod.metadata.name);
+    return new Traffic(namespace, metadata.name);
   }
 
   /** One more than the highest number of a call that has ended. */
@@ -59,7 +68,7 @@ export class Traffic implements AsyncDisposable {
   async served(): Promise<string> {
     const from = this.position;
     const probe = (): string | undefined =>
-      this.#calls.slice(from, this.position).findLast((call) => call?.outcome === 200)?.by;
+      this.#calls.slice(from, this.position).findLast(isServed)?.by;
     return eventually('a call to be served', probe, limits);
   }
 
@@ -70,6 +79,12 @@ export class Traffic implements AsyncDisposable {
       return ended.length === to - from && ended;
     };
     return eventually(`calls ${from} to ${to} to end`, probe, limits);
+  }
+
+  /** Waits for the calls from this position until shortly after now. */
+  async since(from: number): Promise<Calls> {
+    const calls = await this.between(from, this.position + trailingCalls);
+    return { calls, failed: calls.filter((call) => !isServed(call)) };
   }
 
   /** Waits until so many more calls have ended. */

@@ -14,7 +14,7 @@ export interface Call {
   readonly tookMs: number;
   /** The HTTP status, or why there is none. */
   readonly outcome: number | string;
-  /** The pod that answered. */
+  /** The name or address of the pod that answered. */
   readonly by?: string;
 }
 
