@@ -270,6 +270,9 @@ describe('a revocation', () => {
         return {};
       });
       await untilBackers(world, 1);
+      await world.run(20);
+      // Otherwise a read of `a` could get the stale answer.
+      cutOff([a]);
       await world.run(15_000);
       assert.ok(leads(a));
     });

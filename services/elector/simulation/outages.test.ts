@@ -219,9 +219,29 @@ describe('the price', () => {
   test('a leader whose backer has just left is replaced by its own restart after one lease', async () => {
     const { world, a, b } = await backed(['b']);
     b.call((runtime) => runtime.close());
-    await world.run(1_000);
+    await world.run(1_500);
     a.crash(500);
     await untilLeads(world, a, world.ttlMs + 1_000);
+  });
+
+  test('a backer that stays without etcd is dropped after one long lease, and that is reported', async () => {
+    const { world, a, b } = await backed(['b']);
+    cutOff([b]);
+    await world.run(longLeaseMs + 3 * world.ttlMs);
+    assert.deepEqual(leaderList(world)?.backers, []);
+    assert.match(conditionAt(a, 'NO_BACKER') ?? '', /no standby/);
+  });
+
+  test('a new standby is named at once, although the address of the former one is silent', async () => {
+    const { world, a, b } = await backed(['b']);
+    const before = leaderList(world)?.backers[0];
+    world.pledges.disturb((_, to) => (to === b ? lost : undefined));
+    b.call((runtime) => runtime.close());
+    await world.run(700);
+    await join(world, 'c', withOption);
+    await world.run(1_000);
+    assert.notEqual(leaderList(world)?.backers[0] ?? before, before);
+    assert.equal(conditionAt(a, 'NO_BACKER'), undefined);
   });
 
   test('a leader reports a backer that it cannot reach, until it can', async () => {

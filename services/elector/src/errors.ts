@@ -14,7 +14,7 @@ import { WireError } from '@herald/wire';
  * - `LEADERSHIP_ENDED`: the leadership is over. Its signal aborts with this reason.
  * - `UNHEALTHY`: the health check failed, so this elector is not on standby.
  * - `UNKNOWN_ELECTION`: this elector does not take part in that election.
- * - `HAND_OVER_REFUSED`: the named candidate cannot lead next; nothing was changed.
+ * - `HAND_OVER_REFUSED`: the named candidate cannot lead next, or nobody could during an outage; nothing was changed.
  * - `PAUSE_REFUSED`: the pause or resume could not be written to etcd.
  * - `STALE_EPOCH`: a fence has admitted a later leadership, so it refuses writes with this token.
  * - `JOB_REFUSED`: the record of a job's runs cannot be continued; the message has the reason and the remedy.

@@ -48,6 +48,8 @@ export class BackedLease implements LongLease {
   #hasPulse = true;
   #isNaming = false;
   #triedAtMs: number;
+  /** Until when backers stay on the list without a standby, if they still pledge. They may have lost etcd first. */
+  #keptUntilMs = -Infinity;
 
   constructor({ long, pulse }: Granted, sentAtMs: number, holder: Holder) {
     const { clock, conditions } = holder.context;
@@ -106,7 +108,7 @@ export class BackedLease implements LongLease {
   renewed(): void {
     this.#holder.context.conditions.clear('LEADS_ON_PLEDGES');
     this.shortfall = undefined;
-    if (this.#isNaming) return;
+    if (this.lease.isPledged || this.#isNaming) return;
     this.#isNaming = true;
     void this.#nameBackers().finally(() => (this.#isNaming = false));
   }
@@ -115,11 +117,10 @@ export class BackedLease implements LongLease {
     const { clock, logger } = this.#holder.context;
     const { id, ttlMs } = this.lease;
     const wanted = chooseBackers(this.#holder);
-    // Backers that still pledge are better than none. They may only have lost etcd, or be about to rejoin.
-    const answers = wanted.size === 0 && this.#leads ? [...(await this.#ask(0)).values()] : [];
-    const isKept = this.lease.isPledged || (answers.length > 0 && !answers.some(Boolean));
+    if (wanted.size > 0) this.#keptUntilMs = clock.nowMs() + this.#granted.long.ttlMs;
+    if (wanted.size === 0 && clock.nowMs() < this.#keptUntilMs) return void this.#tryBackers(true);
     const failed = (err: unknown): void => logger.debug({ err }, 'backers were not named');
-    if (!isKept && (await this.#list.write(wanted, id, this.#holder).catch(failed))) {
+    if (await this.#list.write(wanted, id, this.#holder).catch(failed)) {
       logger.info({ backers: [...wanted.values()] }, 'backers named');
       this.#holder.calls.close();
       // A standby that has just left gets one TTL to return before it is reported.
@@ -129,19 +130,17 @@ export class BackedLease implements LongLease {
   }
 
   /** A pledge for no time shows a blocked path before an outage does, and keeps the connections open. */
-  async #tryBackers(): Promise<void> {
+  async #tryBackers(areKept = false): Promise<void> {
     const { clock, conditions } = this.#holder.context;
     const { needed } = this.#list;
     this.#triedAtMs = clock.nowMs();
     const answers = [...(await this.#ask(0)).values()];
     if (needed !== this.#list.needed) return;
     const why = needed.size === 0 ? 'it has no standby with the option' : answers.find(Boolean);
-    if (why === undefined || !this.#leads) conditions.clear('NO_BACKER');
+    const leads = this.#holder.campaigns.some(({ term }) => term !== undefined);
+    if (areKept && (why !== undefined || !leads)) this.#keptUntilMs = -Infinity;
+    else if (why === undefined || !leads) conditions.clear('NO_BACKER');
     else conditions.set('NO_BACKER', { text: `it cannot lead through an outage of etcd: ${why}` });
-  }
-
-  get #leads(): boolean {
-    return this.#holder.campaigns.some(({ term }) => term !== undefined);
   }
 
   /** Resolves to why each backer has not pledged, by its process. The reason is empty if it has. */

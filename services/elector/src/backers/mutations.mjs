@@ -52,14 +52,14 @@ export const lists = [
       [
         'P1.17',
         'the list changes while pledges count',
-        'isKept = this.lease.isPledged ||',
-        'isKept =',
+        'this.lease.isPledged || this.#isNaming',
+        'this.#isNaming',
       ],
       [
         'P15.11',
         'a leader without a standby empties its list at once',
-        'answers.length > 0 &&',
-        'false &&',
+        'clock.nowMs() < this.#keptUntilMs',
+        'false',
       ],
       [
         'P15.12',
