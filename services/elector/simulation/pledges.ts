@@ -2,15 +2,35 @@
  * Carries the calls between leaders and their backers, and keeps an outside view of long leases: whose they are, and what
  * each process has pledged. So a deadline that rests on too little shows at once, and not only if somebody revokes.
  */
-import { assert, type Address } from '@herald/core';
-import { BrokenPromise } from '@herald/simulator';
+import { assert, type Address, type Random } from '@herald/core';
+import { BrokenPromise, type VirtualTime } from '@herald/simulator';
 import type { PledgeRequest } from '@herald/wire';
+import type { EtcdCluster } from './etcd-cluster.ts';
 import { clusterPath } from './lines.ts';
-import type { Life, Machine } from './machine.ts';
 import { lost, type Fate } from './network.ts';
-import type { World } from './world.ts';
+import type { VirtualProcess } from './virtual-process.ts';
 import { keysOf, type StoredList } from '#src/backers/keys';
 import type { PledgeCalls } from '#src/backers/pledge-calls';
+
+/** The parts of a process, a machine and the world that pledges need. */
+interface Life {
+  readonly process: VirtualProcess;
+}
+
+interface Machine {
+  readonly address: Address;
+  readonly isolatedUntilMs: number;
+  readonly life: Life;
+  readonly runtime: { pledge(request: PledgeRequest): boolean } | undefined;
+}
+
+interface World {
+  readonly etcd: EtcdCluster;
+  readonly machines: readonly Machine[];
+  readonly random: Random;
+  readonly time: VirtualTime;
+  readonly report: (error: unknown) => void;
+}
 
 export type PledgeDisturbance = (from: Machine, to: Machine, forMs: number) => Fate | undefined;
 

@@ -320,9 +320,9 @@ export async function startRuntime(
     }),
   );
   const loop: ControlLoop = new ControlLoop(profiles, { ...context, longLeases: backer });
-  const candidacies = [...loop.campaigns.values()].map(
-    (each) => new Candidacy(each, loop, jobs, context),
-  );
+  const campaigns = [...loop.campaigns.values()];
+  if (backer) backer.campaigns = campaigns;
+  const candidacies = campaigns.map((each) => new Candidacy(each, loop, jobs, context));
   const openEach = (): Etcd[] =>
     endpoints.map((endpoint) => new Etcd({ ...etcdOptions, endpoints: [endpoint] }));
   const parts: RuntimeParts = {
@@ -340,6 +340,6 @@ export async function startRuntime(
   runtime.start();
   if (isMember === false) return runtime;
   void watchAlarms(sharedContext, runtime.closing);
-  void watchLeasesInTheWay([...loop.campaigns.values()], context, runtime.closing);
+  void watchLeasesInTheWay(campaigns, context, runtime.closing);
   return runtime;
 }

@@ -19,12 +19,14 @@ import { isElectorError, oneLineMessage } from '../errors.ts';
 import { formatLeaseId } from '../etcd/etcd.ts';
 import { firstOf } from '../time/wait.ts';
 import { backersPrefix, formatList, keysOf, readPeers, type Peer } from './keys.ts';
-import { BackedLease, type Holder } from './long-lease.ts';
+import type { Holder } from './list.ts';
+import { BackedLease } from './long-lease.ts';
 import type { PledgeCalls } from './pledge-calls.ts';
 
 export class Backer implements LongLeases, Holder {
   readonly context: LoopContext;
   readonly calls: PledgeCalls;
+  /** Set once the control loop has made them. */
   campaigns: readonly Campaign[] = [];
   /** See `StoredList.process`. It is this process's first long lease, which etcd grants to nobody else. */
   process = '';
@@ -74,9 +76,8 @@ export class Backer implements LongLeases, Holder {
   }
 
   /** Reads the keys after each change. A watch can fall silent, so it also reads at each `look`, and once in each TTL. */
-  async run(campaigns: readonly Campaign[], closing: AbortSignal): Promise<void> {
+  async run(closing: AbortSignal): Promise<void> {
     const { clock, clusterPath, etcd, logger, random, ttlSeconds } = this.context;
-    this.campaigns = campaigns;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
     closing.addEventListener('abort', () => this.look());
     while (this.process === '' && !closing.aborted) await firstOf([], this.#waiting.signal);

@@ -5,11 +5,22 @@
  * pledge from before the write that names it, until etcd has confirmed a later write without it.
  */
 import type { Address } from '@herald/core';
-import { formatList, keysOf } from './keys.ts';
-import type { Holder } from './long-lease.ts';
+import type { Campaign } from '../campaign/campaign.ts';
+import type { LoopContext } from '../campaign/context.ts';
+import { formatList, keysOf, type Peer } from './keys.ts';
+import type { PledgeCalls } from './pledge-calls.ts';
 
 /** With one backer, two lost machines would cost the long lease. Each further backer is one more that has to answer. */
 const backersMax = 2;
+
+/** The elector that holds the lease. */
+export interface Holder {
+  readonly context: LoopContext;
+  readonly campaigns: readonly Campaign[];
+  readonly calls: PledgeCalls;
+  readonly process: string;
+  readonly peers: ReadonlyMap<bigint, Peer>;
+}
 
 /** The addresses of backers, by process. */
 export type Backers = ReadonlyMap<string, Address>;

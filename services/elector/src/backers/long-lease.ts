@@ -9,15 +9,12 @@
  * Rule P15.12: A leader whose pulse has expired hands over in the time that its pledges leave, because it gets no more.
  */
 import type { Address } from '@herald/core';
-import type { Campaign } from '../campaign/campaign.ts';
-import type { LongLease, LoopContext } from '../campaign/context.ts';
+import type { LongLease } from '../campaign/context.ts';
 import { ElectorError, isElectorError, oneLineMessage } from '../errors.ts';
 import { isEarlierTerm, type GrantedLease } from '../etcd/lease-calls.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import { Lease } from '../term/lease.ts';
-import type { Peer } from './keys.ts';
-import { BackerList, chooseBackers } from './list.ts';
-import type { PledgeCalls } from './pledge-calls.ts';
+import { BackerList, chooseBackers, type Holder } from './list.ts';
 
 const usableShare = 0.9;
 
@@ -27,15 +24,6 @@ export function longLeaseSecondsOf(ttlSeconds: number, outageMs: number): number
 }
 
 type Granted = Readonly<Record<'long' | 'pulse', GrantedLease>>;
-
-/** The elector that holds the lease. */
-export interface Holder {
-  readonly context: LoopContext;
-  readonly campaigns: readonly Campaign[];
-  readonly calls: PledgeCalls;
-  readonly process: string;
-  readonly peers: ReadonlyMap<bigint, Peer>;
-}
 
 export class BackedLease implements LongLease {
   readonly lease: Lease;

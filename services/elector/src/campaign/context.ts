@@ -10,7 +10,6 @@ import type { Meter } from '../report/meter.ts';
 import type { Lease } from '../term/lease.ts';
 import type { Ticket } from '../term/ticket.ts';
 import type { Clock } from '../time/clock.ts';
-import type { Campaign } from './campaign.ts';
 import type { Checker, HealthCheck } from './health.ts';
 import type { PauseKey } from './pause-key.ts';
 
@@ -62,7 +61,7 @@ export interface LongLeases {
   grant(mark: Mark, isProxy: boolean): Promise<LongLease | undefined>;
   /** Called while a leader's record is overdue. */
   look(): void;
-  run(campaigns: readonly Campaign[], closing: AbortSignal): Promise<void>;
+  run(closing: AbortSignal): Promise<void>;
 }
 
 export interface LongLease {

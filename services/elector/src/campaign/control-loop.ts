@@ -145,7 +145,7 @@ export class ControlLoop implements LoopHandle {
     const probing = this.#reader.keepProbing(this.#closing.signal, () => {
       this.#timer.request();
     });
-    void this.#context.longLeases?.run(this.#all, this.#closing.signal);
+    void this.#context.longLeases?.run(this.#closing.signal);
     this.#running = Promise.all([this.#run(), this.#keepWatching(), probing]);
   }
 
