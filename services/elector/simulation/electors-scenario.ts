@@ -154,7 +154,7 @@ class Run {
     const ids = ['a', 'b', 'c', 'd', 'e'].slice(0, hasOutages ? pick(world, [2, 3, 3, 4, 5]) : 3);
     const outageMs = hasOutages ? world.ttlMs * pick(world, [1, 2, 4]) : 0;
     const optionShare = hasOutages ? pick(world, [0.6, 1, 1]) : 0;
-    this.#longLeaseMs = 1_000 * (longLeaseSecondsOf(world.ttlMs / 1_000, outageMs) ?? 0);
+    this.#longLeaseMs = 1_000 * longLeaseSecondsOf(world.ttlMs / 1_000, outageMs);
     this.#applications = ids.map((id, index) => {
       const clock = newClock();
       const elector = {

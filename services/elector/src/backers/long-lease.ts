@@ -18,9 +18,9 @@ import { BackerList, chooseBackers, type Holder } from './list.ts';
 
 const usableShare = 0.9;
 
-/** The long lease to ask for, so that its usable share covers the TTL and the outage; undefined without the option. */
-export function longLeaseSecondsOf(ttlSeconds: number, outageMs: number): number | undefined {
-  return outageMs === 0 ? undefined : Math.ceil((ttlSeconds + outageMs / 1_000) / usableShare);
+/** The long lease to ask for, so that its usable share covers the TTL and the outage; 0 without the option. */
+export function longLeaseSecondsOf(ttlSeconds: number, outageMs: number): number {
+  return outageMs === 0 ? 0 : Math.ceil((ttlSeconds + outageMs / 1_000) / usableShare);
 }
 
 type Granted = Readonly<Record<'long' | 'pulse', GrantedLease>>;

@@ -80,7 +80,7 @@ export interface Profile {
   /** The TTL of the candidate's lease, in seconds. */
   readonly ttlSeconds: number;
   /** The TTL of its long lease, in seconds, if it has `surviveOutageMs`. */
-  readonly longLeaseSeconds?: number | undefined;
+  readonly longLeaseSeconds?: number;
   /** A leader hands over to a candidate with a higher priority. */
   readonly priority: number;
 }

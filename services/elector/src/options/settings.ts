@@ -334,7 +334,7 @@ function asFunction<T extends object>(value: T | (() => T)): () => T {
 function checkSizes(settings: ElectorSettings): void {
   const { advertise, elections, id, listen, priority, ttlSeconds } = settings;
   const longLeaseSeconds = longLeaseSecondsOf(ttlSeconds, settings.surviveOutageMs);
-  const times = { longLeaseSeconds, ttlSeconds };
+  const times = { ttlSeconds, ...(longLeaseSeconds > 0 && { longLeaseSeconds }) };
   // The system chooses the port if it is 0.
   const own = advertise ?? parseAddress(`${ownHost(listen.host)}:${listen.port || 65_535}`);
   for (const [name, { address = own, metadata = {} }] of elections) {
