@@ -17,9 +17,10 @@ export async function watchLeasesInTheWay(
 ): Promise<void> {
   while (!closing.aborted) {
     const leases = new Map<bigint, LeaseTimeToLive | undefined>();
-    for (const { candidates, election, state } of campaigns) {
+    for (const campaign of campaigns) {
+      const { candidates, election } = campaign;
       const [first] = candidates;
-      const isLong = state === 'waiting' && first?.proposal.longLeaseSeconds !== undefined;
+      const isLong = first?.proposal.longLeaseSeconds !== undefined && campaign.state === 'waiting';
       const isSuspect = isLong && gossip.answer(election).status !== 'current';
       // The control loop reports it if etcd does not answer.
       if (isSuspect && !leases.has(first.leaseId))

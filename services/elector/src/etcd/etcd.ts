@@ -477,8 +477,9 @@ export class Etcd implements Disposable {
     limits?: CallLimits,
     isThroughLog = false,
   ): Promise<KeysRead<Key>> {
-    const unreachableWrite = { request_delete_range: { key: toBytes(`${markKey}.none`) } };
-    const failure = isThroughLog ? [unreachableWrite] : [];
+    const failure = isThroughLog
+      ? [{ request_delete_range: { key: toBytes(`${markKey}.none`) } }]
+      : [];
     const success = [{ request_range: { key: toBytes(markKey) } }, ...ranges];
     const { header, responses, raftLog, isStatusRefused } = await this.#session.call(
       what,
