@@ -70,6 +70,19 @@ export const lists = [
     ],
   },
   {
+    file: 'long-lease.ts',
+    tests: ['./long-lease'],
+    edits: [
+      ['P1.15', 'a renewal reports the later Raft term', '? pulse : long;', '? long : pulse;'],
+      [
+        'P1.15',
+        'a pulse may be lost without pledges',
+        '|| !this.lease.isPledged) throw error',
+        ') throw error',
+      ],
+    ],
+  },
+  {
     file: 'list.ts',
     tests,
     edits: [
