@@ -7,7 +7,6 @@ import type { FetchDispatcher } from '../options/http-options.ts';
 import { ConnectQueues } from './connect-queue.ts';
 import { intercept } from './intercept.ts';
 import { isPlainAgent } from './plain-agent.ts';
-import { dispatchPreferringHttp1 } from './prefer-http1.ts';
 import { copyOf } from './response-copy.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
@@ -90,9 +89,6 @@ export class DispatchWatch {
       status === misdirectedRequest ? isForLeader : isStreamed && redirectStatuses.has(status);
     const fallback =
       given ?? globalDispatchers[handlerApis[0].key] ?? globalDispatchers[handlerApis[1].key];
-    // Forward `isMockActive`, because `fetch` checks it to pass the body in the form that undici's `MockAgent` needs.
-    const { isMockActive } = (fallback ?? {}) as { isMockActive?: boolean };
-    const mayChooseProtocol = isForLeader && given === undefined && isMockActive === undefined;
     const dispatch = (options: never, handler: Handler): boolean => {
       const supportedApis = handlerApis.filter(
         ({ beforeWrite }) => handler[beforeWrite] !== undefined,
@@ -123,14 +119,12 @@ export class DispatchWatch {
           args[statusAt] = placeholderStatus;
         });
       }
-      // Only a `fetch` with the second generation of handlers speaks HTTP/2 by default.
-      const send = (): boolean =>
-        mayChooseProtocol && supportedApis[0] === handlerApis[1]
-          ? dispatchPreferringHttp1(target, options, handler as never)
-          : target.dispatch(options, handler as never);
+      const send = (): boolean => target.dispatch(options, handler as never);
       const isQueued = named && isFirst && isPlainAgent(target);
       return isQueued ? sendQueued(ConnectQueues.of(target), named, handler, send) : send();
     };
+    // Forward `isMockActive`, because `fetch` checks it to pass the body in the form that undici's `MockAgent` needs.
+    const { isMockActive } = (fallback ?? {}) as { isMockActive?: boolean };
     const dispatcher = { dispatch, isMockActive } as FetchDispatcher;
     // In Jest's sandbox the default dispatcher is not accessible, so `fallback` can be undefined.
     this.init =

@@ -5,20 +5,15 @@
  * undici keeps an agent's settings under private symbols. If it renames them, no agent counts as plain.
  */
 import type { EventEmitter } from 'node:events';
-import { fieldsOf, type Fields } from '../base/thrown.ts';
+import { fieldsOf } from '../base/thrown.ts';
 
 export function isPlainAgent(dispatcher: object): dispatcher is EventEmitter {
   const factory = privateField(dispatcher, 'factory');
   if (typeof factory !== 'function' || factory.name !== 'defaultFactory') return false;
-  const options = agentOptions(dispatcher);
+  const options = fieldsOf(privateField(dispatcher, 'options'));
   const { connect, interceptors, tls } = options;
   if (typeof connect === 'function' || interceptors !== undefined) return false;
   return ![options, connect, tls].some(bypassesLookup) && hasInheritedDispatch(dispatcher);
-}
-
-/** The options with which an `Agent` was created. Other dispatchers have none. */
-export function agentOptions(dispatcher: object): Fields {
-  return fieldsOf(privateField(dispatcher, 'options'));
 }
 
 function privateField(owner: object, name: string): unknown {

@@ -4,15 +4,8 @@
  */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
-import {
-  createServer as createHttp2Server,
-  createSecureServer,
-  type Http2ServerRequest,
-  type Http2ServerResponse,
-} from 'node:http2';
-import { createServer, type Socket } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { createSecureServer, type Http2ServerRequest, type Http2ServerResponse } from 'node:http2';
+import type { Socket } from 'node:net';
 import { portOf } from '@herald/testbed';
 
 export const nodeMajor = Number.parseInt(process.versions.node);
@@ -23,75 +16,24 @@ const request =
 /** The servers' key and certificate. */
 export const pem = execFileSync('openssl', request.split(' '), { stdio: 'pipe' });
 
-/** Each of the last four differs in how it answers a handshake that offers only HTTP/1.1. */
-export type TlsServer =
-  | 'both protocols'
-  | 'HTTP/1.1 without ALPN'
-  /** Sends an alert, as Node's server does. */
-  | 'HTTP/2'
-  /** Completes the handshake without a protocol, as Go's server does. */
-  | 'HTTP/2, ignoring the offer'
-  /** Closes the connection, as a proxy does that routes by the offer. */
-  | 'HTTP/2, closing'
-  /** Agrees on HTTP/1.1, and then does not speak it. */
-  | 'HTTP/2, accepting the offer';
-
-/** The frame with which a server of HTTP/2 begins. */
-const emptySettings = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
+export type TlsServer = 'both protocols' | 'HTTP/2';
 
 export interface TlsService extends Disposable {
   readonly address: string;
-  readonly connections: number;
-  /** Resets all connections. */
-  reset(): void;
 }
 
 export async function serveTls(
   kind: TlsServer,
   handle: (request: Http2ServerRequest, response: Http2ServerResponse) => void,
-  port = 0,
 ): Promise<TlsService> {
-  const keys = { key: pem, cert: pem };
-  const server = createSecureServer({ ...keys, allowHTTP1: !kind.startsWith('HTTP/2') }, handle);
-  const withoutAlpn =
-    kind === 'HTTP/1.1 without ALPN'
-      ? createHttpServer(handle as never)
-      : createHttp2Server(handle);
-  const isAccepting = kind === 'HTTP/2, accepting the offer';
-  const handshakes = createTlsServer(
-    { ...keys, ...(isAccepting && { ALPNProtocols: ['http/1.1'] }) },
-    (socket) => {
-      if (isAccepting)
-        socket
-          .on('error', () => undefined)
-          .resume()
-          .end(emptySettings);
-      else withoutAlpn.emit('connection', socket);
-    },
-  );
+  const server = createSecureServer({ key: pem, cert: pem, allowHTTP1: kind !== 'HTTP/2' }, handle);
   const sockets = new Set<Socket>();
-  const listener = createServer((socket) => {
-    sockets.add(socket.on('error', () => undefined));
-    socket.once('data', (hello) => {
-      socket.pause().unshift(hello);
-      const lacksHttp2 = !hello.includes('http/1.1\x02h2') && !hello.includes('\x02h2\x08http');
-      const ignoresOffer =
-        kind === 'HTTP/1.1 without ALPN' || (lacksHttp2 && kind.endsWith('the offer'));
-      if (lacksHttp2 && kind === 'HTTP/2, closing') socket.destroy();
-      else (ignoresOffer ? handshakes : server).emit('connection', socket);
-    });
-  });
-  await once(listener.listen(port, '127.0.0.1'), 'listening');
+  server.on('secureConnection', (socket: Socket) => sockets.add(socket));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
-    address: `127.0.0.1:${String(portOf(listener))}`,
-    get connections() {
-      return sockets.size;
-    },
-    reset() {
-      for (const socket of sockets) socket.resetAndDestroy();
-    },
+    address: `127.0.0.1:${String(portOf(server))}`,
     [Symbol.dispose]() {
-      listener.close();
+      server.close();
       for (const socket of sockets) socket.destroy();
     },
   };

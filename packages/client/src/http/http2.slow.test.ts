@@ -1,0 +1,66 @@
+/** The protocol of `client.fetch` over TLS. Before Node 26, the default agent knows only HTTP/1.1. */
+import assert from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
+import { test, type TestContext } from 'node:test';
+import { patienceMs } from '@herald/testbed';
+import { Agent } from 'undici';
+import { createTestTier } from '../memory/index.ts';
+import { nodeMajor, serveTls, type TlsServer } from '../test-support/https-service.ts';
+
+/** The leader answers with the protocol of each request. At `/go-away` it first sends GOAWAY, once in each connection. */
+async function setUp(t: TestContext, kind: TlsServer) {
+  const ran: string[] = [];
+  const told = new Set<unknown>();
+  const leader = await serveTls(kind, (request, response) => {
+    const session = request.httpVersion === '2.0' ? request.stream.session : undefined;
+    if (request.url === '/go-away' && !told.has(session)) {
+      told.add(session);
+      session?.goaway();
+    }
+    ran.push(String(request.headers['call']));
+    text(request).then(
+      () => response.end(request.httpVersion),
+      () => undefined,
+    );
+  });
+  const tier = createTestTier({ election: 'payments' });
+  tier.elect({ address: leader.address });
+  const client = tier.createClient({ timeoutMs: patienceMs, http: { scheme: 'https' } });
+  t.after(() => client.close());
+  t.after(() => leader[Symbol.dispose]());
+  let calls = 0;
+  const post = (path: string, more = {}): Promise<string> =>
+    outcomeOf(
+      client.fetch(path, { method: 'POST', body: '1', headers: { call: `${++calls}` }, ...more }),
+    );
+  return { leader, post, ran };
+}
+
+const outcomeOf = (sent: Promise<Response>): Promise<string> =>
+  sent.then((response) => response.text()).catch(() => 'failed');
+
+for (const kind of ['both protocols', 'HTTP/2'] as const) {
+  test(`a leader with ${kind} gets the same protocol as from the standard fetch`, async (t) => {
+    const { leader, post } = await setUp(t, kind);
+    const before26 = kind === 'HTTP/2' ? 'failed' : '1.1';
+    const standard = await outcomeOf(fetch(`https://${leader.address}/`));
+    assert.equal(standard, nodeMajor >= 26 ? '2.0' : before26);
+    assert.equal(await post('/', standard === 'failed' ? { timeoutMs: 200 } : {}), standard);
+  });
+}
+
+test('an Agent of undici 7 keeps to HTTP/1.1, so GOAWAY fails no call', async (t) => {
+  const { post } = await setUp(t, 'both protocols');
+  const dispatcher = new Agent();
+  t.after(() => dispatcher.destroy());
+  const answers = Array.from({ length: 16 }, () => post('/go-away', { dispatcher }));
+  assert.deepEqual(new Set(await Promise.all(answers)), new Set(['1.1']));
+});
+
+test("P5.5: a POST is not repeated after GOAWAY, because Node's server may have run it", async (t) => {
+  const { post, ran } = await setUp(t, 'both protocols');
+  await post('/');
+  await Promise.all(Array.from({ length: 16 }, () => post('/go-away')));
+  assert.ok(ran.length > 1);
+  assert.deepEqual(ran, [...new Set(ran)]);
+});
