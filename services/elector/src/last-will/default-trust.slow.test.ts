@@ -1,4 +1,4 @@
-/** The guardian accepts a server's certificate if and only if its elector does, wherever Node got its CAs from. */
+/** The guardian accepts a server's certificate if its elector does or did, wherever Node got its CAs from, and no other. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -28,11 +28,12 @@ before(async () => {
   await mkdir(join(folder.path, 'store'));
   const hash = String(openssl('x509 -hash -noout -in etcd.pem')).trim();
   const replace = (name: string): string =>
-    `require('tls').setDefaultCACertificates([require('fs').readFileSync('${name}.pem')]);`;
+    `require('tls').setDefaultCACertificates([require('fs').readFileSync(__dirname + '/${name}.pem')]);`;
   const files = {
     [`store/${hash}.0`]: await read('etcd.pem'),
     'set-etcd.cjs': replace('etcd'),
     'set-other.cjs': replace('other'),
+    'set-other-later.cjs': `process.once('leads', () => { ${replace('other')} });`,
     'openssl.env': 'NODE_OPTIONS=--use-openssl-ca\nSSL_CERT_FILE=etcd.pem',
     'late.cjs': `process.env.NODE_EXTRA_CA_CERTS = 'etcd.pem'; process.env.NODE_USE_SYSTEM_CA = '1';`,
     'openssl.json': '{ "nodeOptions": { "use-openssl-ca": true } }',
@@ -65,6 +66,8 @@ if ('setDefaultCACertificates' in tls) {
     'SSL_CERT_FILE=etcd.pem --experimental-config-file=openssl.json',
     '--require=./set-etcd.cjs',
     '--use-openssl-ca --require=./set-etcd.cjs',
+    'NODE_EXTRA_CA_CERTS=etcd.pem --require=./set-other-later.cjs',
+    '--require=./set-etcd.cjs --require=./set-other-later.cjs',
   );
   distrusting.push(
     'NODE_EXTRA_CA_CERTS=etcd.pem --require=./set-other.cjs',

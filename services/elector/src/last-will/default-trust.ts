@@ -50,7 +50,15 @@ export function trustVariables(): NodeJS.ProcessEnv {
 /** The CAs that replace those of `trustVariables`: grpc-js's file, or those of `tls.setDefaultCACertificates`. */
 export type TrustOverride = Readonly<{ caFile?: string; caList?: string[] | undefined }>;
 
+/** Node returns the same list until the program replaces it. */
+let lastList: string[] | undefined;
+let allTrusted: string[] = [];
+
+/** The elector's connection outlives a change of the CAs, so those of earlier calls stay in the list. */
 export function trustOverride(): TrustOverride {
   if (caFile) return { caFile };
-  return list && nodeOption() === undefined ? { caList: list('default') } : {};
+  const current = list?.('default');
+  if (current && current !== lastList) allTrusted = [...new Set([...allTrusted, ...current])];
+  lastList = current;
+  return nodeOption() === undefined ? { caList: allTrusted } : {};
 }

@@ -35,6 +35,9 @@ const lastWill = new LastWill({
   conditions: new Conditions({ logger: silentLogger, nowMs: () => 0 }),
 });
 lastWill.keep(1n, 0, { endpoint, token: '' });
+// A preloaded module may change the CAs now.
+process.emit('leads' as never);
+lastWill.keep(1n, 0, { endpoint, token: '' });
 const firstBytes = sentBytes();
 lastWill.keep(2n, 0, { endpoint, token: '' });
 const updateBytes = sentBytes() - firstBytes;
