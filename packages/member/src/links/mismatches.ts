@@ -5,6 +5,7 @@
  * A connection that is closed at once proves nothing, because a member at its limit or a port forwarder closes
  * it too. A member with keys sends no alert first, so a TLS handshake has to show its certificate.
  */
+import { addAbortSignal } from 'node:stream';
 import { connect } from 'node:tls';
 import { splitAddress, type Address } from '@herald/core';
 import { readIdentity } from '@herald/wire';
@@ -38,12 +39,14 @@ export class Mismatches {
   checkForKeys(address: Address, closing: AbortSignal): void {
     if (!this.isInsecure || !this.#causes.has(address) || this.causeAt(address) === 'has-keys')
       return;
-    const target = { ...splitAddress(address), lookup: socketLookup(), signal: closing };
+    const target = { ...splitAddress(address), lookup: socketLookup() };
     const socket = connect({ ...target, rejectUnauthorized: false }, () => {
       const { kind } = readIdentity(socket.getPeerCertificate().subjectaltname);
       if (kind === 'identity') this.record(address, 'has-keys');
       socket.destroy();
     });
+    // With the option `signal`, Node would never remove its listener, which keeps the socket in memory.
+    addAbortSignal(closing, socket);
     socket.on('error', () => undefined).setTimeout(handshakeTimeoutMs, () => socket.destroy());
   }
 }
