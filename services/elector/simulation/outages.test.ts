@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { costOf, slowDown } from './cost.ts';
+import { refusal } from './etcd-model/refusals.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import {
@@ -260,6 +261,23 @@ describe('the price', () => {
     c.crash(Infinity);
     await world.run(4 * world.ttlMs);
     assert.match(conditionAt(a, 'NO_BACKER') ?? '', /its backer at 127.0.0.1:7402 does not answer/);
+  });
+
+  test('a backer warns once each time that etcd begins to refuse it', async (t) => {
+    let warnings = 0;
+    const log = (_atMs: number, line: string): void => {
+      if (line.includes('b: cannot act as a backer')) warnings++;
+    };
+    const { world } = await backed(['b'], { log });
+    for (const expected of [1, 2]) {
+      const refusing = t.mock.method(world.etcd.model, 'txn', () => {
+        throw refusal('permissionDenied');
+      });
+      await world.run(20_000);
+      refusing.mock.restore();
+      await world.run(20_000);
+      assert.equal(warnings, expected);
+    }
   });
 
   test("P15.13: behind etcd's proxy the option is ignored, and reported", async () => {

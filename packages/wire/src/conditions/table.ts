@@ -163,7 +163,7 @@ export const conditionKinds = {
     remedy:
       "give all replicas --survive-outage (surviveOutageMs in the library), and let each reach the others' advertised addresses",
     section: 'a-leader-has-no-backer',
-    ends: 'no backer is missing any more',
+    ends: 'has its backers again, or no longer leads',
     warnsOf: 'surviveOutageMs',
     patienceMs: 30_000,
   },

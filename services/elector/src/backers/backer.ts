@@ -79,6 +79,7 @@ export class Backer implements LongLeases, Holder {
   async run(closing: AbortSignal): Promise<void> {
     const { clock, clusterPath, etcd, logger, random, ttlSeconds } = this.context;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
+    let hasWarned = false;
     closing.addEventListener('abort', () => this.look());
     while (this.process === '' && !closing.aborted) await firstOf([], this.#waiting.signal);
     while (!closing.aborted) {
@@ -94,9 +95,11 @@ export class Backer implements LongLeases, Holder {
           for await (const each of changes) if (each.length > 0) break;
         }
         backoff.reset();
+        hasWarned = false;
       } catch (error) {
         // The control loop reports an outage. A lease that stays becomes `LEASE_IN_THE_WAY`.
-        const level = isElectorError(error, 'ETCD_REFUSED') ? 'warn' : 'debug';
+        const level = isElectorError(error, 'ETCD_REFUSED') && !hasWarned ? 'warn' : 'debug';
+        if (level === 'warn') hasWarned = true;
         logger[level]({ trouble: oneLineMessage(error) }, 'cannot act as a backer');
         await clock.sleep(backoff.nextMs(), signal);
       }
