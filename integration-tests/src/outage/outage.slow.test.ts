@@ -134,7 +134,7 @@ describe('--survive-outage', { concurrency: 3 }, () => {
     server.on('request', (request, response) => guard(request, response, () => response.end('a')));
     await eventually('a to lead', () => leader.election(election).isLeader());
     await replicas.start('b', elector);
-    await replicas.untilBacked(1);
+    await replicas.untilListed(1);
     // The client asks the standby, so the records have to travel.
     await using client = createClient({ seeds: replicas.seeds, election, insecure: true });
     const post = async (): Promise<string> =>

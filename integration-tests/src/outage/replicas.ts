@@ -11,7 +11,7 @@ import {
   type Program,
 } from '@herald/testbed';
 import { takeSlots, type Slot } from '../deploy/fleet.ts';
-import { countBackers } from '../test-support/backers.ts';
+import { countBackers, countConfirmed } from '../test-support/backers.ts';
 
 export const election = 'payments';
 /** Long enough for a pledge to arrive on a busy machine. */
@@ -83,6 +83,15 @@ export class Replicas implements AsyncDisposable {
   }
 
   async untilBacked(count: number): Promise<void> {
+    await this.untilListed(count);
+    await eventually('the leader to learn that its list is written', () => {
+      const { electorId = '' } = this.leaderships.current() ?? {};
+      return countConfirmed(this.#programs.get(electorId)) === count;
+    });
+  }
+
+  /** For a leader that is not one of the replicas. */
+  async untilListed(count: number): Promise<void> {
     await eventually(`the leader to name ${count} backers`, async () => {
       return countBackers(await this.etcd.keys('herald/default/'), election) === count;
     });

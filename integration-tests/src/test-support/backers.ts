@@ -1,4 +1,5 @@
-/** Reads from etcd's keys whether a leader with `surviveOutageMs` is ready for an outage. */
+/** Reads from etcd's keys and from its log whether a leader with `surviveOutageMs` is ready for an outage. */
+import type { Program } from '@herald/testbed';
 
 interface StoredKey {
   readonly key: string;
@@ -24,4 +25,10 @@ export function countBackers(keys: readonly StoredKey[], election: string): numb
   const { backers = [] } = lists.find(({ lease }) => first?.key.endsWith(`/${lease}`)) ?? {};
   const areAlive = backers.every((backer) => lists.some(({ process }) => process === backer));
   return areAlive ? backers.length : 0;
+}
+
+/** How many backers etcd has confirmed to this leader. Until that answer arrives, pledges do not count (P1.17). */
+export function countConfirmed(leader: Pick<Program, 'loggedSoFar'> | undefined): number {
+  const backers = leader?.loggedSoFar('backers named').at(-1)?.['backers'];
+  return Array.isArray(backers) ? backers.length : 0;
 }

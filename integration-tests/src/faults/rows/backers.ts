@@ -1,6 +1,7 @@
 /** Faults of etcd and of the leader, where all electors have `surviveOutageMs`. */
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
+import { countConfirmed } from '../../test-support/backers.ts';
 import { election, ttlMs, type Cluster } from '../../test-support/cluster.ts';
 import type { SeenLeadership } from '../../test-support/programs/protocol.ts';
 import type { FaultRow } from '../fault-row.ts';
@@ -106,7 +107,8 @@ async function expectLeading(
 
 function backedLeader(cluster: Cluster): Promise<SeenLeadership> {
   return cluster.until('a leader with two backers', async () => {
-    return (await cluster.countBackers()) === 2 && cluster.agreedLeader();
+    const leader = (await cluster.countBackers()) === 2 && cluster.agreedLeader();
+    return leader && countConfirmed(cluster.elector(leader.electorId)) === 2 && leader;
   });
 }
 
