@@ -43,12 +43,13 @@ const elector = (...folders) => folders.map((folder) => join('services/elector/s
 const REST = [];
 const GROUPS = [
   elector('.'),
-  ['packages/cli'],
+  ['packages/cli/src/status'],
   elector('campaign', 'term', 'hand-over', 'guard', 'http'),
   ['packages/client', 'packages/wire'],
   [...elector('history', 'lineage'), 'services/elector/simulation'],
   elector('command', 'etcd'),
   elector('last-will', 'run', 'jobs', 'memory', 'options'),
+  ['packages/cli'],
   ['packages/program', 'packages/testbed'],
   ['packages/member', 'services/gossip-node'],
   ['integration-tests', 'examples', 'packages/lab', 'bench'],
