@@ -32,7 +32,7 @@ import { TestSummary } from './test-summary.mjs';
  * How many files run at a time. Most files are idle half of the time or more. Slow ones start whole clusters and
  * compilers.
  */
-const CONCURRENCY = { fast: 7, slow: 4 };
+const CONCURRENCY = { fast: 8, slow: 4 };
 
 /**
  * The fast tests that share a process, because loading and compiling the same modules again takes longer than most tests
@@ -48,10 +48,10 @@ const GROUPS = [
   ['packages/client', 'packages/wire'],
   [...elector('history', 'lineage'), 'services/elector/simulation'],
   elector('command', 'etcd'),
+  ['packages/member', 'services/gossip-node'],
   elector('last-will', 'run', 'jobs', 'memory', 'options'),
   ['packages/cli'],
   ['packages/program', 'packages/testbed'],
-  ['packages/member', 'services/gossip-node'],
   ['integration-tests', 'examples', 'packages/lab', 'bench'],
   REST,
   // A dry run of a signal's listener walks the heap within its time limit, so these tests need a small one.
