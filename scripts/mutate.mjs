@@ -163,6 +163,8 @@ async function runUntilFailure(copy, test) {
   if (failure !== undefined) child.kill('SIGKILL');
   const [code, signal] = await exited;
   running.delete(child);
+  // A command that a test has started may outlive it with this pipe, which would keep the run from ending.
+  child.stdout.destroy();
   if (failure !== undefined) return failure;
   if (code === 0) return undefined;
   return { title: `ended with ${signal ?? code}, and no test failed`, isBroken: true };

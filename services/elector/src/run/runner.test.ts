@@ -36,7 +36,7 @@ const parentOfStubborn = `(${stubborn}) & wait`;
 const pool = `note() { echo "$1" >>"$0/events"; }
   (trap 'note "child asked"; exit' TERM; : >"$0/child"; while [ -d "$0" ]; do sleep 0.02; done) 2>/dev/null &
   trap 'note "main asked"' TERM
-  until [ -e "$0/child" ]; do sleep 0.02; done; echo $$ >"$0/pid"
+  while [ -d "$0" ] && ! [ -e "$0/child" ]; do sleep 0.02; done; echo $$ >"$0/pid"
   while [ -d "$0" ] && ! [ -e "$0/released" ]; do sleep 0.02; done; note 'main ends'`;
 const poolEvents = ['main asked', 'main ends', 'child asked'];
 
