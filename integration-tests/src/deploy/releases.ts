@@ -13,6 +13,7 @@ export interface ReleasedBuild {
 
 /** The newest is first. */
 export const releases = [
+  { version: '0.12.0', commit: 'e52daa12' },
   { version: '0.11.0', commit: 'c537c427' },
   { version: '0.10.0', commit: 'bf02ad21' },
   { version: '0.9.0', commit: '5c0986a5' },
