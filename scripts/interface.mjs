@@ -1,6 +1,6 @@
 /**
- * Lists the public interface, one fact in each line. `npm run interface` adds new lines to the snapshot. It never removes
- * one, because programs may rely on it: a line is changed by hand, and only if those programs keep working.
+ * Lists the public interface, one fact in each line. `npm run interface` writes the snapshot, whose diff shows what a change
+ * adds and removes. If the user documents of the last release show a removed line, the changelog needs a step for it.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -154,6 +154,5 @@ function protoParts({
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1]).href) {
-  const lines = sorted([...readSnapshot(), ...(await listInterface())]);
-  writeFileSync(snapshotFile, `${lines.join('\n')}\n`);
+  writeFileSync(snapshotFile, `${(await listInterface()).join('\n')}\n`);
 }

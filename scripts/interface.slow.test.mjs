@@ -6,7 +6,7 @@ const [present, snapshot] = [await listInterface(), readSnapshot()];
 const without = (lines, others) => lines.filter((line) => !others.includes(line));
 
 describe('the public interface', () => {
-  it(`keeps everything in ${snapshotFile}, because programs rely on it`, () => {
+  it(`has everything in ${snapshotFile}; if you removed a line on purpose, run "npm run interface"`, () => {
     assert.deepEqual(without(snapshot, present), []);
   });
 

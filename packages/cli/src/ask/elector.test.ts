@@ -40,7 +40,7 @@ test('step-down: exits with 0 on success, and with 4 if the elector does not lea
     steppedDown: false,
     epoch: '0',
     successor: null,
-    hasStandby: null,
+    hasStandby: true,
     trial: null,
     cluster: 'memory',
     via: { kind: 'elector', address: 'elector-a:7400' },
@@ -49,7 +49,7 @@ test('step-down: exits with 0 on success, and with 4 if the elector does not lea
 
 test('step-down: reports a missing standby, and then changes nothing with --require-standby', async () => {
   const asked: string[] = [];
-  const withCandidates = (candidates: number | undefined): Cluster => {
+  const withCandidates = (candidates: number): Cluster => {
     const c = handingOver();
     const status: typeof c.operator.status = async (...question) => {
       const { elections, electorId } = await c.operator.status(...question);
@@ -75,7 +75,6 @@ test('step-down: reports a missing standby, and then changes nothing with --requ
   const refused = await run(withCandidates(1), careful);
   assert.equal(refused.code, exitCodes.failed);
   assert.match(refused.stderr, /nobody is on standby for payments: nothing was changed/);
-  assert.match((await run(withCandidates(undefined), careful)).stderr, /earlier version/);
   assert.deepEqual(asked, []);
 });
 

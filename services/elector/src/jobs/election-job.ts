@@ -103,7 +103,8 @@ export class ElectionJob {
       logger[level]({ due: new Date(dueMs), attempt, by, result, detail }, text);
     };
     const schedule = parseSchedule(when, timezone);
-    for (const { option, text } of schedule.warnings()) this.#context.warn(option, text);
+    const { timezoneWarning } = schedule;
+    if (timezoneWarning !== undefined) this.#context.warn('timezone', timezoneWarning);
     const job = new Job(this.#context, this.#state, {
       finishMs,
       logger,
