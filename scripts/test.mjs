@@ -54,8 +54,6 @@ const GROUPS = [
   ['packages/program', 'packages/testbed'],
   ['integration-tests', 'examples', 'packages/lab', 'bench'],
   REST,
-  // A dry run of a signal's listener walks the heap within its time limit, so these tests need a small one.
-  elector('other-listeners'),
 ];
 
 /**

@@ -2,8 +2,7 @@
  * A leader with one piece of work, which ends on SIGUSR2. The arguments name the parts of the program, in the order in
  * which they are set up. Its server keeps it alive, as in a real service.
  */
-import { writeFileSync, writeSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { writeSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { createElector } from 'herald';
 
@@ -34,76 +33,7 @@ function cleanUp() {
   afterElector(() => server.close(() => say('cleaned')));
 }
 
-/** What a bundler makes of an import of `node:process`. */
-const imported = { default: process };
-const isAlone = (signal) => process.listenerCount(signal) === 1;
-const end = () => server.close(() => say('cleaned'));
-
-/** Listeners that act only if they are alone. Most are spelt so that no pattern matches them. */
-const alone = {
-  commented(signal) {
-    // The program may have a handler of its own.
-    if (process.listenerCount(signal) > 1) return;
-    end();
-  },
-  async awaiting(signal) {
-    /* The program may have a handler of its own. */
-    if (process.listenerCount(signal) > 1) return;
-    await new Promise(afterElector);
-    end();
-  },
-  minified: (e) => void (process.listenerCount(e) > 1 || server.close(() => say('cleaned'))),
-  bundled(signal) {
-    if (imported.default.listenerCount(signal) === 1) end();
-  },
-  variable() {
-    const count = process.listenerCount('SIGTERM');
-    if (count === 1) end();
-  },
-  bound: ((signal) => isAlone(signal) && end()).bind(null),
-  logging(signal) {
-    say('handler');
-    if (isAlone(signal)) end();
-  },
-};
-
-let isStopping = false;
-function exitAtSecondCall(signal) {
-  const mayExit = isAlone(signal);
-  if (!isStopping) {
-    isStopping = true;
-    cleanUp();
-  } else if (mayExit) process.exit(1);
-}
-
-/** Prisma installs its hook with its first engine. No engine is there to load, which does not matter to the hook. */
-async function startPrisma() {
-  const { getPrismaClient } = createRequire(import.meta.url)('@prisma/client/runtime/library.js');
-  writeFileSync(`${process.env.CLUSTER}.prisma`, '');
-  const Client = getPrismaClient({
-    document: {
-      datamodel: { models: [], enums: [], types: [] },
-      mappings: { modelOperations: [], otherOperations: { read: [], write: [] } },
-    },
-    dirname: process.cwd(),
-    filename: `${process.env.CLUSTER}.prisma`,
-    relativePath: '',
-    relativeEnvPaths: {},
-    datasourceNames: [],
-    activeProvider: 'sqlite',
-  });
-  const client = new Client();
-  client._engine.libraryInstantiationPromise.catch(() => undefined);
-  return client;
-}
-
 const parts = {
-  ...Object.fromEntries(
-    Object.entries(alone).map(([name, listener]) => [name, () => process.on('SIGTERM', listener)]),
-  ),
-  'once-alone': () => process.once('SIGTERM', () => process.listenerCount('SIGTERM') > 0 || end()),
-  prisma: startPrisma,
-  'prisma-hook': async () => (await startPrisma()).$on('beforeExit', async () => say('hook')),
   elector: async () => (elector = await start('payments', true)),
   on: () => process.on('SIGTERM', cleanUp),
   once: () => process.once('SIGTERM', cleanUp),
@@ -112,14 +42,9 @@ const parts = {
     process.on('SIGTERM', () => {
       if (process.listenerCount('SIGTERM') > 0) cleanUp();
     }),
-  'exits-at-second': () => process.on('SIGTERM', exitAtSecondCall.bind(null)),
-  'close-with-grace': async () =>
-    (await import('close-with-grace')).default({ delay: 600_000, skip: ['SIGUSR2'] }, async () => {
-      say('handler');
-      await new Promise(afterElector);
-      // Herald warns 5 s after the hand-over, if it doubts that anybody ends the process.
-      await new Promise((resolve) => setTimeout(resolve, 5_500));
-      say('cleaned');
+  alone: () =>
+    process.on('SIGTERM', () => {
+      if (process.listenerCount('SIGTERM') === 1) cleanUp();
     }),
   'signal-exit-3': async () => (await import('signal-exit-3')).default(() => void say('hook')),
   'signal-exit-4': async () => (await import('signal-exit-4')).onExit(() => void say('hook')),
@@ -135,7 +60,7 @@ async function startReleased(commit) {
     say('closed');
     release();
   };
-  const release = closeOnSignal({ close, stop: close, hurry: () => undefined });
+  const release = closeOnSignal({ stop: close, hurry: () => undefined });
 }
 
 for (const name of process.argv.slice(2)) await (parts[name] ?? startReleased)(name);

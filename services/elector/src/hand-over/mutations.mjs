@@ -80,6 +80,8 @@ export const lists = [
         '(elector) => elector.stop()',
         '(elector) => elector.close()',
       ],
+      ['P12.6', "the signal cuts a program's own handler", 'if (hasHandler) {', 'if (false) {'],
+      ['P12.6', 'the hooks of signal-exit are left out', 'process.emit(signal, signal)', 'true'],
       [
         'P1.7',
         "Herald's signal listener is not moved to the front",

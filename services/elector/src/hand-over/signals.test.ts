@@ -71,14 +71,15 @@ describe('P12: SIGTERM waits for the work', { concurrency: 3 }, () => {
       ...['--id', 'a', '--listen', '127.0.0.1:0', '--ttl', '60s', '--log-level', 'info', ...more],
     ]);
 
-  test('of a program', async () => {
-    const words = [signalledProgram, etcd.endpoint, 'program', 'elector'];
+  test('P12.6: of a program, which then runs the hook of signal-exit and ends', async () => {
+    const words = [signalledProgram, etcd.endpoint, 'program', 'elector', 'signal-exit-4'];
     await using leader = startProgram([process.execPath, ...words]);
     await leader.logged('works');
     leader.signal('SIGTERM');
     await leader.logged('told');
     leader.signal('SIGUSR2');
-    await leader.logged('worked');
+    assert.equal(await leader.ended(), 'SIGTERM');
+    assert.equal(leader.lines.map(({ msg }) => msg).join(' '), 'works told worked hook');
   });
 
   test('of "herald elector --stop-delay"', async () => {

@@ -5,13 +5,15 @@
  * Rule P1.7: The process hands over first (P12), so its successor does not wait for the lease. It
  * asks up to three endpoints to take the lease back, and once more after a failure, within the
  * timeout of `close()`.
+ *
+ * Rule P12.6: Every other listener of the signal counts as the program's handler, except those of `signal-exit`. They
+ * act only when they are alone, so Herald calls them again after its hand-over.
  */
 import { constants } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import type { Warn } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import { processLimits } from '@herald/program/embedding';
-import { OtherListeners, type RawListener } from '../other-listeners/index.ts';
 
 /**
  * Copies of Herald in one process call each other through this interface, so only optional members
@@ -28,8 +30,18 @@ interface Shutdown {
   readonly sinceMs: number;
   /** Resolves when all electors have closed. */
   readonly closed: Promise<void>;
-  readonly others: OtherListeners;
+  readonly warn: Warn | undefined;
+  isEnding?: true;
+  warning?: NodeJS.Timeout;
 }
+
+/** A listener, or the wrapper that `once` puts around it. */
+type RawListener = NodeJS.SignalsListener & { readonly listener?: NodeJS.SignalsListener };
+
+/** How long after the hand-over to warn of a process that stays. Kubernetes kills it 30 s after the signal. */
+const staysMs = 20_000;
+/** How long to keep the process alive while `signal-exit` raises the signal again. It could otherwise exit with 0. */
+const passOnMs = 1_000;
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
 
@@ -111,7 +123,7 @@ function onSignal(signal: NodeJS.Signals): void {
   const nowMs = monotonicNowMs();
   const asked = (shutdown ??= {
     sinceMs: nowMs,
-    others: new OtherListeners([...open].find(({ warn }) => warn)?.warn),
+    warn: [...open].find(({ warn }) => warn)?.warn,
     closed: stopAll(),
   });
   if (nowMs - asked.sinceMs > processLimits.repeatedSignalWindowMs) {
@@ -119,7 +131,33 @@ function onSignal(signal: NodeJS.Signals): void {
   }
   // Do this for a repeated signal too, because a handler may end the program by removing itself and
   // sending the signal again.
-  asked.others.unlessHandled(signal, onSignal, asked.closed, () => endBy(signal));
+  const hasHandler = process.listeners(signal).length > 1 + countSignalExit();
+  void asked.closed.then(() => {
+    if (asked.isEnding) return;
+    if (hasHandler) {
+      asked.warning ??= setTimeout(warnOfStaying, staysMs, signal, asked.warn).unref();
+      return;
+    }
+    asked.isEnding = true;
+    endBy(signal);
+  });
+}
+
+/** The copies of `signal-exit` count each other, those of version 3 in the first place and of 4 in the second. */
+function countSignalExit(): number {
+  const emitters = [
+    Reflect.get(process, '__signal_exit_emitter__'),
+    Reflect.get(globalThis, Symbol.for('signal-exit emitter')),
+  ] as ({ readonly count: number } | undefined)[];
+  return emitters.reduce((sum, each) => sum + (each?.count ?? 0), 0);
+}
+
+function warnOfStaying(signal: NodeJS.Signals, warn: Warn | undefined): void {
+  warn?.(
+    'handleSignals',
+    `the process still runs ${staysMs / 1_000} s after the hand-over, because Herald leaves its end to a listener for ${signal}. ` +
+      'If that listener acts only when it is alone, add a handler that awaits elector.close() and then ends the process',
+  );
 }
 
 async function stopAll(): Promise<void> {
@@ -130,7 +168,10 @@ async function stopAll(): Promise<void> {
 
 /** Ends the process as the signal would have without an elector. */
 function endBy(signal: NodeJS.Signals): void {
+  // `signal-exit` runs its hooks, and then raises the signal itself unless a hook objects.
+  const isPassedOn = process.emit(signal, signal);
   // Process 1 of a container ignores a signal that has no listener, so it exits explicitly.
   if (process.pid === 1) process.exit(128 + constants.signals[signal]);
-  process.kill(process.pid, signal);
+  if (isPassedOn) setTimeout(() => undefined, passOnMs);
+  else process.kill(process.pid, signal);
 }
