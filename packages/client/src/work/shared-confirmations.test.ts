@@ -56,3 +56,16 @@ test('a confirmation whose calls have all left is not sent, and does not fail th
     [false],
   );
 });
+
+test('P5.13: over gRPC, a call gets the shared answer only after the earlier callers have run', async () => {
+  await using f = setUp();
+  const steps: string[] = [];
+  const call = async (name: string): Promise<void> => {
+    await f.ask();
+    steps.push(`${name} judges`);
+    for (let promises = 0; promises < 20; promises++) await Promise.resolve();
+    steps.push(`${name} runs`);
+  };
+  await Promise.all([call('a'), call('b')]);
+  assert.deepEqual([steps, f.sent.length], [['a judges', 'a runs', 'b judges', 'b runs'], 1]);
+});

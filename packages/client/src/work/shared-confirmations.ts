@@ -3,7 +3,8 @@
  * would otherwise overload that elector.
  *
  * Rule P5.13: An attempt uses only a confirmation that was sent after the attempt began. An earlier one may have been
- * answered just before the leader froze. So no call waits for the round trip of another either.
+ * answered just before the leader froze. So no call waits for the round trip of another either. Each
+ * attempt judges the answer when its own turn comes, because the code of earlier callers may have run for seconds.
  */
 import { isSameChange, type Address, type Version } from '@herald/core';
 import type { ConfirmRequest, ConfirmResponse } from '@herald/wire';
@@ -40,7 +41,12 @@ export class SharedConfirmations {
     const shared = fits ? unsent : (this.#unsent = this.#prepare(endpoint, request));
     shared.waiting++;
     return new Promise((resolve, reject) => {
-      shared.answer.then(resolve, reject);
+      const resume = async (answer: ConfirmResponse): Promise<void> => {
+        // Promises that resolve together advance in step, so all attempts would judge before any caller runs.
+        if (shared.waiting > 1) await this.#parts.transport.endOfTurn?.();
+        resolve(answer);
+      };
+      shared.answer.then(resume, reject);
       onAbort(signal, () => {
         if (--shared.waiting === 0) abort(shared.controller);
         reject(signal.reason as Error);
