@@ -35,7 +35,7 @@ export function peersIn(url: string): Peer[] {
 }
 
 /** Parses a leader's address, which is `host:port`, a bare host or a URL. A bare host yields ports 80 and 443. */
-function serversAt(address: string): Peer[] {
+export function serversAt(address: string): Peer[] {
   const url = address.includes('://')
     ? address.replace(/^dns:\/\/[^/]*\//, 'dns://')
     : `any://${address}`;

@@ -69,6 +69,21 @@ export const lists = [
     ],
   },
   {
+    file: 'shared-confirmations.ts',
+    tests: ['./shared-confirmations'],
+    edits: [['P5.13', 'all calls judge a confirmation at once', 'shared.waiting > 1', 'false']],
+  },
+  {
+    file: 'sent-requests.ts',
+    tests: ['./sent-requests'],
+    edits: [
+      ['P5.3', 'a connect error hides an earlier request', 'this.#unrefused > 0 || ', ''],
+      ['P5.3', 'a request without headers is overlooked', ' || servers.some(isUsed)', ''],
+      ['P5.3', 'a refusal hides an earlier request', 'this.#sent > 1', 'false'],
+      ['P5.3', 'the request of a nested call is overlooked', 'openRuns.size > 0', 'false'],
+    ],
+  },
+  {
     file: 'at-leader.ts',
     tests: ['./at-leader'],
     edits: [

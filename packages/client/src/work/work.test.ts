@@ -81,6 +81,7 @@ test("the withLeader callback receives the leader, an abort signal and Herald's 
     'herald-election': 'payments',
     'herald-lineage': '0',
     'herald-epoch': '7',
+    'herald-run': done.headers['herald-run'],
   });
   assert.equal(f.client.stats().runs, 1);
   assert.equal(f.client.stats().repeats, 0);

@@ -26,6 +26,7 @@ import { announcesHandOver } from '../call/time-limit.ts';
 import { defaults } from '../base/tuning.ts';
 import { gracePeriodMs, type Replacement } from '../leader/signs-of-life.ts';
 import type { ClassifiedFailure, WorkFailure } from '../call/work-failure.ts';
+import { runHeader, SentRequests } from './sent-requests.ts';
 
 /** The second argument of the work. */
 export interface WorkContext {
@@ -39,7 +40,8 @@ export interface WorkContext {
   readonly signal: AbortSignal;
   /**
    * The headers `herald-election`, `herald-lineage` and `herald-epoch`, which let an outdated leader refuse the
-   * request. Send them as HTTP headers or gRPC metadata.
+   * request, and `herald-run`, by which the client recognises the requests of this run. Send them with each request, as
+   * HTTP headers or gRPC metadata.
    */
   readonly headers: Readonly<Record<string, string>>;
   /** 1 at first, then one more each time the work is repeated. */
@@ -97,7 +99,8 @@ export async function runAt<T>(
   if (!idempotent && isLeaderDeposed(followed, call, leader)) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
-  using workRun = new WorkRun(followed, call, known, rules);
+  using requests = new SentRequests(leader.address);
+  using workRun = new WorkRun(followed, call, known, rules, requests.id);
   const end = await run(call, work, leader, workRun);
   const durationMs = clock.nowMs() - startedAtMs;
   const log = (outcome: AttemptOutcome, detail?: string): void => {
@@ -125,7 +128,9 @@ export async function runAt<T>(
   }
   call.work.lastFailure = error;
   const retryAfterMs = 'retryAfterMs' in failure ? failure.retryAfterMs : 0;
-  const mayHaveRun = !(await provesNothingRan(call, failure, leader));
+  // `client.fetch` observes its one request itself.
+  const observed = workRun.awaitsAnswer === undefined ? requests : undefined;
+  const mayHaveRun = !(await provesNothingRan(call, failure, leader, observed));
   if (mayHaveRun) call.work.trace.noteRun();
   const { final } = failure;
   if (final !== undefined) throw errorOf(call, final.code, final.message, final.cause);
@@ -162,15 +167,18 @@ function leaseEndMs({ cache: { known }, parts }: ElectionContext): number {
 }
 
 /**
- * P5.3: only a refusal by this leader proves that nothing ran. Any other refusal may have come after the request ran,
- * for example from a database or from the target of a redirect.
+ * P5.3: only a refusal by this leader proves that nothing ran, and only if no other request of the work has run. Any
+ * other refusal may have come after the request ran, for example from a database or from the target of a redirect.
  */
 function provesNothingRan(
   call: PendingCall,
   { kind, peers }: ClassifiedFailure,
   { address }: LeaderResult,
+  requests: SentRequests | undefined,
 ): boolean | Promise<boolean | undefined> {
   if (kind !== 'not-sent' && kind !== 'not-leader') return false;
+  if (kind === 'not-sent' && requests?.mayHaveRunBeforeConnectError(peers)) return false;
+  if (kind === 'not-leader' && requests?.mayHaveRunBeforeRefusal()) return false;
   return peers === undefined || call.waitFor(areAllAt(peers, address));
 }
 
@@ -324,7 +332,7 @@ function notRetriedError(
   const isReplaced = failure.kind === 'cancelled';
   const who = `the leader of ${name} at ${address} (epoch ${String(epoch)})`;
   const lost = `the connection to ${who} was lost during the work: ${messageOf(cause)}`;
-  const refused = `the work met a refusal that may not come from ${who}, or came after a redirect: ${messageOf(cause)}`;
+  const refused = `the work met a refusal that may not come from ${who}, or came after a redirect or another request: ${messageOf(cause)}`;
   const what = {
     cancelled: `${who} was overtaken during the work`,
     lost,
@@ -354,11 +362,18 @@ class WorkRun implements InternalWorkContext, Disposable {
   readonly #followed: ElectionContext;
   readonly #call: PendingCall;
   readonly #known: KnownRecord;
+  readonly #id: string;
   readonly #cleanups: (() => void)[];
   #controller: AbortController | undefined;
   #reason: unknown;
 
-  constructor(followed: ElectionContext, call: PendingCall, known: KnownRecord, rules: WorkRules) {
+  constructor(
+    followed: ElectionContext,
+    call: PendingCall,
+    known: KnownRecord,
+    rules: WorkRules,
+    id: string,
+  ) {
     const { cache, monitor, name, parts } = followed;
     const { version } = known.sealed.record;
     let { signs } = cache;
@@ -366,6 +381,7 @@ class WorkRun implements InternalWorkContext, Disposable {
     this.#followed = followed;
     this.#call = call;
     this.#known = known;
+    this.#id = id;
     this.#cleanups = [
       monitor.keepFreshForWork(parts.clock.nowMs()),
       cache.onChange(() => {
@@ -414,6 +430,7 @@ class WorkRun implements InternalWorkContext, Disposable {
       'herald-election': name,
       'herald-lineage': String(lineage),
       'herald-epoch': String(epoch),
+      [runHeader]: this.#id,
     };
   }
 

@@ -1,0 +1,149 @@
+/**
+ * Observes the HTTP requests that the work of `withLeader` sends, because its error describes only the last one. The
+ * work may have sent an earlier request, or its library may have followed a redirect.
+ *
+ * Node's diagnostics channels report every request of the process, but not who sent it. `AsyncLocalStorage` would show
+ * that, but before Node 24 it slows down every promise of the program. So each run has an id in its `headers`.
+ */
+import { randomBytes } from 'node:crypto';
+import { subscribe } from 'node:diagnostics_channel';
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { peerOf, peersIn, serversAt, type Peer } from '../call/peers.ts';
+
+export const runHeader = 'herald-run';
+const runIdInHead = new RegExp(`^${runHeader}: (.*)`, 'm');
+export const safeMethod = /^(?:GET|HEAD|OPTIONS)$/i;
+/** The limit on `lastUnclaimed`, for a program that calls very many hosts. */
+const serversMax = 4_096;
+
+/** Distinguishes the ids of this copy of the package from those of other copies and processes. */
+let idPrefix: string | undefined;
+/** Orders the starts of runs and the requests without an id. */
+let sequence = 0;
+const openRuns = new Map<unknown, SentRequests>();
+/** The run of each request that has an id. */
+const senders = new WeakMap<object, SentRequests>();
+/** For each server, the `sequence` of the last request that any run may have sent there. */
+const lastUnclaimed = new Map<string, number>();
+
+/** The requests of one run at one leader. */
+export class SentRequests implements Disposable {
+  readonly #startedAt = ++sequence;
+  readonly id = (idPrefix ??= startObserving()) + this.#startedAt.toString(36);
+  readonly #address: string;
+  #sent = 0;
+  /** These two do not count the requests that were refused for want of leadership. */
+  #unrefused = 0;
+  #unrefusedWrites = 0;
+
+  constructor(address: string) {
+    this.#address = address;
+    openRuns.set(this.id, this);
+  }
+
+  /** Whether another request may have run, if the work could not connect to `peers`. */
+  mayHaveRunBeforeConnectError(peers: readonly Peer[] = []): boolean {
+    const servers = [this.#address, ...[...serversAt(this.#address), ...peers].map(keyOf)];
+    const isUsed = (server: string): boolean => (lastUnclaimed.get(server) ?? 0) > this.#startedAt;
+    return this.#unrefused > 0 || servers.some(isUsed);
+  }
+
+  /**
+   * Whether another request may have changed something, if the work reports a refusal. A lone request is the refused
+   * one, whatever its response looks like. Requests without an id do not count, or a busy program would fail calls in
+   * every hand-over.
+   */
+  mayHaveRunBeforeRefusal(): boolean {
+    return this.#sent > 1 && this.#unrefusedWrites > 0;
+  }
+
+  /** Counts a request when it is sent (1), and takes that back when it is refused (-1). */
+  count({ method }: { readonly method: string }, change: 1 | -1): void {
+    if (change === 1) this.#sent++;
+    this.#unrefused += change;
+    if (!safeMethod.test(method)) this.#unrefusedWrites += change;
+  }
+
+  [Symbol.dispose](): void {
+    openRuns.delete(this.id);
+    // A run that began earlier and is still open may have called this one.
+    if (this.#unrefused > 0 && openRuns.size > 0) noteUnclaimed(this.#address, this.#startedAt);
+  }
+}
+
+const keyOf = ({ host, port }: Peer): string => `${host} ${String(port)}`;
+
+function noteUnclaimed(server: string, at: number): void {
+  const last = Math.max(at, lastUnclaimed.get(server) ?? 0);
+  // Deleting first keeps the map in the order of use.
+  lastUnclaimed.delete(server);
+  lastUnclaimed.set(server, last);
+  if (lastUnclaimed.size > serversMax)
+    lastUnclaimed.delete(lastUnclaimed.keys().next().value ?? '');
+}
+
+/** A request of undici or `node:http`. */
+interface Request {
+  readonly method: string;
+  readonly origin?: string | URL;
+  readonly host?: string | null;
+}
+
+function onSent(request: Request, id: unknown, socket: Socket): void {
+  if (openRuns.size === 0 || senders.has(request)) return;
+  const run = openRuns.get(id);
+  if (run !== undefined) {
+    senders.set(request, run);
+    run.count(request, 1);
+    return;
+  }
+  const { remoteAddress = '', remotePort } = socket;
+  const { origin, host } = request;
+  const named = origin === undefined ? [peerOf(host ?? '', remotePort)] : peersIn(String(origin));
+  for (const peer of [...named, peerOf(remoteAddress, remotePort)])
+    noteUnclaimed(keyOf(peer), ++sequence);
+}
+
+/** @param headers Names and values in turn, or an object. */
+function onResponse(request: Request, status: number, headers: object): void {
+  if (status < 400) return;
+  const names: unknown[] = Array.isArray(headers) ? headers : Object.keys(headers);
+  if (status === 421 || names.some((name) => /^herald-reason$/i.test(String(name))))
+    senders.get(request)?.count(request, -1);
+}
+
+interface Channels {
+  'undici:client:sendHeaders': { request: Request; headers: string; socket: Socket };
+  'undici:request:headers': { request: Request; response: { statusCode: number; headers: object } };
+  'http.client.request.start': { request: ClientRequest };
+  'http.client.response.finish': { request: ClientRequest; response: IncomingMessage };
+}
+
+function on<Name extends keyof Channels>(name: Name, listener: (message: Channels[Name]) => void) {
+  subscribe(name, listener as (message: unknown) => void);
+}
+
+/** @returns The prefix of the runs' ids. */
+function startObserving(): string {
+  on('undici:client:sendHeaders', ({ request, headers, socket }) => {
+    onSent(request, runIdInHead.exec(headers)?.[1], socket);
+  });
+  on('undici:request:headers', ({ request, response }) => {
+    onResponse(request, response.statusCode, response.headers);
+  });
+  on('http.client.request.start', ({ request }) => {
+    // Node reports a request as soon as it has ended and has a socket, which may never connect.
+    const { socket } = request;
+    if (socket === null) return;
+    const note = (): void => onSent(request, request.getHeader(runHeader), socket);
+    if (socket.remotePort === undefined) socket.once('connect', note);
+    else note();
+  });
+  on('http.client.response.finish', ({ request, response }) => {
+    // A server can answer before the request has ended.
+    if (!request.writableFinished) onSent(request, request.getHeader(runHeader), response.socket);
+    onResponse(request, response.statusCode ?? 0, response.headers);
+  });
+  return randomBytes(6).toString('hex');
+}
