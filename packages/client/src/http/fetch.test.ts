@@ -278,6 +278,12 @@ test('P5.5: after a lost connection only an idempotent request is repeated', asy
     [{ method: 'PATCH' }, false],
     [{ method: 'PUT', idempotent: false }, false],
     [{ method: 'put' }, true],
+    [{ method: 'DELETE', headers: { 'x-notify': 'a' } }, true],
+    [{ method: 'PUT', headers: { 'If-None-Match': '*' } }, false],
+    [{ method: 'PUT', headers: { 'x-goog-if-generation-match': '0' } }, false],
+    [{ method: 'DELETE', headers: { 'if-unmodified-since': 'a' } }, false],
+    [{ method: 'PUT', headers: { 'if-match': '"1"' }, idempotent: true }, true],
+    [{ headers: { 'if-none-match': '"1"' } }, true],
     [{ ...post, idempotent: true }, true],
   ] as const) {
     const { failOver, fetch, seen } = await setUp(t, ({ socket }) => {
@@ -315,7 +321,8 @@ test('P5.5: a 307 to another server is followed only for an idempotent request, 
     response.writeHead(307, { location: `http://${second.address}/` }).end(),
   );
   assert.equal((await fetch('/', post)).status, 307);
-  const put = { method: 'PUT', body: 'order', headers: { authorization: 'secret' } };
+  const headers = { authorization: 'secret', 'if-none-match': '*' };
+  const put = { method: 'PUT', body: 'order', headers };
   assert.equal(await (await fetch('/', put)).text(), 'order');
   assert.deepEqual(seen, ['first POST /', 'first PUT /', 'second PUT /']);
   const { authorization, 'herald-epoch': epoch } = requests[2]?.headers ?? {};

@@ -106,6 +106,7 @@ export const lists = [
         'idempotent ?? idempotentMethod.test(verb)',
         'idempotent ?? true',
       ],
+      ['P5.5', 'a conditional PUT is repeated', '!isConditionalWrite()', 'true'],
       [
         'P5.5',
         'a redirect repeats a POST',

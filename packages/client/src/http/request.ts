@@ -9,11 +9,12 @@ import { takeBody, takeBodyOf, type Body } from './body.ts';
 import { fieldsOf } from '../base/thrown.ts';
 import { type HttpOptions, takeDispatcher, type FetchDispatcher } from '../options/http-options.ts';
 import { ReplayBody } from './replay-body.ts';
+import { safeMethod } from '../work/sent-requests.ts';
 
 export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
   /**
    * The request can be sent twice without harm, so it is also repeated after a lost connection. Default: true for GET,
-   * HEAD, OPTIONS, PUT and DELETE.
+   * HEAD and OPTIONS, and for PUT and DELETE without a precondition such as `If-Match`.
    */
   readonly idempotent?: boolean | undefined;
   /** Time limit until the response headers arrive, in milliseconds. Default: that of the client. */
@@ -49,6 +50,8 @@ export interface LeaderRequest {
   readonly body: Body;
   readonly redirect: 'follow' | 'manual' | 'error';
   readonly idempotent: boolean;
+  /** Whether a redirect may ask for the same request again. A precondition does not change this. */
+  readonly isRedirectable: boolean;
   readonly endWithLeader: boolean;
   readonly verify: boolean;
   /** `undefined` if neither the call nor the client sets it. */
@@ -63,6 +66,11 @@ export interface LeaderRequest {
 
 /** The idempotent methods of RFC 9110, section 9.2.2, except TRACE, which `fetch` forbids. */
 const idempotentMethod = /^(?:GET|HEAD|OPTIONS|PUT|DELETE)$/i;
+/**
+ * The headers of RFC 9110, section 13.1, WebDAV's `If`, and vendors' such as `x-goog-if-generation-match`. If a write
+ * with one of them has run, its repeat is answered as if the write had been rejected.
+ */
+const precondition = /(?:^|-)if(?:-|$)/;
 const bodyHeaders = ['encoding', 'language', 'length', 'location', 'type'].map(
   (name) => `content-${name}`,
 );
@@ -97,6 +105,9 @@ export function parseRequest(
     const hasOptions =
       options !== undefined ||
       [body, headers, method, redirect, signal].some((each) => each !== undefined);
+    const isRedirectable = parseBoolean(idempotent ?? idempotentMethod.test(verb), 'idempotent');
+    const isConditionalWrite = (): boolean =>
+      !safeMethod.test(verb) && [...ownHeaders.keys()].some((name) => precondition.test(name));
     const call = { signal: signal === undefined ? source?.signal : signal, timeoutMs };
     return {
       url: parseUrl(takeText(source?.url ?? input, 'input'), http),
@@ -104,7 +115,8 @@ export function parseRequest(
       method: verb,
       headers: ownHeaders,
       redirect: takeOneOf(redirect ?? source?.redirect ?? 'follow', 'redirect', redirectModes),
-      idempotent: parseBoolean(idempotent ?? idempotentMethod.test(verb), 'idempotent'),
+      idempotent: isRedirectable && (idempotent === true || !isConditionalWrite()),
+      isRedirectable,
       endWithLeader: parseBoolean(endWithLeader, 'endWithLeader'),
       verify: parseBoolean(verify ?? http.verify, 'verify'),
       ...parseCall(call as Parameters<typeof parseCall>[0], givenTimeoutMs),
@@ -136,12 +148,12 @@ export function redirected(
   { status, url: answeredAt }: Response,
   location: URL,
 ): LeaderRequest | undefined {
-  const { body, idempotent, url } = request;
+  const { body, isRedirectable, url } = request;
   const method = request.method.toUpperCase();
   const becomesGet =
     status === 303 ? method !== 'GET' && method !== 'HEAD' : status < 303 && method === 'POST';
   const isRepeatable =
-    idempotent && !(body instanceof ReplayBody && body.noReplayReason !== undefined);
+    isRedirectable && !(body instanceof ReplayBody && body.noReplayReason !== undefined);
   if (!becomesGet && !isRepeatable) return undefined;
 
   const isSameOrigin = location.origin === new URL(answeredAt).origin;
@@ -152,7 +164,7 @@ export function redirected(
   if (!isForLeader && !isSameOrigin) for (const name of originHeaders) headers.delete(name);
   return {
     ...request,
-    ...(becomesGet && { method: 'GET', body: null, idempotent: true }),
+    ...(becomesGet && { method: 'GET', body: null, idempotent: true, isRedirectable: true }),
     url: isForLeader ? new URL(url.origin + targetOf(location)) : location,
     isForLeader,
     headers,
