@@ -120,3 +120,13 @@ test('an idle connection is pinged at most once', (t) => {
   pass(3_600);
   assert.ok(connection.pings <= 1, `${connection.pings} pings`);
 });
+
+test('a call can be picked for a session that Node has just destroyed', (t) => {
+  const { call, connection } = start(t);
+  const { socket } = connection;
+  let reads = 0;
+  // The first read is that of `call` itself.
+  Object.defineProperty(connection, 'socket', { get: () => (reads++ === 0 ? socket : undefined) });
+  connection.destroyed = true;
+  assert.doesNotThrow(call);
+});

@@ -68,7 +68,9 @@ function sessionOf(
 ): ClientHttp2Session | undefined {
   const real = subchannel?.getRealSubchannel() as
     { readonly transport?: { readonly session?: ClientHttp2Session } | null } | undefined;
-  return real?.transport?.session;
+  const session = real?.transport?.session;
+  // Node destroys a session, and takes its socket away, before grpc-js hears of that.
+  return session?.destroyed ? undefined : session;
 }
 
 /** Node blocks `setKeepAlive` on the socket of an HTTP/2 session, so it is called through the prototype. */
@@ -126,7 +128,8 @@ class ConnectionProbe {
     }, pingTimeoutMs).unref();
     this.#session.ping((error) => {
       clearTimeout(pingTimer);
-      if (error === null) this.#acknowledgedBytes = this.#session.socket.bytesWritten;
+      if (error === null && !this.#session.destroyed)
+        this.#acknowledgedBytes = this.#session.socket.bytesWritten;
     });
   }
 }
