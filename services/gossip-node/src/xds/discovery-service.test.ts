@@ -19,6 +19,7 @@ import {
   parseNodeId,
   type Version,
 } from '@herald/core';
+import { createMember } from '@herald/member';
 import { patienceMs } from '@herald/testbed';
 import { createGossipNode, type GossipNode, type GossipNodeOptions } from '../gossip-node.ts';
 
@@ -132,7 +133,6 @@ test('a client gets the address of each leader, and a closed port while there is
   await using node = await start({ endpointsSent: () => answers++ });
   using follower = new Follower(node.address);
   follower.ask(['payments']);
-  assert.deepEqual(await follower.next(), ['payments=127.0.0.1:1']);
   lead(node, 1, '10.0.0.1:80');
   assert.deepEqual(await follower.next(), ['payments=10.0.0.1:80']);
   lead(node, 2, '[fd00::2]:81');
@@ -142,7 +142,25 @@ test('a client gets the address of each leader, and a closed port while there is
   lead(node, 4, '10.0.0.4:80', 1_000);
   assert.deepEqual(await follower.next(), ['payments=10.0.0.4:80']);
   assert.deepEqual(await follower.next(), ['payments=127.0.0.1:1'], 'the claim has expired');
-  assert.equal(answers, 6);
+  assert.equal(answers, 5);
+});
+
+test('P9: a node takes no endpoint away until it has joined an elector', async () => {
+  await using node = await start();
+  using follower = new Follower(node.address);
+  lead(node, 1, 'nowhere.invalid:80');
+  follower.ask(['payments', 'reports', '!']);
+  assert.deepEqual(await follower.next(), ['!=127.0.0.1:1']);
+  lead(node, 2, '10.0.0.1:80');
+  assert.deepEqual(await follower.next(), ['payments=10.0.0.1:80', '!=127.0.0.1:1']);
+  await using elector = await createMember({
+    cluster: parseClusterName('xds-tests'),
+    nodeId: issuer,
+    role: 'elector',
+    seeds: [node.address],
+    listen: { host: '127.0.0.1', port: 0 },
+  });
+  assert.ok((await follower.next()).includes('reports=127.0.0.1:1'), elector.address);
 });
 
 test('the host name of a leader is resolved, and an unknown one counts as no leader', async () => {
@@ -172,14 +190,14 @@ test('one stream follows many elections, including impossible names', async () =
 test('P6: streams and followed elections are limited, and those that end no longer count', async () => {
   await using node = await start({ watchesMax: 3 });
   const first = new Follower(node.address);
-  first.ask(['a', 'b']);
+  first.ask(['a!', 'b']);
   await first.next();
   using second = new Follower(node.address);
   assert.equal((await second.ended).code, status.RESOURCE_EXHAUSTED);
   first[Symbol.dispose]();
   for (;;) {
     using third = new Follower(node.address);
-    third.ask(['a', 'b']);
+    third.ask(['a!', 'b']);
     const answered = third.next().then(() => 'answered');
     if ((await Promise.race([answered, third.ended])) === 'answered') break;
   }
@@ -191,6 +209,7 @@ test('P6: streams and followed elections are limited, and those that end no long
 test('a node that stops ends its streams first, so that clients ask another one', async () => {
   const node = await start();
   using follower = new Follower(node.address);
+  lead(node, 1, '10.0.0.1:80');
   follower.ask(['payments']);
   await follower.next();
   const [error] = await Promise.all([follower.ended, node.close()]);

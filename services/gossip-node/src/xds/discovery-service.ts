@@ -3,7 +3,7 @@
  * elections that a client follows.
  */
 import type { Server, ServerInterceptingCall } from '@grpc/grpc-js';
-import { nodeWatchesMax, stoppingError, tooManyError, type Member } from '@herald/member';
+import { nodeWatchesMax, stoppingError, tooManyError } from '@herald/member';
 import type { RequestAddresses } from '@herald/program';
 import {
   addDiscoveryService,
@@ -12,7 +12,7 @@ import {
   type IncomingDiscoveryRequest,
   type ResourceKind,
 } from '@herald/wire';
-import { LeaderEndpoints } from './leader-endpoints.ts';
+import { LeaderEndpoints, type LeaderSource } from './leader-endpoints.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 export interface DiscoveryOptions {
@@ -30,7 +30,7 @@ export interface DiscoveryOptions {
 /** Puts the service on `server`. */
 export function addDiscovery(
   server: Server,
-  member: Pick<Member, 'watch'>,
+  member: LeaderSource,
   { closing, endpointsSent, watchesMax = nodeWatchesMax }: DiscoveryOptions,
 ): void {
   const endpoints = new LeaderEndpoints(member);

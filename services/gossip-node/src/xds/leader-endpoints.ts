@@ -1,4 +1,9 @@
-/** Addresses of leaders for xDS. The node resolves host names, because most clients take only IP addresses. */
+/**
+ * Addresses of leaders for xDS. The node resolves host names, because most clients take only IP addresses.
+ *
+ * Each answer replaces the endpoint that a client has, which may be right. So a node that has just started sends none
+ * until it knows better.
+ */
 import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -15,6 +20,8 @@ import type { Member } from '@herald/member';
 import { addressesFor, type RequestAddresses } from '@herald/program';
 import type { Endpoint, LeaderAnswer } from '@herald/wire';
 import { lookUpIPv4First, type Addresses } from '@herald/wire/look-up-host';
+
+export type LeaderSource = Pick<Member, 'liveElectors' | 'watch'>;
 
 /**
  * Sent while nobody leads. Nothing listens there, so calls fail at once. An empty list of endpoints would be clearer,
@@ -47,10 +54,10 @@ interface ElectionSubscription {
 
 /** Watches each election once, however many streams follow it. */
 export class LeaderEndpoints {
-  readonly #member: Pick<Member, 'watch'>;
+  readonly #member: LeaderSource;
   readonly #followed = new Map<string, ElectionSubscription>();
 
-  constructor(member: Pick<Member, 'watch'>) {
+  constructor(member: LeaderSource) {
     this.#member = member;
   }
 
@@ -67,7 +74,7 @@ export class LeaderEndpoints {
     };
   }
 
-  /** Undefined for a moment after the first `follow`. */
+  /** Undefined while this node knows nothing. */
   of(name: string, requestAddresses: RequestAddresses): Endpoint | undefined {
     const endpoint = this.#followed.get(name)?.endpoint;
     if (endpoint === undefined) return undefined;
@@ -91,12 +98,19 @@ export class LeaderEndpoints {
 
   async #watch(election: ElectionName, followed: ElectionSubscription): Promise<void> {
     const options = { signal: followed.ended.signal, repeatMs: lookUpEveryMs };
+    let joinedAnswers = 0;
     for await (const answer of this.#member.watch(election, options)) {
+      if (answer.status === 'unknown' && followed.endpoint === undefined) {
+        // A member can hear of an elector just before it gets the records, so wait for the next repeat.
+        joinedAnswers = this.#member.liveElectors().members.length > 0 ? joinedAnswers + 1 : 0;
+        if (joinedAnswers < 2) continue;
+      }
       const { address: addressBefore, endpoint: before } = followed;
       const address = addressOf(answer);
       const found = address === undefined ? nowhere : await endpointAt(address);
       // While the name cannot be resolved, the leader keeps its last address.
-      const endpoint = found ?? (address === addressBefore ? before : undefined) ?? nowhere;
+      const endpoint =
+        found ?? (before === undefined || address === addressBefore ? before : nowhere);
       Object.assign(followed, { address, endpoint });
       if (isDeepStrictEqual(endpoint, before)) continue;
       for (const changed of followed.followers) changed();

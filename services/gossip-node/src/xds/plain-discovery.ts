@@ -3,11 +3,12 @@ import { setMaxListeners } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { joinAddress, limits } from '@herald/core';
-import { listenOn, type Member } from '@herald/member';
+import { listenOn } from '@herald/member';
 import { limitConnections, type ListenAddress } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import { channelOptions } from '@herald/wire';
 import { addDiscovery, type DiscoveryOptions } from './discovery-service.ts';
+import type { LeaderSource } from './leader-endpoints.ts';
 
 /** How long clients may take to read the end of their streams. */
 const drainMs = 500;
@@ -19,7 +20,7 @@ interface PlainDiscovery extends AsyncDisposable {
 
 /** @throws MemberError `ADDRESS_IN_USE` or `LISTEN_FAILED`. */
 export async function startPlainDiscovery(
-  member: Pick<Member, 'watch'>,
+  member: LeaderSource,
   { host, port }: ListenAddress,
   options: Omit<DiscoveryOptions, 'closing'>,
   logger: Logger,
