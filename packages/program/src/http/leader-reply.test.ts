@@ -50,19 +50,6 @@ const known: fc.Arbitrary<KnownLeader & { readonly record: LeaderClaim }> = fc
   });
 
 describe('P9: a leader record over HTTP', () => {
-  test('is cached no longer than it can be true', () => {
-    fc.assert(
-      fc.property(known, (each) => {
-        const headers = cacheHeaders(each);
-        const maxAge = Number(
-          /^max-age=([0-9]+), must-revalidate$/.exec(headers['cache-control']!)![1],
-        );
-        const keptForMs = (maxAge - Number(headers['age'])) * 1_000;
-        assert.ok(keptForMs <= each.validForMs, `${keptForMs} of ${each.validForMs} ms`);
-      }),
-    );
-  });
-
   test('has ages rounded up, validities rounded down, and exact versions', () => {
     fc.assert(
       fc.property(known, (each) => {

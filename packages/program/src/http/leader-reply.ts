@@ -1,8 +1,6 @@
 /**
  * A leader record over HTTP. Ages are rounded up and validities down, so that no reader trusts an answer for too
  * long.
- *
- * Rule P9.2: Caches keep an answer no longer than it can be true.
  */
 import {
   formatVersion,
@@ -92,14 +90,11 @@ function leaderFacts({ address, electorAddress, id, metadata }: Leader): LeaderR
 }
 
 /**
- * The caching headers of an answer. A cache may keep the answer for the validity that its record
- * states, minus the record's age. The ETag is the record's version. The tag is weak, because age
- * and validity differ with each answer.
+ * The headers for a conditional request. The ETag is the record's version. The tag is weak, because age and validity
+ * differ with each answer.
  */
 export function cacheHeaders({ record, ageMs }: KnownLeader): Record<string, string> {
-  const validityMs = record.kind === 'leader' ? record.validityMs : 0;
   return {
-    'cache-control': `max-age=${Math.floor(validityMs / 1_000)}, must-revalidate`,
     age: String(Math.ceil(ageMs / 1_000)),
     etag: `W/"${formatVersion(record.version)}"`,
   };

@@ -13,10 +13,15 @@ export const lists = [
     ],
   },
   {
-    file: 'leader-reply.ts',
-    tests: ['./leader-reply'],
+    file: 'operations-server.ts',
+    tests: ['./operations-server'],
     edits: [
-      ['P9.2', "caches do not learn a record's age", 'String(Math.ceil(ageMs / 1_000))', "'0'"],
+      [
+        'P9.2',
+        'a cache may keep an answer',
+        "response.setHeader('cache-control', 'no-store');",
+        '',
+      ],
     ],
   },
 ];

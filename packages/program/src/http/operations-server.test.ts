@@ -250,3 +250,9 @@ describe('operations server', () => {
     },
   );
 });
+
+test('P9.2: no cache may keep an answer', async () => {
+  await using server = await start();
+  for (const path of ['/livez', '/readyz'])
+    assert.equal((await fetch(server.url + path)).headers.get('cache-control'), 'no-store', path);
+});

@@ -109,6 +109,8 @@ async function buildApp(options: OperationsServerOptions): Promise<FastifyInstan
   const { httpConnectionsMax, httpKeptConnectionsMax } = processLimits;
   const open = limitConnections(app.server, httpConnectionsMax, 'HTTP', options.logger);
   app.server.prependListener('request', (_request, response) => {
+    // Rule P9.2: A cache has to ask again each time, because it does not hear of a change.
+    response.setHeader('cache-control', 'no-store');
     if (open.size > httpKeptConnectionsMax) response.setHeader('connection', 'close');
   });
   endLostConnections(app.server);

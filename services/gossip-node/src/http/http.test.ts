@@ -121,7 +121,7 @@ describe('P9: who leads, over HTTP', () => {
     });
     assert.ok(ageMs >= 2_500, String(ageMs));
     assert.ok(validForMs <= 60_000 - 2_500, String(validForMs));
-    assert.equal(headers.get('cache-control'), 'max-age=60, must-revalidate');
+    assert.equal(headers.get('cache-control'), 'no-store');
     assert.ok(Number(headers.get('age')) >= 3, 'an age is rounded up');
     assert.equal(headers.get('etag'), 'W/"0.9007199254740993.9007199254740993.0"');
   });

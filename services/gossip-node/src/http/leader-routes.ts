@@ -62,7 +62,7 @@ export function addLeaderRoutes(routes: HttpRoutes, member: LeaderSource): void 
     handle: (_asked, reply) => {
       const known = member.elections().map((election) => knownLeaderIn(member.answer(election)));
       const elections = known.filter((each) => each !== undefined).map(leaderReply);
-      return reply.header('cache-control', 'no-store').send({ elections });
+      return reply.send({ elections });
     },
   });
   addApiRoute(routes, {
@@ -75,7 +75,6 @@ export function addLeaderRoutes(routes: HttpRoutes, member: LeaderSource): void 
         description: 'A leader whose lease may still be valid',
         schema: leaderReplySchema,
         headers: {
-          'cache-control': 'max-age is the validity that the issuer stated',
           age: 'How long ago the record was issued, in seconds',
           etag: 'Its version',
         },
@@ -139,7 +138,6 @@ function sendUnusable(
   });
 }
 
-/** Never cached, because the leader can change at any time. */
 function redirect(reply: HttpReply, known: KnownLeader, scheme: '' | 'http' | 'https'): HttpReply {
   const address = known.record.kind === 'leader' ? known.record.leader.address : '';
   const target = redirectTarget(address, scheme === '' ? 'http' : scheme);
@@ -147,7 +145,7 @@ function redirect(reply: HttpReply, known: KnownLeader, scheme: '' | 'http' | 'h
     const detail = "the leader's address is neither host:port nor an http or https URL";
     return sendProblem(reply, 409, 'no-redirect', detail, { known: leaderReply(known) });
   }
-  return reply.code(307).headers({ location: target, 'cache-control': 'no-store' }).send();
+  return reply.code(307).headers({ location: target }).send();
 }
 
 /**

@@ -122,7 +122,7 @@ export function addMemberRoutes(
     handle: ({ query }, reply) => {
       const { cluster, members } = member.members();
       const chosen = members.filter((info) => matches(info, query));
-      return reply.header('cache-control', 'no-store').send({
+      return reply.send({
         cluster,
         total: chosen.length,
         members: chosen.slice(0, query.limit).map(memberFacts),
@@ -151,7 +151,7 @@ export function addMemberRoutes(
         return sendProblem(reply.header('retry-after', '1'), 503, undefined, answer.message);
       }
       if (answer.newest === undefined) return sendUnknownElection(reply, params.election);
-      return reply.header('cache-control', 'no-store').send(convergenceFacts(answer));
+      return reply.send(convergenceFacts(answer));
     },
   });
 }

@@ -69,7 +69,7 @@ export function addHistoryRoute(
       const leaderships = known.leaderships.map((each) => ({ ...each, epoch: String(each.epoch) }));
       // Parsing drops the fields that the page does not show.
       const answer = historySchema.parse({ election, leaderships, problem: known.problem });
-      return reply.header('cache-control', 'no-store').send(answer);
+      return reply.send(answer);
     },
   });
 }
