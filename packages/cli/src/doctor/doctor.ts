@@ -246,7 +246,7 @@ async function checkCluster(
   const verdict = verdictOn(state);
   const { infos, problems, warnings } = options.json
     ? verdict
-    : pasteable(verdict, { flags, options });
+    : pasteable(verdict, { connection, flags, options });
   const found = `${counted(elections.length, 'election')} with a leader and somebody to take over`;
   return [
     ...problems.map(({ problem, remedy }) => {

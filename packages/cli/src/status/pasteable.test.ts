@@ -1,13 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { TlsKeeper } from '@herald/client';
 import type { ClientChoice } from '../ask/command-io.ts';
 import { clusterOf, leading, run } from '../test-support/memory-cluster.ts';
 import { pasteable } from './pasteable.ts';
 
-function printed(remedy: string, flags: readonly string[], options: object): string | undefined {
+function printed(
+  remedy: string,
+  flags: readonly string[],
+  options: object,
+  role = 'operator',
+): string | undefined {
   const problems = [{ problem: '', remedy }];
   const verdict = { kind: 'problem', problems, warnings: [], infos: [] } as const;
   const invocation = {
+    connection: { tls: { identity: { role } } as unknown as TlsKeeper },
     flags: new Set(flags),
     options: { join: [], addressMap: {}, ...options } as unknown as ClientChoice,
   };
@@ -47,6 +54,26 @@ test('paths are quoted, and options from variables are left out', () => {
     printed('herald resume b', ['--keys', '--tls-key', '--address-map'], options),
     "herald resume b --address-map 'a:1=b:2' --keys 'my keys/$a' --tls-key k.pem",
   );
+});
+
+test('an order carries keys only if they may give it, and a question always does', () => {
+  const flags = ['--join', '--keys', '--tls-ca'];
+  const options = { join: ['n:1'], keys: 'k', tlsCa: 'ca' };
+  for (const role of ['elector', 'node', 'client', 'operator']) {
+    const keys = ' --keys k --tls-ca ca';
+    for (const order of [
+      'resume b',
+      'pause b',
+      'step-down a',
+      'lineage raise --yes',
+      'runs a --forget',
+    ])
+      assert.equal(
+        printed(`herald ${order}`, flags, options, role),
+        `herald ${order} --join n:1${role === 'operator' ? keys : ''}`,
+      );
+    assert.equal(printed('herald runs a', flags, options, role), `herald runs a --join n:1${keys}`);
+  }
 });
 
 test('a member that a command names is the one that status has dialled', () => {

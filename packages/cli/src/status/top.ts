@@ -35,7 +35,8 @@ export const topCommand = (io: CommandIo) =>
       const isLive = !json && screen.size !== undefined;
       using keys = isLive ? quitKeys() : undefined;
       const signal = keys === undefined ? stopped : AbortSignal.any([stopped, keys.signal]);
-      const judge = (state: ClusterState) => pasteable(verdictOn(state), { flags, options });
+      const judge = (state: ClusterState) =>
+        pasteable(verdictOn(state), { connection, flags, options });
       let before: ClusterState | undefined;
       let lastLine = '';
       while (!signal.aborted) {
