@@ -134,15 +134,8 @@ export const lists = [
       '../../simulation/leases',
       '../../simulation/calls',
       '../../simulation/electors-scenario',
-      './set-aside',
     ],
     edits: [
-      [
-        'P1.4',
-        'an election that cannot be read keeps its leader',
-        'if (campaign !== undefined) this.#keeper.withdraw(campaign);',
-        '',
-      ],
       [
         'P1.11',
         'a successor that gossip names is ignored',
@@ -257,6 +250,11 @@ export const lists = [
   },
   {
     file: 'lease-keeper.ts',
+    tests: ['./other-users'],
+    edits: [['P1.6', 'a key with a long name stops all elections', '!isTooLarge(error)', 'true']],
+  },
+  {
+    file: 'lease-keeper.ts',
     tests: simulationTests,
     edits: [
       [
@@ -286,8 +284,8 @@ export const lists = [
       [
         'P1.4',
         "a renewal's read skips the check of history",
-        'await lineageTracker.verify(\n',
-        'await (async (fetch) => ({ ...(await fetch()), lineage: 0 }))(',
+        'await lineageTracker.verify(() => this.#fetchNames(since, limits), limits)',
+        '{ ...(await this.#fetchNames(since, limits)), lineage: 0 }',
       ],
     ],
   },

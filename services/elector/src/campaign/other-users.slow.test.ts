@@ -1,5 +1,4 @@
-/** Tests elections under whose prefix other etcd users have stored more data than fits into one response. */
-import assert from 'node:assert/strict';
+/** Tests elections under whose prefix other etcd users have stored much data. */
 import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
 import { eventually, startEtcd } from '@herald/testbed';
@@ -10,12 +9,12 @@ import { MemoryGossip } from '../test-support/memory-gossip.ts';
 const reports = parseElectionName('reports');
 const megabyte = 'x'.repeat(1_000_000);
 
-for (const { what, name, value, isLed } of [
-  { what: 'values of deeper keys', name: 'files/', value: megabyte, isLed: true },
-  { what: 'values directly below it', name: '', value: megabyte, isLed: true },
-  { what: 'names of deeper keys', name: `${megabyte}/`, value: '', isLed: false },
+for (const { what, name, value } of [
+  { what: 'values of deeper keys', name: 'files/', value: megabyte },
+  { what: 'values directly below it', name: '', value: megabyte },
+  { what: 'names of deeper keys', name: `${megabyte}/`, value: '' },
 ]) {
-  test(`P1.6: 70 MB under one election's prefix (${what}) does not block another election`, async () => {
+  test(`P1.6: 70 MB under one election's prefix (${what}) blocks no election`, async () => {
     await using server = await startEtcd();
     const { endpoint } = server;
     using etcd = new Etcd({ endpoints: [endpoint], callTimeoutMs: 30_000, random: () => 0 });
@@ -27,7 +26,6 @@ for (const { what, name, value, isLed } of [
     await using a = await newContestant(options);
     await eventually('the other is led', () => a.candidacy.isLeader() && !a.candidacy.trouble);
     const burdened = a.runtime.candidacies.get(reports);
-    if (isLed) await eventually('it is led too', () => burdened?.isLeader());
-    else assert.match(burdened?.trouble ?? '', /larger than max/);
+    await eventually('it is led too', () => burdened?.isLeader());
   });
 }

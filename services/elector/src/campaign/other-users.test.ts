@@ -73,6 +73,7 @@ test('a key deletion whose compare fails is retried with back-off', async (t) =>
 test('P1.12: a key without a lease that etcd refuses to delete stops only its own election', async () => {
   // A deletion names the key twice, which makes the request too large.
   await etcd.putIf({ key: `long/${cluster}/reports/${'x'.repeat(900_000)}`, value: '' }, []);
+  await etcd.putIf({ key: `long/${cluster}/${election}/short`, value: '' }, []);
   await using a = await join('long', ['reports']);
   const reports = a.runtime.candidacies.get(parseElectionName('reports'));
   await eventually('it is reported', () => reports?.trouble.includes('refuses to delete'));

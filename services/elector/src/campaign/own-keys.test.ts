@@ -37,6 +37,13 @@ test('P1.4: an incremental read rules out deletions only if the key count grew b
     assert.equal(provesNoDeletion(last, shown), expected, what);
 });
 
+test('P1.6: renewals do not list a long name again', () => {
+  const short = ownKeysOf(leaseId, read(9n, [head('p/ab', 5n)]));
+  const long = ownKeysOf(leaseId, read(9n, [head('x'.repeat(9_000), 5n)]));
+  const later = ownKeysOf(leaseId, read(10n, [], 1), long);
+  assert.deepEqual([short, long, later].map(shouldReadIncrementally), [false, true, true]);
+});
+
 test('an incremental read updates the keys of the lease and the highest mod revision', () => {
   const first = ownKeysOf(leaseId, read(9n, [head('p/cab', 8n), head('p/ab', 5n)]));
   const second = ownKeysOf(leaseId, read(10n, [], 2), first);

@@ -8,12 +8,15 @@
 import { formatLeaseId, type KeyHead, type KeysRead } from '../etcd/etcd.ts';
 import { continuesHistory, proofOf, type Proof } from './election-cache.ts';
 
-/** Up to this key count, reads list all keys, because an incremental read can need a second round trip. */
+/** Up to this key count and length of a name, reads list all keys, because an incremental read can need a second round trip. */
 const fullReadKeysMax = 64;
+const fullReadNameMax = 4_096;
 
 export interface OwnKeys extends Proof {
   /** The number of all keys that the read covers, whoever owns them. */
   readonly count: number;
+  /** Whether another user of etcd has stored a long name among them. */
+  readonly hasLongName: boolean;
   /** The highest mod revision among all keys that the read covers. */
   readonly changedAt: bigint;
   /** The keys on the lease, by name. */
@@ -22,7 +25,7 @@ export interface OwnKeys extends Proof {
 
 /** Whether the next read asks only for the changes since `last`. */
 export function shouldReadIncrementally(last: OwnKeys | undefined): last is OwnKeys {
-  return last !== undefined && last.count > fullReadKeysMax;
+  return last !== undefined && (last.count > fullReadKeysMax || last.hasLongName);
 }
 
 /** Whether a read of the changes since `last` proves that all keys of `last` are still there. */
@@ -40,7 +43,9 @@ export function ownKeysOf(leaseId: bigint, read: KeysRead, last?: OwnKeys): OwnK
     if (head.key.endsWith(suffix)) heads.set(head.key, head);
     if (head.modRevision > changedAt) changedAt = head.modRevision;
   }
-  return { ...proofOf(read), count: read.count, changedAt, heads };
+  const hasLongName =
+    last?.hasLongName === true || read.keys.some(({ key }) => key.length > fullReadNameMax);
+  return { ...proofOf(read), count: read.count, hasLongName, changedAt, heads };
 }
 
 /** Whether the key that was created at `epoch` had been deleted by the time of the read. */

@@ -139,11 +139,6 @@ export function isTooLarge(error: unknown): boolean {
   return /request is too large|message larger than max/.test(messageOf(error));
 }
 
-/** etcd refuses a call because of the keys that it covers, so a call for fewer keys may succeed. */
-export function isRefusedForKeys(error: unknown): boolean {
-  return isPermissionDenied(error) || isTooLarge(error);
-}
-
 /** P1.14: an older etcd has reported a lease without an end, where a current one fails with "leader changed". */
 export class ImpossibleTtlError extends ElectorError {}
 
