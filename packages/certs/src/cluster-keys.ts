@@ -7,11 +7,11 @@
  * accept the certificate of a node or client. The keys of both CAs are kept in a separate folder for the next run.
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
-import { mkdir, readdir, rename, writeFile } from 'node:fs/promises';
+import { readdir, rename, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { dirname, join } from 'node:path';
 import { parseNodeId, type ClusterName, type NodeId } from '@herald/core';
-import { describeError, ProcessError, whyNotWritable } from '@herald/program';
+import { describeError, makeKeyFolder, ProcessError, whyNotWritable } from '@herald/program';
 import {
   formatPeerIdentity,
   generateKeyPair,
@@ -295,7 +295,7 @@ class KeyFolder {
     const whole = join(this.#options.folder, path);
     const problem = whyNotWritable(dirname(whole), true);
     if (problem !== undefined) throw refusal(`--out: ${problem}`);
-    await mkdir(dirname(whole), { recursive: true, mode: 0o700 });
+    makeKeyFolder(dirname(whole), 0o700);
     await writeFile(`${whole}.new`, content, { mode: path.endsWith('.key') ? 0o600 : 0o644 });
     await rename(`${whole}.new`, whole);
     this.written.push(path);

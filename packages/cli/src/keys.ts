@@ -1,13 +1,14 @@
 /** `herald keys` makes an elector's pair of signing keys, and shows the ids of keys. It never overwrites a key. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf, visibleText } from '@herald/core';
-import { defineCommand, ProcessError, text } from '@herald/program';
+import { InvalidValueError, messageOf, visibleText } from '@herald/core';
+import { defineCommand, makeKeyFolder, ProcessError, text } from '@herald/program';
 import {
   generateKeyPair,
   parseSigningKey,
   parseTrustedKeys,
   readText,
+  takeKeyPath,
   WireError,
 } from '@herald/wire';
 import { json } from './ask/command-io.ts';
@@ -28,7 +29,7 @@ export const keysNewCommand = defineCommand({
     const signing = join(out, signingFile);
     const trusted = join(out, trustedFile);
     try {
-      mkdirSync(out, { recursive: true });
+      makeKeyFolder(out);
       // The private key is written first, so nothing is changed if it already exists.
       writeFileSync(signing, signingKey, { mode: 0o600, flag: 'wx' });
       writeFileSync(trusted, trustedKey, { mode: 0o644, flag: 'wx' });
@@ -69,14 +70,14 @@ interface ShownKey {
 
 function keysIn(file: string): readonly ShownKey[] {
   try {
-    const pem = readText(file);
+    const pem = readText(takeKeyPath(file, 'the file'));
     if (!pem.includes('PRIVATE KEY-----')) {
       return parseTrustedKeys(pem).map(({ keyId }) => ({ keyId, half: 'public' }));
     }
     return [{ keyId: parseSigningKey(pem).keyId, half: 'private' }];
   } catch (error) {
-    if (!(error instanceof WireError)) throw error;
-    const isAboutContent = error.field !== undefined;
+    if (!(error instanceof WireError || error instanceof InvalidValueError)) throw error;
+    const isAboutContent = error instanceof WireError && error.field !== undefined;
     throw new ProcessError(
       'BAD_CONFIGURATION',
       isAboutContent ? `${file} ${error.rule}` : error.message,

@@ -1,7 +1,15 @@
 /** `herald use`: remembers which cluster the other commands ask. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { defineCommand, listOf, onOff, ProcessError, text, visibleText } from '@herald/program';
+import {
+  defineCommand,
+  keysOption,
+  listOf,
+  onOff,
+  ProcessError,
+  text,
+  visibleText,
+} from '@herald/program';
 import { address, join } from './ask/command-io.ts';
 import {
   readAsWritten,
@@ -28,8 +36,9 @@ export const useCommand = defineCommand({
       description: 'Members to ask. One is enough, unless it is down or cut off',
     },
     keys: {
-      flag: '--keys <folder>',
-      schema: text(),
+      flag: keysOption.flag,
+      schema: keysOption.schema,
+      secret: true,
       optional: true,
       description: 'Certificates and keys of an operator, as "herald certs" writes them',
     },

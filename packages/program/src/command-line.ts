@@ -2,6 +2,7 @@
  * Reads a command line. Flags override environment variables, and variables override defaults. Every value is checked,
  * and all problems are reported together, under the names that the user wrote.
  */
+import { parseArgs } from 'node:util';
 import { assert, describeGiven, nearestName, splitAtCommas } from '@herald/core';
 import type { z } from 'zod';
 import {
@@ -65,6 +66,9 @@ export function readCommandLine<const Table extends OptionTable>(
   return { kind: 'options', options, operands, flags, chosen, warnings };
 }
 
+/** The words after this many mistakes are not read. */
+const mistakesMax = 32;
+
 interface SplitArguments {
   /** The values of each flag, in order. Null if a value is missing. */
   readonly given: Map<string, readonly (string | null)[]>;
@@ -72,11 +76,7 @@ interface SplitArguments {
   readonly problems: OptionProblem[];
 }
 
-/**
- * Written by hand, because `parseArgs` of Node and similar parsers stop at the first mistake.
- *
- * @param usage The command's `operands`. A `--` in it marks where another program's command line begins.
- */
+/** @param usage The command's `operands`. A `--` in it marks where another program's command line begins. */
 function splitArguments(argv: readonly string[], table: OptionTable, usage = ''): SplitArguments {
   const programIndex = usage.split(' ').indexOf('--');
   const byFlag = new Map(Object.values(table).map((option) => [flagName(option), option]));
@@ -90,33 +90,41 @@ function splitArguments(argv: readonly string[], table: OptionTable, usage = '')
     const option = byFlag.get(flag);
     return option !== undefined && valueName(option) === undefined;
   };
-  for (let index = 0; index < argv.length; index++) {
-    const word = argv[index] ?? '';
-    const next = argv[index + 1];
-    if (word === '--') {
-      operands.push(...argv.slice(index + 1));
-      break;
+  const withValue = [...byFlag.keys()].filter((flag) => !isSwitch(flag));
+  const options = Object.fromEntries(
+    withValue.map((flag) => [flag.slice(2), { type: 'string' as const }]),
+  );
+  // `parseArgs` misreads what follows a mistake, so the rest is parsed anew.
+  const read = (args: readonly string[]): void => {
+    for (const token of parseArgs({ args, options, strict: false, tokens: true }).tokens) {
+      if (token.kind === 'positional') operands.push(token.value);
+      if (token.kind !== 'option') continue;
+      const [word = '', next = '--'] = args.slice(token.index, token.index + 2);
+      const [flag = word] = word.split('=', 1);
+      const { inlineValue, value } = token;
+      const switched = [flag, flag.replace(/^--no-/, '--')].find(isSwitch);
+      if (/^-----BEGIN(?: [A-Z ]*PRIVATE|$)/.test(value ?? word)) {
+        // Without quotes, the rest of the key follows as further words, which must not be reported.
+        const field = byFlag.has(flag) ? flag : 'a key';
+        problems.push({ field, message: 'needs the path of its file, and not its content' });
+        return;
+      }
+      if (switched !== undefined && word === flag) add(switched, String(switched === flag));
+      else if (flag === '--help' || flag === '-h') add('--help', 'true');
+      else if (withValue.includes(flag) && (inlineValue === true || !next.startsWith('--')))
+        add(flag, value ?? null);
+      else {
+        if (withValue.includes(flag)) add(flag, null);
+        else problems.push(describeUnknownFlag(flag, byFlag, operands[programIndex]));
+        // The word after an unknown flag may be a password.
+        const skipped = word === flag && !next.startsWith('--') ? 2 : 1;
+        if (++mistakes < mistakesMax) read(args.slice(token.index + skipped));
+        return;
+      }
     }
-    const [, flag = word, , value] = /^(--?[^=]+)(=([^]*))?$/.exec(word) ?? [];
-    const positive = flag.replace(/^--no-/, '--');
-    if (!word.startsWith('-')) {
-      operands.push(word);
-    } else if (byFlag.has(flag) && !isSwitch(flag)) {
-      const isNext = value === undefined && next !== undefined && !next.startsWith('--');
-      add(flag, value ?? (isNext ? next : null));
-      if (isNext) index++;
-    } else if (value === undefined && isSwitch(flag)) {
-      add(flag, 'true');
-    } else if (value === undefined && isSwitch(positive)) {
-      add(positive, 'false');
-    } else if (flag === '--help' || flag === '-h') {
-      add('--help', 'true');
-    } else {
-      problems.push(describeUnknownFlag(flag, byFlag, operands[programIndex]));
-      // A word that follows an unknown flag is taken as its value.
-      if (value === undefined && next !== undefined && !next.startsWith('-')) index++;
-    }
-  }
+  };
+  let mistakes = 0;
+  read(argv);
   return { given, operands, problems };
 }
 

@@ -50,7 +50,7 @@ export {
   trustedKeysOption,
 } from './security-options.ts';
 export type { KeyOptions } from './security-options.ts';
-export { whyNotOwn, whyNotWritable } from './paths.ts';
+export { makeKeyFolder, whyNotOwn, whyNotWritable } from './paths.ts';
 export { followOwnAddress } from './own-address.ts';
 export type { MovableMember } from './own-address.ts';
 export { takeAdvertised, takeServiceAddress } from './reachable.ts';

@@ -1,9 +1,14 @@
-/**
- * Checks of paths that a user gives. They run at the start, so that a mistake shows before the path
- * is needed.
- */
-import { accessSync, constants, lstatSync, readFileSync, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+/** Paths that a user gives. Their checks run at the start, so that a mistake shows before the path is needed. */
+import {
+  accessSync,
+  constants,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '@herald/core';
 
 /**
@@ -47,4 +52,10 @@ export function whyNotOwn(file: string, isOwn: (text: string) => boolean): strin
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     return isMissing ? undefined : `${file} cannot be read: ${messageOf(error)}`;
   }
+}
+
+/** Creates a folder that Git ignores, wherever it is copied. An existing folder is the user's, and stays as it is. */
+export function makeKeyFolder(folder: string, mode?: number): void {
+  const isNew = mkdirSync(folder, { recursive: true, mode }) !== undefined;
+  if (isNew) writeFileSync(join(folder, '.gitignore'), '*\n');
 }

@@ -10,13 +10,14 @@ import {
   KeyFiles,
   keyPathsIn,
   partyPathsIn,
+  takeKeyPath,
   type EtcdPaths,
   type FileReport,
   type KeyFile,
   type KeyPaths,
 } from '@herald/wire';
 import type { OptionProblem } from './command.ts';
-import { onOff, text } from './option-schemas.ts';
+import { onOff, parsedBy } from './option-schemas.ts';
 import { describeError, ProcessError } from './process-error.ts';
 
 const group = 'Security';
@@ -46,6 +47,8 @@ export interface KeyOptions {
   readonly etcdKey?: string | undefined;
 }
 
+const keyPath = parsedBy((given) => takeKeyPath(given, 'path'));
+
 const file = <const Flag extends `--${string}`, const Env extends `HERALD_${string}`>(
   flag: Flag,
   env: Env,
@@ -55,7 +58,8 @@ const file = <const Flag extends `--${string}`, const Env extends `HERALD_${stri
   ({
     flag: `${flag} <file>`,
     env,
-    schema: text(),
+    schema: keyPath,
+    secret: true,
     optional: true,
     description,
     group: heading,
@@ -64,7 +68,8 @@ const file = <const Flag extends `--${string}`, const Env extends `HERALD_${stri
 export const keysOption = {
   flag: '--keys <folder>',
   env: 'HERALD_KEYS',
-  schema: text(),
+  schema: keyPath,
+  secret: true,
   optional: true,
   description:
     'Folder with certificates and keys, as "herald certs" writes it. Single files have their own options',

@@ -5,6 +5,7 @@
  *
  * Rule K7: Herald keeps running whatever value a program's callback throws or rejects with.
  */
+import { withoutCredentials } from './credentials.ts';
 
 /**
  * Messages are cut to this length, because they are kept in records and logs, and searched with
@@ -32,15 +33,16 @@ export function isInstance<Instance>(
   return tryRead(() => value instanceof kind) === true;
 }
 
-/** The message of any thrown value, as well-formed text of a bounded length. */
+/** The message of any thrown value, as well-formed text of a bounded length, without credentials. */
 export function messageOf(thrown: unknown): string {
   // `instanceof Error` is not used, because it fails for errors from another realm, such as Node's
   // own errors under Jest.
   const message = tryRead(() => (thrown as { readonly message?: unknown }).message);
-  const text =
+  const text = withoutCredentials(
     typeof message === 'string'
       ? message
-      : (tryRead(() => String(thrown)) ?? 'a value that cannot be converted to text');
+      : (tryRead(() => String(thrown)) ?? 'a value that cannot be converted to text'),
+  );
   // A long message keeps its beginning and its end, because the cause often follows a long key or
   // path.
   const half = messageCharactersMax / 2;

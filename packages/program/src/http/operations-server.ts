@@ -192,7 +192,7 @@ function runCheck(check: () => Readiness): Readiness {
   } catch (error) {
     return {
       ready: false,
-      reason: `the check failed: ${tryRead(() => String(error)) ?? messageOf(error)}`,
+      reason: `the check failed: ${messageOf(tryRead(() => String(error)) ?? error)}`,
     };
   }
 }

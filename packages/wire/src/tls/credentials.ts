@@ -3,13 +3,14 @@
  * text must be requested explicitly.
  */
 import { isUint8Array } from 'node:util/types';
-import { ifGiven, takeObject, takeText, takeBoolean } from '@herald/core';
+import { ifGiven, takeBoolean, takeObject } from '@herald/core';
 import { WireError, within } from '../base/errors.ts';
 import { textIn } from '../signing/pem.ts';
 import { createRecordSigner, type RecordSigner } from '../signing/record-signer.ts';
 import { createTrustSet, TrustSet, type RecordCheck } from '../signing/trust-set.ts';
 import { checkSigningKey, KeyFiles, type Credentials, type KeyFilesOptions } from './key-files.ts';
 import { keyPathsIn, partyPathsIn } from './key-folder.ts';
+import { takeKeyPath } from './secret-path.ts';
 import { TlsKeeper } from './tls-keeper.ts';
 import type { TlsMaterial } from './tls-material.ts';
 
@@ -59,7 +60,7 @@ export function openCredentials(options: CredentialOptions, needs: Needs): Crede
   const signingKey = ifGiven(options.signingKey, 'signingKey', (given, field) =>
     takeKey(given, field, 'what createRecordSigner returns', ['sign']),
   );
-  const keys = ifGiven(options.keys, 'keys', takeText);
+  const keys = ifGiven(options.keys, 'keys', takeKeyPath);
   const single: Readonly<Record<string, unknown>> = { tls, trustedKeys, signingKey };
   const given = Object.keys(single).filter((name) => single[name] !== undefined);
   if (takeBoolean(options.insecure, 'insecure')) {

@@ -12,9 +12,10 @@ import {
   type ParsedOptions,
 } from '@herald/program';
 import { commonOptionsHeading } from '@herald/gossip-node/command';
+import { takePasswordPath } from '@herald/wire';
 import { parsePrefix } from '../campaign/candidate.ts';
 import { defaults } from '../config.ts';
-import { plainEndpoints } from '../options/etcd-protection.ts';
+import { halfOfPair, protectionProblems } from '../options/etcd-protection.ts';
 
 export const etcdOptions = defineOptions({
   etcd: {
@@ -46,7 +47,8 @@ export const etcdOptions = defineOptions({
   etcdPasswordFile: {
     flag: '--etcd-password-file <file>',
     env: 'HERALD_ETCD_PASSWORD_FILE',
-    schema: text(),
+    schema: parsedBy((given) => takePasswordPath(given, 'path')),
+    secret: true,
     optional: true,
     description: 'File with the password of --etcd-username',
     group: 'etcd',
@@ -57,38 +59,16 @@ export const etcdOptions = defineOptions({
 export type EtcdCommandOptions = ParsedOptions<typeof etcdOptions> &
   KeyOptions & { readonly insecure: boolean };
 
-/**
- * Checks that credentials for etcd come in pairs, and that no secret crosses the network in plain
- * text.
- */
+const flags = { etcd: '--etcd', ca: '--etcd-ca', cert: '--etcd-cert', key: '--etcd-key' };
+
 export function etcdProblems(
   options: Omit<EtcdCommandOptions, 'prefix'>,
 ): readonly OptionProblem[] {
-  const { etcd, etcdPasswordFile, etcdUsername, insecure } = options;
-  const { etcdCa, etcdCert, etcdKey } = keyPathsOf(options);
-  const problems: OptionProblem[] = [];
-  const pair = (one: string, other: string, isGiven: boolean, isOtherGiven: boolean): void => {
-    const [missing, given] = isGiven ? [other, one] : [one, other];
-    if (isGiven === isOtherGiven) return;
-    problems.push({ field: missing, message: `is required with ${given}` });
-  };
-  pair('--etcd-cert', '--etcd-key', etcdCert !== undefined, etcdKey !== undefined);
-  pair(
-    '--etcd-username',
-    '--etcd-password-file',
-    etcdUsername !== undefined,
-    etcdPasswordFile !== undefined,
-  );
+  const { etcd: endpoints, etcdPasswordFile, etcdUsername, insecure } = options;
+  const { etcdCert: cert, etcdKey: key } = keyPathsOf(options);
   const hasCertificates = options.etcdCa !== undefined || options.etcdCert !== undefined;
-  const { besideTls, remote } = plainEndpoints({ endpoints: etcd, hasCertificates, insecure });
-  if (besideTls.length > 0) {
-    const message = `must all begin with https:// if one does or --etcd-ca is given; got ${besideTls.join(', ')}`;
-    problems.push({ field: '--etcd', message });
-  }
-  if (remote.length > 0) {
-    const ca = etcdCa === undefined ? '' : ` (its certificate will be checked against ${etcdCa})`;
-    const message = `must begin with https:// unless it is on this machine${ca}; got ${remote.join(', ')}`;
-    problems.push({ field: '--etcd', message });
-  }
-  return problems;
+  return [
+    ...halfOfPair({ '--etcd-username': etcdUsername, '--etcd-password-file': etcdPasswordFile }),
+    ...protectionProblems({ cert, endpoints, hasCertificates, insecure, key }, flags),
+  ];
 }

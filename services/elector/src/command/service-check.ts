@@ -80,7 +80,7 @@ function isGoodOverHttp(url: URL, signal: AbortSignal): Promise<boolean> {
     const request = get(url, { ...addressing, agent: false, signal }, ({ statusCode = 0 }) => {
       request.destroy();
       if (statusCode < 400) resolve(true);
-      else reject(new Error(`${url.href} answered ${statusCode}`));
+      else reject(new Error(`${url.origin}${url.pathname} answered ${statusCode}`));
     });
     request.on('error', (error) => {
       reject(failureOf(error));

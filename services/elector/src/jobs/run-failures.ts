@@ -10,6 +10,7 @@ import {
   tryRead,
   visibleLines,
   visibleText,
+  withoutCredentials,
   type ElectionName,
 } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
@@ -51,6 +52,13 @@ function describeThrown(thrown: unknown): string {
   return visibleLines(messageOf(text ?? thrown));
 }
 
+/** The program's logger may print any part of an error, so one with credentials is replaced by its cleaned text. */
+function cleaned(thrown: unknown): unknown {
+  const text = tryRead(() => inspect(thrown, { depth: 5, maxStringLength: null })) ?? '';
+  if (withoutCredentials(text) === text) return thrown;
+  return Object.assign(new Error(messageOf(thrown)), { stack: messageOf(text) });
+}
+
 interface Reporting {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -68,7 +76,8 @@ export function withReports(
       return await work(run);
     } catch (err) {
       const { attempt, due } = run;
-      if (isNews(err, run)) reporting.logger.error({ due, attempt, err }, 'run threw an error');
+      if (isNews(err, run))
+        reporting.logger.error({ due, attempt, err: cleaned(err) }, 'run threw an error');
       throw err;
     } finally {
       endWatch();

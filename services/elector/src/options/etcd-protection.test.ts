@@ -5,19 +5,22 @@ import { test } from 'node:test';
 import { takeFreePorts, temporaryFolder } from '@herald/testbed';
 import { keyFileNames } from '@herald/wire';
 import { startElector } from '../create-elector.ts';
-import { warnOfWeakEtcd } from './etcd-protection.ts';
+import { refuseWeakEtcd } from './etcd-protection.ts';
 import type { GivenOptions } from './settings.ts';
 
-function warningsOf(options: GivenOptions): string {
-  const warnings: string[] = [];
-  warnOfWeakEtcd(options, (field, text) => warnings.push(`${field}: ${text}`));
-  return warnings.join('\n');
+function refusalOf(options: GivenOptions): string {
+  try {
+    refuseWeakEtcd(options);
+    return '';
+  } catch (error) {
+    return (error as Error).message;
+  }
 }
 
 const [remote, secure, local] = ['http://etcd:2379', 'https://etcd:2379', 'http://127.0.0.1:2379'];
 const unread = (): never => assert.fail('certificates are not read for plain text');
 
-test('P10: the library warns once of plain text that the commands refuse', () => {
+test('P10.11: the library refuses the plain text that the commands refuse', () => {
   for (const [options, plain] of [
     [{ etcd: [local, remote] }, remote],
     [{ etcd: [secure, remote] }, remote],
@@ -25,13 +28,13 @@ test('P10: the library warns once of plain text that the commands refuse', () =>
     [{ etcd: { endpoints: local, tls: { ca: 'PEM' } }, insecure: true }, local],
   ] as const) {
     assert.match(
-      warningsOf(options),
-      new RegExp(`^etcd: the connection to ${plain} is plain text.*https://$`),
+      refusalOf(options),
+      new RegExp(`^etcd: must .*begin with https://.*; got ${plain}$`),
     );
   }
 });
 
-test('settings that protect as much as they suggest cause no warning', () => {
+test('settings that protect as much as they suggest are accepted', () => {
   for (const options of [
     {},
     { etcd: ['http://localhost:2379', 'http://[::1]:2379'] },
@@ -42,26 +45,25 @@ test('settings that protect as much as they suggest cause no warning', () => {
     { etcd: { endpoints: secure, tls: true as never } },
     { etcd: { endpoints: secure, tls: () => ({ cert: 'PEM', key: 'PEM' }) } },
   ]) {
-    assert.equal(warningsOf(options), '');
+    assert.equal(refusalOf(options), '');
   }
 });
 
-test('the library warns of half a client certificate', async () => {
+test('the library refuses half a client certificate', async () => {
   const tls = { cert: 'PEM' };
-  assert.match(warningsOf({ etcd: { endpoints: secure, tls } }), /^etcd\.tls: .*add the key$/);
+  assert.match(
+    refusalOf({ etcd: { endpoints: secure, tls } }),
+    /^etcd\.tls\.key: is required with etcd\.tls\.cert$/,
+  );
   const { path: keys } = await temporaryFolder('herald-half');
   writeFileSync(join(keys, keyFileNames.etcdKey), 'PEM');
-  assert.match(warningsOf({ etcd: secure, keys }), /^keys: .*add the certificate$/);
-  assert.equal(warningsOf({ etcd: local, keys }), '');
+  assert.match(refusalOf({ etcd: secure, keys }), /etcd\.pem: is required with .*etcd\.key$/);
+  assert.equal(refusalOf({ etcd: local, keys }), '');
 });
 
-test('an elector warns before it connects', async () => {
+test('P10.11: an elector refuses before it connects', async () => {
   const [port] = await takeFreePorts(1);
   const etcd = { endpoints: `http://127.0.0.1:${port}`, tls: { ca: 'PEM' }, waitMs: 1 };
-  const fields: string[] = [];
   const options = { etcd, elections: ['payments'], insecure: true, listen: '127.0.0.1:0' };
-  await assert.rejects(startElector(options, { warn: (field) => fields.push(field) }), {
-    code: 'ETCD_UNREACHABLE',
-  });
-  assert.deepEqual(fields, ['etcd']);
+  await assert.rejects(startElector(options), { code: 'INVALID_ARGUMENT', message: /^etcd: / });
 });

@@ -1,8 +1,10 @@
 /**
- * Finds settings that leave the connection to etcd less protected than they suggest. The commands
- * refuse them. The library only warns, because programs with such settings work.
+ * Finds settings that leave the connection to etcd less protected than they suggest.
+ *
+ * Rule P10.11: The commands and the library refuse these settings alike, before they connect.
  */
-import { hostKind, hostOf, takeText, takeBoolean, type Warn } from '@herald/core';
+import { hostKind, hostOf, InvalidValueError, takeBoolean, takeText } from '@herald/core';
+import type { OptionProblem } from '@herald/program';
 import { keyPathsIn } from '@herald/wire';
 import type { EtcdTls } from '../etcd/channel.ts';
 import type { EtcdOptions } from './options.ts';
@@ -13,61 +15,52 @@ interface EtcdProtection {
   readonly insecure: boolean;
   /** Whether certificates were given for etcd by name. A folder of keys may hold some that are not meant. */
   readonly hasCertificates: boolean;
+  readonly cert: unknown;
+  readonly key: unknown;
 }
 
-interface PlainEndpoints {
-  /** Those in plain text, although other endpoints or the certificates call for TLS. */
-  readonly besideTls: readonly string[];
-  /** Those in plain text on other machines, although the members have keys. */
-  readonly remote: readonly string[];
-}
-
-export function plainEndpoints({
-  endpoints,
-  hasCertificates,
-  insecure,
-}: EtcdProtection): PlainEndpoints {
+/** @param names What the user calls each option. */
+export function protectionProblems(
+  { cert, endpoints, hasCertificates, insecure, key }: EtcdProtection,
+  names: Readonly<Record<'etcd' | 'ca' | 'cert' | 'key', string>>,
+): readonly OptionProblem[] {
   const plain = endpoints.filter((url) => url.startsWith('http://'));
-  return {
-    besideTls: hasCertificates || plain.length < endpoints.length ? plain : [],
-    remote: insecure
-      ? []
-      : plain.filter((url) => hostKind(hostOf(url.slice('http://'.length))) !== 'loopback'),
-  };
+  const besideTls = hasCertificates || plain.length < endpoints.length ? plain : [];
+  const remote = plain.filter((url) => !insecure && hostKind(hostOf(url)) !== 'loopback');
+  const refuse = (urls: readonly string[], rule: string): readonly OptionProblem[] =>
+    urls.length === 0 ? [] : [{ field: names.etcd, message: `${rule}; got ${urls.join(', ')}` }];
+  return [
+    ...halfOfPair({ [names.cert]: cert, [names.key]: key }),
+    ...refuse(besideTls, `must all begin with https:// if one does or ${names.ca} is given`),
+    ...refuse(remote, 'must begin with https:// unless it is on this machine'),
+  ];
 }
 
-/** Call this function with options that have been validated. */
-export function warnOfWeakEtcd(options: GivenOptions, warn: Warn): void {
+/** @param pair Two options, by their names, that need each other. */
+export function halfOfPair(pair: Readonly<Record<string, unknown>>): readonly OptionProblem[] {
+  const names = Object.keys(pair);
+  const [given, field] = [names.find((name) => pair[name]), names.find((name) => !pair[name])];
+  return given && field ? [{ field, message: `is required with ${given}` }] : [];
+}
+
+/** @throws InvalidValueError. The options must have been validated. */
+export function refuseWeakEtcd(options: GivenOptions): void {
   const { access, endpoints } = takeEtcd(options.etcd);
   const usesTls = endpoints.some((url) => url.startsWith('https:'));
   // Without TLS, the program's function is not called, because it may fail for want of its files.
   const given = usesTls ? access.tls?.() : (options.etcd as Partial<EtcdOptions> | undefined)?.tls;
+  const folder = usesTls && !given && options.keys ? takeText(options.keys, 'keys') : undefined;
+  const { etcdCert, etcdKey } = folder === undefined ? {} : keyPathsIn(folder);
+  const { cert = etcdCert, key = etcdKey } = (given ?? {}) as EtcdTls;
   const hasCertificates = Object.values(given ?? {}).some(Boolean);
   const insecure = takeBoolean(options.insecure, 'insecure');
-  const { besideTls, remote } = plainEndpoints({ endpoints, hasCertificates, insecure });
-  const plain = besideTls.length > 0 ? besideTls : remote;
-  if (plain.length > 0) {
-    const risk = 'so no certificate protects the keys that decide who leads';
-    warn(
-      'etcd',
-      `the connection to ${plain.join(', ')} is plain text, ${risk}; give etcd a certificate, and write https://`,
-    );
-  }
-  if (!usesTls) return;
-  if (given) {
-    const { cert, key } = given as EtcdTls;
-    warnOfHalfPair('etcd.tls', cert, key, warn);
-  } else if (options.keys) {
-    const { etcdCert, etcdKey } = keyPathsIn(takeText(options.keys, 'keys'));
-    warnOfHalfPair('keys', etcdCert, etcdKey, warn);
-  }
-}
-
-function warnOfHalfPair(field: string, cert: unknown, key: unknown, warn: Warn): void {
-  if (Boolean(cert) === Boolean(key)) return;
-  const [given, missing] = cert ? ['certificate', 'key'] : ['key', 'certificate'];
-  warn(
-    field,
-    `has a ${given} for etcd without its ${missing}, so etcd gets no client certificate; add the ${missing}`,
+  const pair =
+    folder === undefined
+      ? { cert: 'etcd.tls.cert', key: 'etcd.tls.key' }
+      : { cert: `${folder}/etcd.pem`, key: `${folder}/etcd.key` };
+  const [problem] = protectionProblems(
+    { cert, endpoints, hasCertificates, insecure, key },
+    { etcd: 'etcd', ca: 'etcd.tls', ...pair },
   );
+  if (problem !== undefined) throw new InvalidValueError(problem.field, problem.message);
 }

@@ -1,9 +1,16 @@
 /** The end of a probe's output, as a short line for the log, the status and the history. */
 import type { Readable } from 'node:stream';
+import { withoutCredentials } from '@herald/core';
 import { visibleText } from '@herald/program';
 
 /** The shell's `$0`. Its own messages begin with it. */
-export const shellName = 'check-command';
+const shellName = 'check-command';
+/** All users of the machine can read arguments, so the command travels in a variable, which its programs do not inherit. */
+export const shellArguments = [
+  '-c',
+  'eval "unset HERALD_CHECK_COMMAND; $HERALD_CHECK_COMMAND"',
+  shellName,
+];
 
 /** More than is shown, so that the shell's messages are recognised by their beginning. */
 const keptBytesMax = 16 * 1_024;
@@ -12,7 +19,7 @@ const shownBytesMax = 180;
 
 /** The messages of dash, BusyBox and bash. */
 const forkRefused = new RegExp(
-  `^${shellName}: (?:(?:line )?\\d+: )?(?:cannot fork|can't fork|fork: )`,
+  `^${shellName}: (?:(?:line )?\\d+: |eval: )*(?:cannot fork|can't fork|fork: )`,
   'im',
 );
 /** Bash quotes the command after a syntax error, and when a signal has ended a process of it. */
@@ -39,7 +46,10 @@ export class ProbeOutput {
 
   /** `words`, followed by the end of the output if there is any. */
   after(words: string): string {
-    const text = quotations.reduce((all, each) => all.replace(each, '$1…'), this.#kept.toString());
+    const text = quotations.reduce(
+      (all, each) => all.replace(each, '$1…'),
+      withoutCredentials(this.#kept.toString()),
+    );
     const line = Buffer.from(visibleText(text.trim().replace(/\s+/g, ' ')));
     if (line.length === 0) return words;
     if (line.length <= shownBytesMax) return `${words}: ${line.toString()}`;

@@ -13,7 +13,7 @@ import { allOf, failedCheck, healthOf, type Checker } from '../campaign/health.t
 import type { FailedCheck } from '../campaign/after-check.ts';
 import { ProcessSession } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';
-import { ProbeOutput, shellName } from './probe-output.ts';
+import { ProbeOutput, shellArguments } from './probe-output.ts';
 import { Probe } from './probe.ts';
 
 /** The command finds a file of its own in `$FILE`. */
@@ -54,6 +54,7 @@ for (const [command, kind, what] of [
     'failed: exit code 1: no disk\\u001b[0m\\u0000',
   ],
   ['kill -9 $$', 'inconclusive', 'died of SIGKILL'],
+  [`exec 2>&-; sh -c 'kill -9 $$'`, 'inconclusive', 'died of SIGKILL'],
   [
     'echo "$0: 1: Cannot fork" >&2; exit 2',
     'not-started',
@@ -68,6 +69,16 @@ for (const [command, kind, what] of [
   });
 }
 
+test('K12: the command is neither in the arguments of its shell nor in the variables of its programs', async (t) => {
+  const { ask, lines } = await setUp(
+    t,
+    'PASSWORD=hunter2 true; { ps -o args= -p $$; env; } >"$FILE"',
+  );
+  assert.equal(await ask(), undefined);
+  assert.match(lines()[0] ?? '', /check-command/);
+  assert.doesNotMatch(lines().join(), /hunter2/);
+});
+
 test('only the end of a huge binary output is the reason', async (t) => {
   const { ask } = await setUp(t, 'head -c 5000000 /dev/urandom; echo the end; exit 1');
   const { detail = '' } = (await ask()) ?? {};
@@ -77,7 +88,9 @@ test('only the end of a huge binary output is the reason', async (t) => {
 
 for (const command of ['true -a hunter2 (', `sh -c 'kill -9 $$' hunter2; exit 1`]) {
   test(`the reason leaves out what bash quotes of: ${command}`, async () => {
-    const { stderr } = spawnSync('bash', ['-c', command, shellName]);
+    const { stderr } = spawnSync('bash', shellArguments, {
+      env: { ...process.env, HERALD_CHECK_COMMAND: command },
+    });
     assert.match(stderr.toString(), /hunter2/);
     const [output, stream] = [new ProbeOutput(), Readable.from([stderr])];
     output.readFrom(stream);

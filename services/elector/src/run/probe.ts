@@ -22,7 +22,7 @@ import { ProcessSession } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';
 import { SerialQueue, untilAborted } from '../time/wait.ts';
 import { shellProgram } from './exact-environment.ts';
-import { ProbeOutput, shellName } from './probe-output.ts';
+import { ProbeOutput, shellArguments } from './probe-output.ts';
 import { openPipe } from './probe-pipe.ts';
 import { ProbeSweeper } from './probe-sweeper.ts';
 
@@ -31,6 +31,8 @@ const drainMs = 50;
 const pollMs = 10;
 /** A shell's exit codes for a program that it cannot execute, and for one that it cannot find. */
 const notRunCodes: readonly (number | null)[] = [126, 127];
+/** A shell's exit code if SIGKILL has ended its last program. */
+const killedCode = 137;
 
 interface ProbeOptions extends CheckPace {
   /** The user's text for the shell. Nothing is ever inserted into it. */
@@ -96,9 +98,9 @@ export class Probe implements Checker, Disposable {
     const writer = pipe?.writerFd ?? 'pipe';
     let shell: ChildProcess;
     try {
-      shell = spawn(shellProgram, ['-c', command, shellName], {
+      shell = spawn(shellProgram, shellArguments, {
         detached: true, // in a session of its own, without the terminal
-        env: { ...process.env, ...variablesOf(service) },
+        env: { ...process.env, ...variablesOf(service), HERALD_CHECK_COMMAND: command },
         stdio: ['ignore', writer, writer],
       });
       await once(shell, 'spawn');
@@ -122,7 +124,8 @@ export class Probe implements Checker, Disposable {
     }
     if (output.isForkRefused) return notStarted('its shell cannot fork');
     // A probe that is killed, for example for lack of memory, has given no answer.
-    if (code === null) return failedCheck('inconclusive', output.after(`died of ${killedBy}`));
+    if (code === null || code === killedCode)
+      return failedCheck('inconclusive', output.after(`died of ${killedBy ?? 'SIGKILL'}`));
     const trouble = output.after(`exit code ${code}`);
     if (notRunCodes.includes(code)) this.#warnOfMistake(trouble);
     return failedCheck('failure', `failed: ${trouble}`, trouble);

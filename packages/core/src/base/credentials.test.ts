@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { withoutCredentials } from './credentials.ts';
+import { describeGiven } from './errors.ts';
+import { messageOf } from './thrown.ts';
+
+test('K12: credentials are removed from URLs, and the rest stays', () => {
+  for (const [text, cleaned] of [
+    ['GET http://app:s3cret@db/x failed', 'GET http://…@db/x failed'],
+    ['redis://:s3cret@[::1]:6379', 'redis://…@[::1]:6379'],
+    ['https://s3cret@git/x.git', 'https://…@git/x.git'],
+    ['postgres://app:s3/cr@e#t@db/x', 'postgres://…@db/x'],
+    ['amqp://a:s3cret@one,amqp://a:s3cret@two', 'amqp://…@one,amqp://…@two'],
+    ['"http://h/p?deep=1&access_token=s3cret".', '"http://h/p?deep=1&access_token=…".'],
+    ['http://h?X-Amz-Signature=s3cret&a=1', 'http://h?X-Amz-Signature=…&a=1'],
+    ['jdbc:sqlserver://h;user=a;Password=s3cret;', 'jdbc:sqlserver://h;user=a;Password=…;'],
+    [
+      'a -----BEGIN EC PRIVATE KEY-----\ns3cret\n-----END EC PRIVATE KEY----- b',
+      'a -----BEGIN EC PRIVATE KEY-----… b',
+    ],
+  ] as const) {
+    assert.equal(withoutCredentials(text), cleaned);
+  }
+});
+
+test('texts that only resemble credentials stay as they are', () => {
+  for (const text of [
+    'at file:///app/node_modules/@grpc/grpc-js/index.js:1:2',
+    'http://registry:4873/@scope/name and mail to ops@example.com',
+    'http://[::1]:8080/users/@me?page=2&monkeys=3',
+    'the token 0:17 is stale; key=value',
+  ]) {
+    assert.equal(withoutCredentials(text), text);
+  }
+});
+
+test('K12: a text is cleaned before it is shortened', () => {
+  const long = `${'x'.repeat(4_070)} http://app:s3cret${'y'.repeat(9_000)}@db`;
+  assert.doesNotMatch(messageOf(new Error(long)), /s3cret/);
+  assert.equal(describeGiven(`http://app:${'s3cret'.repeat(20)}@db`), '"http://…@db"');
+  assert.equal(describeGiven('app:s3cret@db:2379'), '"…@db:2379"');
+});

@@ -1,0 +1,26 @@
+/**
+ * Removes credentials from a text that comes from outside, such as an error of the user's program.
+ *
+ * Rule K12: Herald logs, stores and serves outside text only after `withoutCredentials`. Clean a text before you shorten
+ * it, because a part of a URL is no longer recognised.
+ */
+
+/** From `://` to the end of the URL, or to the next one in a list. */
+const afterScheme = /:\/\/(?:(?!:\/\/)\S)*/g;
+/**
+ * People do not escape their passwords, so one may hold `/` or `@`. But after a port or without a colon, `/` begins a
+ * path such as `/node_modules/@grpc`.
+ */
+const userAndPassword = /^:\/\/(?:[^/:@[]*:(?!\d*\/[^@]*\/@|\d+[/?#])[^@]*(?=@))?[^/]*@/;
+const secretParameter =
+  /([?&;#][\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|auth|authorization|credentials?|jwt|code)=)[^&;]*?(?=["')\]},.:]{0,4}(?:[&;]|$))/gi;
+const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END [^-]*-----|$)/g;
+
+/** Hides the user, the password and secret parameters of each URL, and each private key in PEM. */
+export function withoutCredentials(text: string): string {
+  return text
+    .replace(privateKey, '$1…')
+    .replace(afterScheme, (url) =>
+      url.replace(userAndPassword, '://…@').replace(secretParameter, '$1…'),
+    );
+}
