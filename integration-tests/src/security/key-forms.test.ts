@@ -4,12 +4,12 @@
  *
  * Accepted:
  * - PEM with other line ends, indented, quoted, or with a literal `\n` for each line break.
- * - UTF-8 with a byte order mark, UTF-16, Base64 of a whole PEM file, and DER.
+ * - UTF-8 with a byte order mark, Base64 of a whole PEM file, and DER.
  * - Several PEM blocks in any order, so `cert.pem` and `cert.key` can be the same. Of two certificates for one key, the
  *   valid one is used.
  *
  * Refused:
- * - A key with a passphrase, PKCS#12, PKCS#7, and a file that is empty, incomplete or too large.
+ * - UTF-16, a key with a passphrase, PKCS#12, PKCS#7, and a file that is empty, incomplete or too large.
  * - A certificate that does not match its key, is not valid now, or does not have exactly one `herald://` URI.
  * - An issuer that is not in `ca.pem`, is not valid now, or lacks `CA:TRUE` and `keyCertSign`.
  * - A private key in `trusted-keys.pem`, because every member and client gets that file.
@@ -71,8 +71,6 @@ function follow(file: KeyFile, saved: Saved): KeyFiles {
   return new KeyFiles({ party: partyPathsIn(keyPathsIn(root), root) });
 }
 
-const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
-
 /** The changes that editors, shells and tools make to PEM text. */
 const savings: Readonly<Record<string, (pem: string) => Saved>> = {
   'line ends of Windows': (pem) => pem.replaceAll('\n', '\r\n'),
@@ -86,9 +84,6 @@ const savings: Readonly<Record<string, (pem: string) => Saved>> = {
   'on one line': (pem) => pem.replaceAll('\n', ' '),
   'with text around it, in Latin-1': (pem) => Buffer.from(`Büro\n${pem}Ende: ß`, 'latin1'),
   'in UTF-8 with a byte order mark': (pem) => `\ufeff${pem}`,
-  'in UTF-16, as PowerShell writes it': (pem) => Buffer.from(`\ufeff${pem}\r\n`, 'utf16le'),
-  'in UTF-16, big end first': (pem) => utf16be(`\ufeff${pem}`),
-  'in UTF-16 without a byte order mark': (pem) => Buffer.from(pem, 'utf16le'),
   'in Base64 once more, as Kubernetes shows it': (pem) => Buffer.from(pem).toString('base64'),
 };
 
@@ -103,6 +98,15 @@ describe('P10: a file of keys', () => {
       }
     });
   }
+
+  it('is refused in UTF-16, with the remedy', () => {
+    for (const file of ['ca', 'cert', 'key', 'trustedKeys', 'signingKey'] as const) {
+      for (const mark of ['\ufeff', '']) {
+        const saved = Buffer.from(mark + good[file], 'utf16le');
+        assert.throws(() => open(file, saved), /\.(pem|key) is binary.*save UTF-16 as UTF-8/);
+      }
+    }
+  });
 
   it('is read from bytes of another realm, as Jest has them', () => {
     const bytes = [...Buffer.from(good.trustedKeys)];
@@ -266,8 +270,7 @@ describe('P10: a file of keys', () => {
     const password = ' "geheim für alle" ';
     for (const saved of [
       ...[password, `${password}\n`, `\r\n${password}\r\n`, `\ufeff${password}\r\n`],
-      ...[Buffer.from(`\ufeff${password}\r\n`, 'utf16le'), utf16be(`\ufeff${password}`)],
-      ...[Buffer.from(password, 'utf16le'), `${password}\n  \n`],
+      `${password}\n  \n`,
     ]) {
       assert.equal(passwordIn(saved), password);
     }
@@ -275,7 +278,8 @@ describe('P10: a file of keys', () => {
     const refusals: readonly (readonly [Saved, string])[] = [
       ['\r\n', 'is empty'],
       ['one\ntwo', 'holds several lines'],
-      [Buffer.from(password, 'latin1'), 'is in another encoding'],
+      [Buffer.from(password, 'latin1'), 'is in another encoding, such as UTF-16'],
+      [Buffer.from('secret\r\n', 'utf16le'), 'is in another encoding, such as UTF-16'],
     ];
     for (const [saved, cause] of refusals) {
       const message = `${path} ${cause}; it must hold one line of text in UTF-8`;

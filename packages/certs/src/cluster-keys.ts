@@ -16,7 +16,7 @@ import {
   formatPeerIdentity,
   generateKeyPair,
   parseSigningKey,
-  textIn,
+  decodeKeyFile,
   trustedKeysMax,
   WireError,
   withFile,
@@ -305,7 +305,7 @@ class KeyFolder {
   #read(path: string): Promise<string> {
     const whole = join(this.#options.folder, path);
     const reading = withFile(whole, { flags: 'r' }, (file) => file.readAll());
-    return unlessMissing(reading.then(textIn), '').catch((cause: unknown) => {
+    return unlessMissing(reading.then(decodeKeyFile), '').catch((cause: unknown) => {
       throw new Error(`--out: cannot read ${whole}`, { cause });
     });
   }

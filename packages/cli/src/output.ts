@@ -1,6 +1,6 @@
 /** Formats the output of commands: tables that fit the terminal for people, and JSON for programs. */
 import { stripVTControlCharacters, styleText } from 'node:util';
-import { formatVersion, type Version } from '@herald/core';
+import { formatVersion, toJson, type Version } from '@herald/core';
 import { visibleJson, visibleText } from '@herald/program';
 
 const tones = { bold: 'bold', dim: 'dim', good: 'green', bad: 'red' } as const;
@@ -27,11 +27,7 @@ export const standardOutput: Screen = {
  * become `lineage.epoch.sequence.renewal`. Undefined values become null, so that no field is ever missing.
  */
 export function toLine(value: object): string {
-  const line = JSON.stringify(value, (_key, part: unknown) => {
-    if (part === undefined) return null;
-    if (typeof part === 'bigint') return String(part);
-    return isVersion(part) ? formatVersion(part) : part;
-  });
+  const line = toJson(value, (part) => (isVersion(part) ? formatVersion(part) : (part ?? null)));
   return `${visibleJson(line)}\n`;
 }
 

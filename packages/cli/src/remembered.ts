@@ -5,15 +5,13 @@
  */
 import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { parseEnv } from 'node:util';
 import { describeGiven } from '@herald/core';
 import { describeError, ProcessError, whyNotWritable, type Environment } from '@herald/program';
 import { readAllSync } from '@herald/wire';
 
 const names = ['HERALD_JOIN', 'HERALD_KEYS'] as const;
 export type Remembered = Partial<Record<(typeof names)[number], string>>;
-
-const assignment = /^\s*(?:export\s+)?(\w+)=(.*)$/;
-const quoted = /^(["'])(.*?)\1(?:\s+#.*|\s*)$/;
 
 /** If any of these flags or variables is given, the remembered keys are ignored. */
 const security = /^--(insecure|keys|trusted-keys|tls-[a-z]+)\b/;
@@ -44,37 +42,25 @@ export function hasFlag(argv: readonly string[], flag: string): boolean {
 }
 
 /** @throws ProcessError `BAD_CONFIGURATION` that names the file and the line. */
-export function readRemembered(file: string | undefined, cut = withoutComment): Remembered {
-  if (file === undefined) return {};
-  const remembered: Remembered = {};
-  for (const [index, line] of linesOf(file).entries()) {
-    const [, name = line.trim(), value = ''] = assignment.exec(line) ?? [];
-    if (name === '' || name.startsWith('#')) continue;
-    const known = names.find((each) => each === name);
-    if (known === undefined) {
-      const rule = `line ${index + 1} must be ${names.join('=… or ')}=…, got ${describeGiven(line)}`;
-      throw new ProcessError('BAD_CONFIGURATION', `${file}: ${rule}`);
-    }
-    remembered[known] = quoted.exec(value)?.[2] ?? cut(known, value);
-  }
-  return remembered;
-}
-
-/** For rewriting the file. What looks like a comment may belong to the name of a folder that is missing now. */
-export function readAsWritten(file: string): Remembered {
-  return readRemembered(file, (_name, value) => value);
+export function readRemembered(file: string | undefined): Remembered {
+  return Object.fromEntries(
+    file === undefined ? [] : linesOf(file).flatMap(({ setting }) => (setting ? [setting] : [])),
+  );
 }
 
 /**
- * Replaces the remembered variables, and keeps the file's comments. If nothing is left, the file is removed.
+ * Replaces the given variables, or all if `what` is undefined. Other lines stay as they are. If nothing is left, the file is removed.
  *
  * @throws ProcessError `BAD_CONFIGURATION` if the file holds other variables or cannot be written. Nothing is changed then.
  */
-export function remember(file: string, what: Remembered): void {
-  const isSame = JSON.stringify(readAsWritten(file)) === JSON.stringify(what);
-  if (isSame) return;
-  const comments = linesOf(file).filter((line) => line.trim().startsWith('#'));
-  const lines = [...comments, ...Object.entries(what).map(([name, value]) => `${name}=${value}`)];
+export function remember(file: string, what: Remembered | undefined): void {
+  const before = linesOf(file);
+  const kept = before.filter(
+    ({ setting }) => setting === undefined || (what && !(setting[0] in what)),
+  );
+  const added = Object.entries(what ?? {}).map(([name, value]) => `${name}=${value}`);
+  const lines = [...kept.map(({ text }) => text), ...added];
+  if (lines.join('\n') === before.map(({ text }) => text).join('\n')) return;
   const isThere = existsSync(file);
   if (isThere && !statSync(file).isFile()) throw refusal(file, 'it is not a regular file');
   const problem = isThere ? undefined : whyNotWritable(dirname(file), true);
@@ -88,21 +74,37 @@ export function remember(file: string, what: Remembered): void {
   }
 }
 
-/**
- * Removes a comment and trailing spaces from an unquoted value. `herald use` writes a folder such as
- * `/keys #2` without quotes, so a path is only cut if that turns it into one that exists.
- */
-function withoutComment(name: keyof Remembered, value: string): string {
-  const readings = Array.from(value.matchAll(/\s#|$/g), ({ index }) =>
-    value.slice(0, index).trimEnd(),
-  );
-  if (name === 'HERALD_JOIN') return readings[0] ?? value;
-  return [...readings, value].findLast((path) => path === '' || existsSync(path)) ?? value;
+interface Line {
+  readonly text: string;
+  /** Undefined for a comment. */
+  readonly setting: readonly [keyof Remembered, string] | undefined;
 }
 
-function linesOf(file: string): readonly string[] {
+/** Each line is parsed alone, because `parseEnv` skips what it does not understand. */
+function linesOf(file: string): readonly Line[] {
+  return textOf(file)
+    .split(/\r\n?|\n/)
+    .flatMap((text, index): Line | [] => {
+      const line = text.trimStart().replace(/^export\s+/, '');
+      if (line === '') return [];
+      if (line.startsWith('#')) return { text, setting: undefined };
+      const parsed = parseEnv(line.trimEnd()) as Remembered;
+      const name = names.find((each) => each in parsed);
+      if (name === undefined) {
+        const got = text.includes('\0') ? 'UTF-16; save the file as UTF-8' : describeGiven(text);
+        const rule = `line ${index + 1} must be ${names.join('=… or ')}=…, got ${got}`;
+        throw new ProcessError('BAD_CONFIGURATION', `${file}: ${rule}`);
+      }
+      // `herald use` stores a folder such as `/keys#2` or `/keys #2` without quotes.
+      const written = line.slice(line.indexOf('=') + 1);
+      const isFolder = name === 'HERALD_KEYS' && (/^\/\S*$/.test(written) || existsSync(written));
+      return { text, setting: [name, isFolder ? written : (parsed[name] ?? '')] };
+    });
+}
+
+function textOf(file: string): string {
   try {
-    return existsSync(file) ? String(readAllSync(file)).split(/\r\n?|\n/) : [];
+    return existsSync(file) ? String(readAllSync(file)) : '';
   } catch (error) {
     throw refusal(file, describeError(error));
   }

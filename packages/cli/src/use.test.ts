@@ -50,7 +50,7 @@ describe('the cluster that commands ask', () => {
     await use('--keys', folder);
     await use('--join', 'b:2');
     const text = (): string => readFileSync(env.HERALD_CONFIG, 'utf8');
-    assert.equal(text(), `# prod\nHERALD_JOIN=b:2\nHERALD_KEYS=${folder}\n`);
+    assert.equal(text(), `# prod\nHERALD_KEYS=${folder}\nHERALD_JOIN=b:2\n`);
     await use('--forget');
     assert.equal(text(), '# prod\n');
   });
@@ -140,6 +140,12 @@ describe('the cluster that commands ask', () => {
       () => withRemembered({ HERALD_CONFIG: file }, []),
       /at most 1048576 bytes long; see --config/,
     );
+  });
+
+  test('a file in UTF-16 is refused with that cause', () => {
+    const file = { HERALD_CONFIG: join(folder, 'file') };
+    writeFileSync(file.HERALD_CONFIG, Buffer.from('\uFEFFHERALD_JOIN=a:1\r\n', 'utf16le'));
+    assert.throws(() => withRemembered(file, []), /got UTF-16; save the file as UTF-8/);
   });
 
   test('a line with an unknown variable is rejected, with its line number', async () => {

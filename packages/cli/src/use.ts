@@ -11,13 +11,7 @@ import {
   visibleText,
 } from '@herald/program';
 import { address, join } from './ask/command-io.ts';
-import {
-  readAsWritten,
-  readRemembered,
-  remember,
-  rememberedIn,
-  type Remembered,
-} from './remembered.ts';
+import { readRemembered, remember, rememberedIn, type Remembered } from './remembered.ts';
 
 export const useCommand = defineCommand({
   name: 'use',
@@ -65,7 +59,7 @@ export const useCommand = defineCommand({
       const fix = 'give the folder that "herald certs" wrote for operators';
       throw new ProcessError('BAD_CONFIGURATION', `--keys: there is no folder ${keys}; ${fix}`);
     }
-    remember(file, forget ? {} : { ...readAsWritten(file), ...variablesOf(members, keys) });
+    remember(file, forget ? undefined : variablesOf(members, keys));
     const lines = Object.entries(readRemembered(file)).map(
       ([name, value]) => `  ${name}=${visibleText(value)}\n`,
     );

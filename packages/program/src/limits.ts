@@ -11,8 +11,6 @@ export const processLimits = {
   secondSignalTimeoutMs: 1_000,
   /** The total size of the log lines that may wait for a slow reader. Further lines are dropped. */
   logBufferBytesMax: 1_048_576,
-  /** Pause before the next attempt if the log's pipe is full. */
-  logRetryMs: 20,
   /** How long an ending process waits for its log reader. */
   logFlushTimeoutMs: 1_000,
   /**
@@ -22,12 +20,6 @@ export const processLimits = {
   slowFileMs: 300_000,
   /** What remains of that wait after a stop signal or an uncaught error, or if only a log's reader is awaited. */
   stuckFileMs: 2_000,
-  /** How deeply a logged field may be nested, and how many causes of an error are logged. */
-  logDepthMax: 8,
-  /** The most elements of an array, or keys of an object, that are logged. */
-  logItemsMax: 100,
-  /** Characters of one logged string. An ordinary stack trace fits. */
-  logStringCharactersMax: 8_192,
   /**
    * The most causes of an error that the one-line message for the operator contains. The log has
    * all of them.

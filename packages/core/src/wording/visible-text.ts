@@ -5,6 +5,7 @@
  *
  * Rule K6: Control characters and invisible ones in text from others are escaped on a terminal and on the web UI.
  */
+import { toJson } from '../base/json.ts';
 
 const controls = /[\p{Cc}\p{Cs}]/gu;
 /**
@@ -26,6 +27,10 @@ export function visibleLines(text: string): string {
 /** Escapes all invisible characters in JSON. Other output keeps its line ends and colours. */
 export function visibleJson(json: string): string {
   return json.replace(notEscapedByJson, escaped);
+}
+
+export function toVisibleJson(value: unknown): string {
+  return visibleJson(toJson(value));
 }
 
 function escaped(character: string): string {

@@ -13,7 +13,7 @@ import {
   type CertifiedIdentity,
 } from '@herald/core';
 import { gossipService, type Batches, type IncomingFrame } from '@herald/wire';
-import { hostOf, peerLimits, type Admission } from '../server/admission.ts';
+import { addressOfPeer, peerLimits, type Admission } from '../server/admission.ts';
 import { nowMs } from '../clock.ts';
 import { Dialer, type DialFailure } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
@@ -66,7 +66,7 @@ export class LinkStreams {
         link: (call: Parameters<typeof acceptedStream>[0]) => {
           this.accept(
             acceptedStream(call),
-            hostOf(call.getPeer()),
+            addressOfPeer(call.getPeer()),
             gatekeeper?.certifiedIdentityOf(call),
           );
         },

@@ -10,7 +10,7 @@ import { limits, type LinkId } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import { fc } from '@herald/testbed/properties';
 import type { IncomingFrame } from '@herald/wire';
-import { Admission, hostOf, peerLimits } from './admission.ts';
+import { Admission, addressOfPeer, peerLimits } from './admission.ts';
 import type { FrameStream } from '../links/link-stream.ts';
 import { silentLogger, type MemberLogger } from '../base/options.ts';
 import { listenPortOf, startMember } from '../test-support/members.ts';
@@ -188,9 +188,9 @@ test('a full address table never evicts an address with an open connection', () 
   assert.equal(tryConnect(admission, 'a'), undefined);
 });
 
-test('hostOf removes the port', () => {
+test('addressOfPeer removes the port', () => {
   assert.deepEqual(
-    ['10.0.0.1:4711', '[::1]:4711', '::ffff:10.0.0.1:4711', 'unknown', ''].map(hostOf),
+    ['10.0.0.1:4711', '[::1]:4711', '::ffff:10.0.0.1:4711', 'unknown', ''].map(addressOfPeer),
     ['10.0.0.1', '::1', '10.0.0.1', 'unknown', ''],
   );
 });

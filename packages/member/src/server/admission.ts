@@ -157,6 +157,6 @@ export class Admission {
 }
 
 /** `10.0.0.1` for `10.0.0.1:4711`, `::1` for `[::1]:4711`; the whole text if it has no port. */
-export function hostOf(peer: string): string {
+export function addressOfPeer(peer: string): string {
   return plainPeer(splitAddress(peer).host);
 }

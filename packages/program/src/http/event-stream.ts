@@ -4,9 +4,9 @@
  * Rule P9.4: At most one event is queued for a slow reader, and the number of streams is bounded.
  */
 import type { ServerResponse } from 'node:http';
+import { toVisibleJson } from '@herald/core';
 import type { FastifyReply } from 'fastify';
 import { processLimits } from '../limits.ts';
-import { toJson } from './json.ts';
 
 export interface ServerEvent {
   /** The last event that a reader has seen, which it sends when it reconnects. One line. */
@@ -94,7 +94,9 @@ export class EventStreams {
 
 function textOf({ id, event, data }: ServerEvent): string {
   const fields = Object.entries({ id, event }).filter(([, value]) => value !== undefined);
-  const lines = [...fields, ['data', toJson(data)]].map(([name, value]) => `${name}: ${value}\n`);
+  const lines = [...fields, ['data', toVisibleJson(data)]].map(
+    ([name, value]) => `${name}: ${value}\n`,
+  );
   return `${lines.join('')}\n`;
 }
 

@@ -6,11 +6,11 @@ import {
   parseAddress,
   parseElectionName,
   parseNodeId,
+  toVisibleJson,
   type LeaderClaim,
   type Version,
 } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
-import { toJson } from './json.ts';
 import {
   cacheHeaders,
   leaderReply,
@@ -54,7 +54,7 @@ describe('P9: a leader record over HTTP', () => {
     fc.assert(
       fc.property(known, (each) => {
         const facts = leaderReply(each);
-        const read = leaderReplySchema.parse(JSON.parse(toJson(facts)));
+        const read = leaderReplySchema.parse(JSON.parse(toVisibleJson(facts)));
         assert.ok(read.ageMs >= each.ageMs && read.validForMs <= each.validForMs);
         assert.equal(BigInt(read.version.epoch), each.record.version.epoch);
       }),
@@ -73,7 +73,9 @@ describe('P9: a leader record over HTTP', () => {
       validityMs: 9,
     };
     const textOf = (each: LeaderClaim): string =>
-      toJson(leaderReply({ record: each, status: 'current', ageMs: 4, validForMs: 5, hops: 2 }));
+      toVisibleJson(
+        leaderReply({ record: each, status: 'current', ageMs: 4, validForMs: 5, hops: 2 }),
+      );
     const expected = (elector: string): string =>
       '{"election":"payments","status":"current",' +
       '"version":{"lineage":1,"epoch":"17","sequence":"19","renewal":3},' +

@@ -4,13 +4,12 @@
  * HTTP do not pay for it.
  */
 import type { AddressInfo } from 'node:net';
-import { hostToListenOn, joinAddress, messageOf, tryRead } from '@herald/core';
+import { hostToListenOn, joinAddress, messageOf, toVisibleJson, tryRead } from '@herald/core';
 import type { FastifyInstance } from 'fastify';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { z } from 'zod';
 import { addApiRoute, noParameters, refuseOtherMethods } from './api-route.ts';
-import { toJson } from './json.ts';
 import { refuseUnreadable, sendProblem } from './problem.ts';
 import { limitConnections } from '../limit-connections.ts';
 import { processLimits } from '../limits.ts';
@@ -102,7 +101,7 @@ async function buildApp(options: OperationsServerOptions): Promise<FastifyInstan
       compilersFactory: {
         // Fastify's type asks for Ajv's validator, but it only calls the function.
         buildValidator: (() => () => () => true) as never,
-        buildSerializer: () => () => toJson,
+        buildSerializer: () => () => toVisibleJson,
       },
     },
   });

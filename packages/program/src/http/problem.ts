@@ -3,9 +3,9 @@
  */
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
+import { toVisibleJson } from '@herald/core';
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
-import { toJson } from './json.ts';
 
 /**
  * - `invalid-request`: a name or parameter breaks a rule, which `detail` states.
@@ -64,7 +64,7 @@ function formatProblem(
 ): string {
   const type = kind === undefined ? 'about:blank' : `urn:herald:problem:${kind}`;
   const title = kind === undefined ? (STATUS_CODES[status] ?? 'Error') : titleOf(kind);
-  return toJson({ type, title, status, detail, ...facts });
+  return toVisibleJson({ type, title, status, detail, ...facts });
 }
 
 /** Requests that Node cannot parse, by the code of its error. */

@@ -3,8 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, openSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
-import { temporaryFolder } from '@herald/testbed';
+import { eventually, temporaryFolder } from '@herald/testbed';
 import { processLimits } from '../limits.ts';
 import { openLogDestination, type LogDestination } from './log-sink.ts';
 
@@ -66,7 +65,7 @@ test('a log that cannot be written throws no error', async () => {
   }
 });
 
-test('after failed writes the log resumes on a new line, and reports how many lines were dropped', async (t) => {
+test('after failed writes have filled its buffer, the log resumes, and reports how many lines were dropped', async (t) => {
   const { path: directory } = await temporaryFolder('herald-log');
   const path = join(directory, 'pipe');
   execFileSync('mkfifo', [path]);
@@ -86,25 +85,16 @@ test('after failed writes the log resumes on a new line, and reports how many li
     }
   };
   const log = openLogDestination(writer);
-  // More than the pipe holds, so the reader leaves in the middle of this line.
-  const longBytes = processLimits.logBufferBytesMax / 2;
-  log.write(`${'x'.repeat(longBytes)}\n`);
-  log.write('lost\n');
-  while (take(1) === '') await setImmediate();
   closeSync(reader);
-  await log.flush();
-  log.write('lost too\n');
-  await log.flush();
+  const line = `${'x'.repeat(1_023)}\n`;
+  const kept = processLimits.logBufferBytesMax / line.length;
+  for (let count = 0; count < kept + 2; count++) log.write(line);
+  await log.drained();
 
   reader = openReader();
-  const cutOff = take(longBytes);
-  log.write('resumed\n');
-  await log.flush();
-  const [first = '', resumed, report = '', end] = (cutOff + take(1_000)).split('\n');
-  assert.match(first, /^x+$/);
-  assert.deepEqual([resumed, end], ['resumed', '']);
-  assert.match(
-    report,
-    /"droppedLines":3,"msg":"log lines dropped, because they could not be written"/,
-  );
+  log.write('dropped too\n');
+  let text = '';
+  await eventually('the report', () => (text += take(2 ** 20)).endsWith('}\n'));
+  assert.ok(text.startsWith(line.repeat(kept)));
+  assert.match(text.slice(kept * line.length), /^\{"level":"warn",.*"droppedLines":3,/);
 });

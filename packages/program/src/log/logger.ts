@@ -1,9 +1,8 @@
 /** Loggers of Herald's processes: NDJSON by pino, with levels as words and times in ISO 8601. */
-import { visibleJson } from '@herald/core';
+import { messageOf, toJson, visibleJson } from '@herald/core';
 import { pino, type DestinationStream, type Logger } from 'pino';
 import { openLogDestination } from './log-sink.ts';
 import type { logLevels } from './log-levels.ts';
-import { loggableFields } from './loggable.ts';
 
 export type { Logger } from 'pino';
 
@@ -17,32 +16,29 @@ interface LoggerOptions {
   readonly destination?: DestinationStream;
 }
 
-/**
- * Creates a logger. Its fields may contain bigints (written as text) and errors (with their causes). Values of keys
- * such as `password`, `token` or `privateKey` are hidden.
- */
-export function createLogger(options: LoggerOptions): Logger {
-  const logger: Logger = pino(
+/** Creates a logger. Its fields may contain bigints, which are written as text, and an error in `err`. */
+export function createLogger({ destination, level, name }: LoggerOptions): Logger {
+  return pino(
     {
-      name: options.name,
-      level: options.level,
+      name,
+      level,
       base: { pid: process.pid },
       timestamp: pino.stdTimeFunctions.isoTime,
-      formatters: { level: (label) => ({ level: label }), log: loggableFields },
-      // Errors have already been copied into plain objects. Pino's own error serializer would
-      // report the type of such a copy as Object.
-      serializers: { err: (error: unknown) => error },
+      formatters: {
+        level: (label) => ({ level: label }),
+        log: ({ err, ...fields }) => ({ ...(JSON.parse(toJson(fields)) as object), err }),
+      },
+      serializers: { err: loggedError },
       hooks: { streamWrite: visibleJson },
     },
-    options.destination ?? openLogDestination(1),
+    destination ?? openLogDestination(1),
   );
-  // Pino passes the fields of a line through our formatter, but not the fields bound to a child
-  // logger. So `child` is replaced, and child loggers inherit the replacement.
-  const prototype = Object.getPrototypeOf(logger) as {
-    child(bindings: object, options?: object): unknown;
-  };
-  logger.child = function (this: Logger, bindings, childOptions) {
-    return prototype.child.call(this, loggableFields(bindings), childOptions);
-  } as Logger['child'];
-  return logger;
+}
+
+/** The message and the stack include the causes. Other properties are left out, because they may hold a request's secrets. */
+function loggedError(thrown: unknown): object {
+  if (!(thrown instanceof Error)) return { message: messageOf(thrown) };
+  const error = pino.stdSerializers.err(thrown);
+  const code: unknown = error['code'];
+  return { type: error.type, message: messageOf(error), code, stack: messageOf(error.stack) };
 }

@@ -9,7 +9,7 @@ import { WireError } from '../base/errors.ts';
 export type MetadataValues = Pick<Metadata, 'get'>;
 
 /** @throws WireError */
-export function textIn(metadata: MetadataValues, key: string): string | undefined {
+export function metadataText(metadata: MetadataValues, key: string): string | undefined {
   const value = onlyValue(metadata, key);
   if (value !== undefined && typeof value !== 'string') {
     throw new WireError('MALFORMED', key, 'must be text');
@@ -30,7 +30,7 @@ export function bytesIn(metadata: MetadataValues, key: `${string}-bin`): Buffer 
  * @throws WireError
  */
 export function decimalIn(metadata: MetadataValues, key: string, max: bigint): bigint | undefined {
-  const text = textIn(metadata, key);
+  const text = metadataText(metadata, key);
   if (text === undefined) return undefined;
   // The protocol's numbers have at most 19 digits, and parsing a long text would be expensive.
   if (!/^[0-9]{1,19}$/.test(text)) {

@@ -7,7 +7,7 @@ import { Metadata } from '@grpc/grpc-js';
 import { InvalidValueError, parseElectionName, withJson, type ElectionName } from '@herald/core';
 import { wireBounds } from '../base/bounds.ts';
 import { WireError } from '../base/errors.ts';
-import { decimalIn, textIn, type MetadataValues } from '../codec/metadata-values.ts';
+import { decimalIn, metadataText, type MetadataValues } from '../codec/metadata-values.ts';
 
 /** The newest leadership that a caller knows of when it calls. */
 export interface Caller {
@@ -57,7 +57,7 @@ export function readCaller(from: Metadata | HttpHeaders): Caller | undefined {
 export function callerIn(from: Metadata | HttpHeaders): Caller | undefined {
   const metadata = valuesOf(from);
   try {
-    const election = textIn(metadata, keys.election);
+    const election = metadataText(metadata, keys.election);
     const lineage = decimalIn(metadata, keys.lineage, BigInt(wireBounds.uint32Max));
     const epoch = decimalIn(metadata, keys.epoch, wireBounds.revisionMax);
     if (election === undefined || lineage === undefined || epoch === undefined) return undefined;

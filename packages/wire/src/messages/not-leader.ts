@@ -18,7 +18,7 @@ import {
 import { wireBounds } from '../base/bounds.ts';
 import { WireError } from '../base/errors.ts';
 import { inRange } from '../codec/fields.ts';
-import { bytesIn, decimalIn, textIn, type MetadataValues } from '../codec/metadata-values.ts';
+import { bytesIn, decimalIn, metadataText, type MetadataValues } from '../codec/metadata-values.ts';
 import { codecOf } from '../codec/proto.ts';
 import { carriedRecord, type CarriedRecord } from './record-messages.ts';
 import { decodeRichStatus, encodeRichStatus } from './rich-status.ts';
@@ -100,7 +100,7 @@ export function readNotLeaderHeaders(
   headers: MetadataValues,
 ): { readonly epoch: bigint | undefined; readonly retryAfterMs: number } | undefined {
   try {
-    if (textIn(headers, keys.reason) !== reason) return undefined;
+    if (metadataText(headers, keys.reason) !== reason) return undefined;
     const retryAfterMs = decimalIn(headers, keys.retryAfterMs, BigInt(limits.validityMsMax));
     const epoch = decimalIn(headers, keys.epoch, wireBounds.revisionMax);
     return { epoch, retryAfterMs: Number(retryAfterMs ?? 0n) };
@@ -122,7 +122,7 @@ export function readNotLeader(error: {
   if (code !== status.FAILED_PRECONDITION || metadata === undefined) return undefined;
   try {
     if (metadata.get(keys.reason).length === 0) return fromRichStatus(metadata);
-    return textIn(metadata, keys.reason) === reason ? fromPlainMetadata(metadata) : undefined;
+    return metadataText(metadata, keys.reason) === reason ? fromPlainMetadata(metadata) : undefined;
   } catch (thrown) {
     if (thrown instanceof WireError || thrown instanceof InvalidValueError) return undefined;
     throw thrown;
@@ -130,7 +130,7 @@ export function readNotLeader(error: {
 }
 
 function fromPlainMetadata(metadata: Metadata): NotLeader | undefined {
-  const election = parseElectionName(textIn(metadata, keys.election) ?? '');
+  const election = parseElectionName(metadataText(metadata, keys.election) ?? '');
   const bytes = bytesIn(metadata, keys.leader);
   const known = bytes && withJson(carriedCodec.decode(bytes));
   if (known !== undefined && known.sealed.record.election !== election) return undefined;

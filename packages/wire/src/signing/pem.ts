@@ -1,6 +1,6 @@
 /**
  * Reads PEM certificates and keys in the forms in which people and tools save them: joined without a newline, indented,
- * quoted, on one line, or in UTF-16.
+ * quoted, or on one line.
  *
  * Rule P10.7: TLS uses exactly the certificates and keys that were checked. OpenSSL silently skips anything but the
  * standard layout, so it gets only the blocks that were parsed and reformatted here.
@@ -47,7 +47,7 @@ export function blockOf(label: string, base64: string): string {
 }
 
 function plainText(pem: Pem): string {
-  const text = typeof pem === 'string' ? pem : textIn(pem);
+  const text = typeof pem === 'string' ? pem : decodeKeyFile(pem);
   // Kubernetes secrets add another layer of Base64. JSON and .env files escape their newlines.
   const plain = /^\s*LS0tLS1CRUdJTi/.test(text) ? Buffer.from(text, 'base64').toString() : text;
   return plain.replace(/\\r|\\n/g, '\n');
@@ -83,23 +83,13 @@ function withoutBlocks(text: string): string {
   if (text.trim() === '') return 'is empty';
   // These characters remain when binary data is decoded as text.
   return /[\0\uFFFD]/.test(text)
-    ? 'is binary, but is not a single certificate or a single key without a passphrase'
+    ? 'is binary, but is not a single certificate or a single key without a passphrase (save UTF-16 as UTF-8)'
     : 'holds nothing in PEM';
 }
 
-/**
- * Decodes a file to text, using its byte order mark if it has one. A DER certificate or key is
- * converted to PEM.
- */
-export function textIn(bytes: Uint8Array): string {
-  return pemOfDer(Buffer.from(bytes)) ?? new TextDecoder(encodingOf(bytes)).decode(bytes);
-}
-
-/** Without a byte order mark, UTF-16 is recognised by the zero byte in its first character. */
-function encodingOf([first, second]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be';
-  return 'utf-8';
+/** Decodes a file of keys or a password as UTF-8. A DER certificate or key is converted to PEM. */
+export function decodeKeyFile(bytes: Uint8Array): string {
+  return pemOfDer(Buffer.from(bytes)) ?? new TextDecoder().decode(bytes);
 }
 
 const derKeys = ['pkcs8', 'sec1', 'pkcs1'] as const;

@@ -8,7 +8,7 @@ import { randomFill } from 'node:crypto';
 import { constants } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
-import { textIn } from '../signing/pem.ts';
+import { decodeKeyFile } from '../signing/pem.ts';
 import { withFile } from '../base/with-file.ts';
 import { checkKeyFile, unreadable } from './text-file.ts';
 
@@ -101,7 +101,7 @@ async function readUnlessLocked(path: string): Promise<string | undefined> {
   checkKeyFile(await stat(path));
   try {
     const flags = constants.O_RDONLY | constants.O_NONBLOCK;
-    return textIn(await withFile(path, { flags }, (file) => file.readAll()));
+    return decodeKeyFile(await withFile(path, { flags }, (file) => file.readAll()));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return undefined;
     throw error;

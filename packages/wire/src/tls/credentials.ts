@@ -5,7 +5,7 @@
 import { isUint8Array } from 'node:util/types';
 import { ifGiven, takeBoolean, takeObject } from '@herald/core';
 import { WireError, within } from '../base/errors.ts';
-import { textIn } from '../signing/pem.ts';
+import { decodeKeyFile } from '../signing/pem.ts';
 import { createRecordSigner, type RecordSigner } from '../signing/record-signer.ts';
 import { createTrustSet, TrustSet, type RecordCheck } from '../signing/trust-set.ts';
 import { checkSigningKey, KeyFiles, type Credentials, type KeyFilesOptions } from './key-files.ts';
@@ -100,7 +100,7 @@ function takeKey<Made>(
   methods: readonly string[],
 ): string | NonNullable<Made> {
   if (typeof given === 'string') return given;
-  if (isUint8Array(given)) return textIn(given);
+  if (isUint8Array(given)) return decodeKeyFile(given);
   return takeObject(given, field, `PEM text, or ${made}`, methods);
 }
 

@@ -1,12 +1,9 @@
-/**
- * Reads the key, certificate and password files that users provide, in the various encodings that
- * Windows and other tools save.
- */
+/** Reads the key, certificate and password files that users provide. */
 import { readFileSync, statSync, type Stats } from 'node:fs';
 import { messageOf } from '@herald/core';
 import { WireError } from '../base/errors.ts';
 import { checkFileSize } from '../base/with-file.ts';
-import { textIn } from '../signing/pem.ts';
+import { decodeKeyFile } from '../signing/pem.ts';
 
 /**
  * Blocks the event loop, so it is only for a start. See `background-read.ts`.
@@ -16,7 +13,7 @@ import { textIn } from '../signing/pem.ts';
 export function readText(path: string): string {
   try {
     checkKeyFile(statSync(path));
-    return textIn(readFileSync(path));
+    return decodeKeyFile(readFileSync(path));
   } catch (error) {
     throw unreadable(path, error);
   }
@@ -45,7 +42,7 @@ export function onlyLine(field: string, text: string): string {
   const refuse = (problem: string): WireError =>
     new WireError('INVALID_VALUE', field, `${problem}; it must hold one line of text in UTF-8`);
   if (line === undefined) throw refuse('is empty');
+  if (/[\0\uFFFD]/.test(text)) throw refuse('is in another encoding, such as UTF-16');
   if (more.length > 0) throw refuse('holds several lines');
-  if (/[\0\uFFFD]/.test(line)) throw refuse('is in another encoding');
   return line;
 }

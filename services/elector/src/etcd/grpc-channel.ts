@@ -75,7 +75,7 @@ function credentialsOf(tls: EtcdTls | undefined): Pick<IOptions, 'credentials'> 
 }
 
 /** etcd3 strips the scheme and passes on the rest, so without a port gRPC would dial 443. */
-function hostOf(endpoint: string): string {
+function etcd3Target(endpoint: string): string {
   const { hostname, port, protocol } = new URL(endpoint);
   const address = `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`;
   return `${protocol}//${dialTarget(address)}`;
@@ -231,7 +231,7 @@ class GrpcChannel implements EtcdChannel {
 
   constructor(...[endpoint, tls, token, dialling]: Parameters<OpenChannel>) {
     this.#etcd = new EtcdClient({
-      hosts: hostOf(endpoint),
+      hosts: etcd3Target(endpoint),
       faultHandling: { global: noPolicy, host: () => noPolicy },
       ...credentialsOf(tls),
       grpcOptions: {
