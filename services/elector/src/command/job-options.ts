@@ -16,13 +16,14 @@ export const jobOptions = defineOptions({
     flag: '--timezone <name>',
     env: 'HERALD_TIMEZONE',
     schema: text(),
-    default: 'UTC',
-    description: 'Time zone of --schedule, such as Europe/Berlin; the same on all machines',
+    optional: true,
+    description:
+      "Time zone of --schedule, such as Europe/Berlin; the same on all machines. Default: UTC for run, and the machine's zone for once",
     group: jobGroup,
   },
 });
 
-export function checkTimezone(timezone: string): readonly OptionProblem[] {
+export function checkTimezone(timezone = 'UTC'): readonly OptionProblem[] {
   const message = timezoneProblem(timezone);
   return message === undefined ? [] : [{ field: '--timezone', message }];
 }

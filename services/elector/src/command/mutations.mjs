@@ -1,6 +1,19 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'once-origin.ts',
+    tests: ['./once-origin'],
+    edits: [
+      [
+        'P11',
+        "another installation's run counts",
+        '!ours.some((key) => its.includes(key))',
+        'false',
+      ],
+      ['P11', "another line's run counts", 'machine !== itsMachine', 'true'],
+    ],
+  },
+  {
     file: 'elector-command.ts',
     tests: ['../hand-over/signals'],
     edits: [

@@ -1,6 +1,6 @@
 /**
- * Relates the moment at which cron starts `herald once` to its schedule. The two can disagree: cron has the time zone of the
- * machine and its own five fields, and other schedulers start some seconds early.
+ * Relates the moment at which cron starts `herald once` to its schedule. The two can disagree: cron has its own five fields and
+ * time zone, and other schedulers start some seconds early.
  */
 import { formatTime, type Run, type Schedule } from '../jobs/index.ts';
 
@@ -9,13 +9,21 @@ const earlyMsMax = 30_000;
 /** Machines whose crontabs agree start within this time of each other. */
 const sameStartMs = 5 * 60_000;
 
+/** The machine's time zone, which cron uses. If it has no name, its present offset serves for this one start. */
+export function machineTimezone(nowMs: number): string {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions() as { timeZone?: string };
+  if (timeZone !== undefined && timeZone !== 'Etc/Unknown') return timeZone;
+  const hours = new Date(nowMs).getTimezoneOffset() / 60;
+  return hours === 0 ? 'UTC' : `Etc/GMT${hours > 0 ? '+' : ''}${hours}`;
+}
+
 /** The moment whose latest due time is run: the next due time if the call is a little early, otherwise the call itself. */
 export function startOf(schedule: Schedule, calledMs: number): number {
   const nextMs = schedule.next(calledMs);
   return nextMs - calledMs <= earlyMsMax ? nextMs : calledMs;
 }
 
-/** Why a call ran nothing. Undefined if another machine ran the job for this call, which needs no mail. */
+/** Why a call ran nothing. Undefined if a run began for this call. */
 export function describeSkip(
   schedule: Schedule,
   last: Run | undefined,
@@ -31,9 +39,8 @@ export function describeSkip(
     last === undefined
       ? ''
       : `, and its last run began at ${formatTime(last.begunMs)} on ${last.by}`;
-  const here = new Intl.DateTimeFormat().resolvedOptions().timeZone;
   return (
     `'${text}' in ${timezone} ${next}${ran}. Check that --schedule has the five fields of the crontab line, ` +
-    `and that --timezone is the time zone of cron (this machine has ${here})`
+    'and give --timezone if cron has another zone'
   );
 }

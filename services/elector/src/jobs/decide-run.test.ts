@@ -45,6 +45,27 @@ describe('what a leader does about its job', () => {
     assert.deepEqual(wait, { do: 'wait', untilMs: 2 * day + three });
   });
 
+  test('P11.3: two lines of one minute run once, although their zones differ', () => {
+    // Cron starts both at 3:00 in Berlin, which is 2:00 UTC, or at 3:00 UTC.
+    const berlin = new Schedule('0 3 * * *', 'Europe/Berlin');
+    for (const startMs of [9 * day + three - 3_600_000 + 300, 9 * day + three + 300]) {
+      for (const [first, second] of [
+        [nightly, berlin],
+        [berlin, nightly],
+      ] as const) {
+        const once = (schedule: Schedule, held: JobRecord | undefined, atMs = startMs) =>
+          decide(held, atMs, { duty: 'schedule', schedule: schedule.at(atMs) });
+        const claim = once(first, undefined);
+        assert.ok(claim.do === 'claim' && 'record' in claim);
+        const done = { ...claim.record, runs: [{ ...claim.last!, ...ok }] };
+        // 0.12.0 leaves `sinceMs` as it was, and knows no rule about zones.
+        const stored = first === nightly ? { ...done, sinceMs: 0 } : { ...done, timezone: 'UTC' };
+        assert.notEqual(once(second, stored).do, 'claim');
+        assert.equal(once(second, stored, startMs + day).do, 'claim');
+      }
+    }
+  });
+
   test('P11.8: a start or a release that a wrong clock has dated ahead is refused', () => {
     const ahead = { ...record(), sinceMs: 9 * day };
     const refusal = { do: 'refuse', last: { dueMs: 9 * day } };

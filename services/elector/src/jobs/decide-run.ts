@@ -41,6 +41,7 @@ export interface JobLeader {
    * the run of the given order. Default: `all`.
    */
   readonly duty?: 'all' | 'schedule' | Order | undefined;
+  readonly origin?: Run['origin'];
   /** Whether it retries a run that was cut off. */
   readonly retry: boolean;
   /** If this schedule has no record yet, due times before this are skipped. */
@@ -68,7 +69,7 @@ type Misdated = Pick<Run, 'dueMs'> & Partial<Pick<Run, 'by'>>;
 /**
  * Rule P11.3: The leader runs the latest due time that has passed, if that is later than the due
  * time of the last run. Earlier ones are skipped. The last run's end does not count, or a due time
- * that passed during the run would be lost. A change of schedule repeats no run.
+ * that passed during the run would be lost. A change of schedule or zone repeats no run.
  *
  * Rule P11.4: A run that did not finish is reported. It is begun again only with `retry`, for at
  * most three attempts in total. A manual run, or a run that failed, is never retried.
@@ -124,7 +125,11 @@ export function decideRun(
   const standing = last === undefined ? 'past' : standingOf(last, schedule, nowMs);
   const isFree = !isOnHold && dueMs >= (orders.release?.atMs ?? -Infinity);
   if (isFree && dueMs >= record.sinceMs && standing === 'past') {
-    return { do: 'claim', record: withRun(record, self, { dueMs, attempt: 1 }, nowMs) };
+    // Only for 0.12.0: its `herald once` reads the same line in UTC, and may find a later due time that has passed.
+    const isLocal = duty === 'schedule' && schedule.timezone !== 'UTC';
+    const sinceMs = Math.min(nowMs + 1, nextMs);
+    const claimed = isLocal ? { ...record, sinceMs, hasBegun: undefined } : record;
+    return { do: 'claim', record: withRun(claimed, self, { dueMs, attempt: 1 }, nowMs) };
   }
   return record === held ? { do: 'wait', untilMs: nextMs } : { do: 'write', record };
 }
@@ -190,7 +195,7 @@ function recordFor(held: JobRecord | undefined, self: JobLeader, nowMs: number):
   const { schedule, token } = self;
   const { text, timezone } = schedule;
   if (held?.schedule === text && held.timezone === timezone) return held;
-  const sinceMs = Math.max(self.sinceMs, held?.sinceMs ?? 0);
+  const sinceMs = Math.max(self.sinceMs, held?.sinceMs ?? 0, sinceZoneChange(held, schedule));
   return {
     ...held,
     schedule: text,
@@ -200,6 +205,12 @@ function recordFor(held: JobRecord | undefined, self: JobLeader, nowMs: number):
     sinceMs,
     hasBegun: sinceMs === held?.sinceMs ? held.hasBegun : sinceMs <= nowMs || undefined,
   };
+}
+
+/** Due times of different zones cannot be compared. So a run in another zone covers all due times until it began. */
+export function sinceZoneChange(record: JobRecord | undefined, { timezone }: DueTimes): number {
+  const last = record?.timezone === timezone ? undefined : record?.runs.at(-1);
+  return last === undefined ? 0 : last.begunMs + 1;
 }
 
 /** When the job was begun, forgotten or last released. A start in the future that a program has asked for does not count. */
@@ -226,14 +237,13 @@ export function findMisdated(
 
 function withRun<Kept extends JobRecord | Orders>(
   record: Kept,
-  { id: by, token: { epoch } }: JobLeader,
+  { id: by, origin, token: { epoch } }: JobLeader,
   due: Pick<Run, 'dueMs' | 'attempt' | 'orderedBy'>,
   begunMs: number,
 ): Kept {
-  return {
-    ...record,
-    runs: [...record.runs, { ...due, by, epoch, begunMs }].slice(-limits.jobRunsMax),
-  };
+  const earlier = record.runs.map((run) => (run.origin ? { ...run, origin: undefined } : run));
+  const run = { ...due, by, epoch, begunMs, ...(origin !== undefined && { origin }) };
+  return { ...record, runs: [...earlier, run].slice(-limits.jobRunsMax) };
 }
 
 function withEnd<Kept extends JobRecord | Orders>(record: Kept, end: EndFields): Kept {

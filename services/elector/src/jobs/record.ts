@@ -38,6 +38,8 @@ export interface Run extends Extensible {
    * orders (`orders.ts`).
    */
   readonly orderedBy?: string | undefined;
+  /** Identifies the crontab line of `herald once`. Only the last run has it. */
+  readonly origin?: string | undefined;
 }
 
 export interface JobRecord extends Extensible {
@@ -96,6 +98,7 @@ export function formatRuns(runs: readonly Run[]): readonly object[] {
       detail: detail === undefined ? undefined : printableText(detail, detailBytesMax),
       ended: endedMs === undefined ? undefined : formatTime(endedMs),
       orderedBy: run.orderedBy,
+      origin: run.origin,
       ...run.laterFields,
     }));
 }
@@ -123,7 +126,8 @@ export function readJob(value: string): JobRecord | undefined {
 }
 
 export function readRun(run: Readonly<Record<string, unknown>>): Run {
-  const { attempt, begun, by, detail, due, ended, epoch, orderedBy, result, ...others } = run;
+  const { attempt, begun, by, detail, due, ended, epoch, orderedBy, origin, result, ...others } =
+    run;
   if (result !== undefined && !results.includes(result)) throw new Error('must be a result');
   return {
     dueMs: timeIn(due),
@@ -137,6 +141,7 @@ export function readRun(run: Readonly<Record<string, unknown>>): Run {
     ...(orderedBy !== undefined && {
       orderedBy: printableText(textIn(orderedBy), limits.nameBytesMax),
     }),
+    ...(origin !== undefined && { origin: textIn(origin) }),
     ...asLaterFields(others),
   };
 }

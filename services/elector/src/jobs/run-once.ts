@@ -8,7 +8,7 @@
 import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
 import { oneLineMessage, ElectorError, isElectorError } from '../errors.ts';
-import { futureRunError, standingOf } from './decide-run.ts';
+import { futureRunError, sinceZoneChange, standingOf } from './decide-run.ts';
 import { refuseHeld } from './give-order.ts';
 import { Job, type DueRun, type JobState, type Round } from './job.ts';
 import type { JobContext } from './job-context.ts';
@@ -24,6 +24,7 @@ export interface OnceOptions {
   readonly startedMs: number;
   /** A manual run, which the process carries out instead of a scheduled one. */
   readonly order?: Order | undefined;
+  readonly origin?: Run['origin'];
   readonly work: (run: DueRun) => Promise<unknown>;
   readonly obstacle?: Obstacle | undefined;
   /** Called for each run that has ended, also for earlier ones that were not reported. */
@@ -54,7 +55,7 @@ export function isBegun(
   if (last === undefined) return false;
   const standing = standingOf(last, schedule, startedMs);
   if (standing === 'future') throw futureRunError(election, last, startedMs);
-  return standing === 'current';
+  return standing === 'current' || schedule.latest(startedMs) < sinceZoneChange(record, schedule);
 }
 
 /**
@@ -116,6 +117,7 @@ export async function runOnce(
     lookMs: pace.onceLookMs,
     // No other process knows of a manual run, so it cannot be left to one.
     obstacle: order === undefined ? options.obstacle : undefined,
+    origin: options.origin,
     retry: false,
     schedule: schedule.at(startedMs),
     // A manual run of a new job must not make all earlier due times overdue.

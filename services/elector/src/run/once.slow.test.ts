@@ -7,6 +7,7 @@ import { parseElectionName } from '@herald/core';
 import {
   etcdctl,
   eventually,
+  runHerald,
   startEtcd,
   startHerald,
   temporaryFolder,
@@ -67,6 +68,31 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     await using next = once('b');
     assert.deepEqual([await next.ended(), next.stdout], [0, '']);
     assert.match(next.stderr, /^herald once: nightly was not run: .* on a\. .*--timezone/);
+  });
+
+  test("takes the machine's zone, even one without a name", async () => {
+    const year = Number(due.slice(0, 4));
+    for (const [index, TZ] of ['Asia/Tokyo', 'JST-9'].entries()) {
+      const words = ['--schedule', yearly, '--etcd', etcd.endpoint, '--', 'printenv', 'HERALD_DUE'];
+      const { stdout } = await runHerald(['once', `zone-${index}`, ...words], { TZ });
+      assert.match(stdout, new RegExp(`^(${year - 1}|${year})-12-31T15:00:00Z`));
+    }
+  });
+
+  test('P11: a skip is silent only if the same job has run', async () => {
+    const schedule = justDue();
+    const line = async (words: string, env = {}): Promise<string> => {
+      const there = ['--schedule', schedule, '--etcd', etcd.endpoint, '--cluster', 'lines'];
+      await using once = startHerald(['once', 'backup', ...there, ...words.split(' ')], env, {
+        cwd: folder,
+      });
+      return `${String(await once.ended())} ${once.stdout}${once.stderr}`;
+    };
+    assert.equal(await line('-- echo orders'), '0 orders');
+    assert.equal(await line('-- echo orders'), '0 ');
+    assert.equal(await line('--id other-machine -- echo new-release'), '0 ');
+    assert.match(await line('-- echo customers'), /^1 .*another command.*own job name/);
+    assert.match(await line('-- echo orders', { DB: 'customers' }), /^0 .*other variables/);
   });
 
   test('reports that it leads and has nothing to run, as after --forget', async () => {
