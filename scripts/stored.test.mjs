@@ -1,4 +1,4 @@
-/** What each release has stored opens, whole. `record-stored.mjs` makes the samples, and this covers the releases without a fleet. */
+/** What each release has stored opens, whole. `record-stored.mjs` makes the samples. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -25,18 +25,23 @@ const roundTrips = {
     formatEntries(readEntries(value).map((each) => ({ ...each, stored: undefined }))),
   'payments/': (value) => {
     const { leader, priority, ttlSeconds } = readProposal(value, 1n);
-    return formatProposal({ ...leader, priority, ttlSeconds });
+    const written = JSON.parse(formatProposal({ ...leader, priority, ttlSeconds }));
+    // Each build sets this flag for itself.
+    return JSON.stringify({ ...written, takesOrders: JSON.parse(value).takesOrders });
   },
 };
 
-for (const { commit, version } of releases.filter(({ keepsFleet }) => !keepsFleet)) {
+/** The first release had no jobs, state folder or `herald use`, and the second had no orders for jobs. */
+const keyCounts = { '0.1.0': 2, '0.2.0': 3 };
+
+for (const { commit, version } of releases) {
   describe(`what ${version} (${commit}) has stored`, () => {
     const read = () => JSON.parse(readFileSync(`integration-tests/stored/${commit}.json`, 'utf8'));
 
     it('in etcd is read without a loss', () => {
       const { 'herald/prod/.paused/two': pause, ...others } = read().etcd;
       assert.equal(pause, 'paused');
-      assert.ok(Object.keys(others).length >= 4);
+      assert.ok(Object.keys(others).length >= (keyCounts[version] ?? 4));
       for (const [key, value] of Object.entries(others)) {
         const kind = Object.keys(roundTrips).find((each) => key.startsWith(`herald/prod/${each}`));
         assert.deepEqual(JSON.parse(roundTrips[kind](value)), JSON.parse(value), key);
@@ -53,6 +58,17 @@ for (const { commit, version } of releases.filter(({ keepsFleet }) => !keepsFlee
         writeFileSync(at(path), text);
       }
 
+      const keys = dirname(Object.keys(files).find((path) => path.startsWith('keys/')));
+      const { subjectAltName } = new X509Certificate(files[`${keys}/cert.pem`]);
+      assert.equal(readIdentity(subjectAltName).identity.role, 'elector');
+      const trustedKeys = files[`${keys}/trusted-keys.pem`];
+      assert.doesNotThrow(() => createTrustSet({ cluster: 'prod', trustedKeys }));
+      const names = ['ca', 'cert', 'key', 'signingKey', 'trustedKeys'].map(
+        (each) => keyFileNames[each],
+      );
+      assert.deepEqual(readdirSync(at(keys)).sort(), names.sort());
+      if (version === '0.1.0') return;
+
       const own = {
         folder: at('state'),
         clusterPath: 'herald/prod',
@@ -67,15 +83,6 @@ for (const { commit, version } of releases.filter(({ keepsFleet }) => !keepsFlee
       assert.equal(Number(revision), Math.max(...saved.map((each) => Number(each.revision))));
 
       assert.equal(readRemembered(at('cluster.env')).HERALD_KEYS, '/srv/payments/keys/operator');
-
-      const { subjectAltName } = new X509Certificate(files['keys/elector/cert.pem']);
-      assert.equal(readIdentity(subjectAltName).identity.role, 'elector');
-      const trustedKeys = files['keys/elector/trusted-keys.pem'];
-      assert.doesNotThrow(() => createTrustSet({ cluster: 'prod', trustedKeys }));
-      const names = ['ca', 'cert', 'key', 'signingKey', 'trustedKeys'].map(
-        (each) => keyFileNames[each],
-      );
-      assert.deepEqual(readdirSync(at('keys/elector')).sort(), names.sort());
     });
   });
 }
