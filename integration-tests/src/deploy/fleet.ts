@@ -63,7 +63,7 @@ export class Fleet implements AsyncDisposable {
     await former?.stop({ graceMs: patienceMs });
     const listen = ['--listen', address, '--http-listen', new URL(url).host];
     const join = this.#seeds.flatMap((seed) => ['--join', seed.address]);
-    const words = [...command, ...listen, ...join];
+    const words = command.toSpliced(1, 0, ...listen, ...join);
     // The default is this build's bundle, which starts faster than its modules.
     const options = build === ownBuild ? {} : { program: programOf(build) };
     const program = this.use(startHerald(words, this.#env, options));

@@ -1,16 +1,11 @@
 /**
  * Two electors that share several elections and one etcd, and change their builds in turn, so that each build hands
  * over to the other. Among the candidates are stray keys without a lease, as a backup by get and put leaves them.
- *
- * Herald 0.1 takes the lowest key for the leader even if it is a stray, and leads only when that key is gone. So the
- * election is stuck until an elector of this build deletes the stray. This build must not lead while the stray exists,
- * because the other build would take that for a lost history.
  */
 import { eventually, runHerald, startEtcd, type EtcdServer } from '@herald/testbed';
 import type { History } from '@herald/wire';
 import type { Build } from './earlier-build.ts';
 import { Fleet, takeSlots, type FleetOutcome, type Slot } from './fleet.ts';
-import { commitOf, hasHistory } from './releases.ts';
 
 const elections = ['payments', 'mail', 'nightly'];
 /** The id in a key that was copied into etcd without its lease. */
@@ -32,25 +27,15 @@ export async function rollMixedFleet(
   const slots = await takeSlots(['elector-1', 'elector-2']);
   const [one, other] = slots as [Slot, Slot];
   await using fleet = new Fleet(slots);
-  const builds = new Map<Slot, Build>();
   const replace = async (slot: Slot, build: Build): Promise<void> => {
     const stand = elections.flatMap((election) => ['--election', election]);
     const words = ['elector', '--id', slot.id, '--check', 'off', '--etcd', etcd.endpoint, ...stand];
     await (await fleet.replace(slot, build, words)).logged('elector ready');
-    builds.set(slot, build);
   };
 
   await putStray(etcd, 'nightly');
   await replace(one, before);
-  await untilLed(['payments', 'mail'], [one]);
-  if (before.name === commitOf('0.1.0')) {
-    const isNamed = async (): Promise<boolean> =>
-      (await ask(one, 'nightly'))?.leader?.id === strayId;
-    await eventually(`${strayId} to be named`, isNamed);
-    say(`${before.name} alone takes the key without a lease for the leader of nightly`);
-  } else {
-    await untilLed(['nightly'], [one]);
-  }
+  await untilLed(elections, [one]);
   await replace(other, after);
   await untilLed(elections, slots);
   say(`with ${after.name} beside it, all elections are led`);
@@ -66,14 +51,12 @@ export async function rollMixedFleet(
     say(`${slot.id} is of ${build.name}, and all elections are led`);
     // The stray is behind the current leader. If no elector deletes it, it blocks the next step.
     await putStray(etcd, 'mail');
-    if (![...builds.values()].includes(after)) continue;
     await eventually('the key without a lease to be deleted', async () => {
       return (await etcd.keys(strayKeyOf('mail'))).length === 0;
     });
   }
-  const writers = hasHistory(before.name) ? [before, after] : [after];
-  await eventually('the history to be right', () => isInHistory(etcd, fleet, writers));
-  say(`the history lists each leadership of ${writers.map(({ name }) => name).join(' and ')}`);
+  await eventually('the history to be right', () => isInHistory(etcd, fleet));
+  say('the history lists each leadership');
   return fleet.judge(elections);
 }
 
@@ -99,17 +82,18 @@ async function untilLed(which: readonly string[], by: readonly Slot[]): Promise<
   }
 }
 
-/** Whether the history of payments has each leadership of these builds, and claims no cause for any other. */
-async function isInHistory(etcd: EtcdServer, fleet: Fleet, writers: Build[]): Promise<boolean> {
+/** Whether the history of payments has each leadership, with its cause. */
+async function isInHistory(etcd: EtcdServer, fleet: Fleet): Promise<boolean> {
   const words = ['history', 'payments', '--json', '--etcd', etcd.endpoint];
   const { leaderships } = JSON.parse((await runHerald(words)).stdout) as History;
   const led = fleet.log
-    .filter(({ build, line }) => writers.includes(build) && line['election'] === 'payments')
+    .filter(({ line }) => line['election'] === 'payments')
     .flatMap(({ line }) => (line.msg === 'leadership started' ? [String(line['epoch'])] : []));
   const listed = new Map(leaderships.map(({ end, epoch }) => [String(epoch), end?.cause]));
-  const isRight = ([epoch, cause]: [string, string | undefined]): boolean =>
-    cause === undefined || cause === (led.includes(epoch) ? 'shutdown' : 'unknown');
-  return led.length > 0 && led.every((epoch) => listed.has(epoch)) && [...listed].every(isRight);
+  const isRight = (cause = 'shutdown'): boolean => cause === 'shutdown';
+  return (
+    led.length > 0 && led.every((epoch) => listed.has(epoch)) && [...listed.values()].every(isRight)
+  );
 }
 
 /** Returns undefined if the elector does not answer or has no record. */

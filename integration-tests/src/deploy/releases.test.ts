@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { heraldVersion } from '@herald/program';
 import { ownBuild } from './earlier-build.ts';
-import { releases } from './releases.ts';
+import { newestRelease, releases } from './releases.ts';
 
 const read = (path: string): string => readFileSync(join(ownBuild.folder, path), 'utf8');
 const released = new Set<string>(releases.map(({ version }) => version));
@@ -15,6 +16,13 @@ test('this build reports a version that no release has', () => {
 
 test('the changelog has a section for this version, and one for each listed release', () => {
   assert.deepEqual(read('CHANGELOG.md').match(/(?<=^## )\S+/gm), [heraldVersion, ...released]);
+});
+
+test('no code is left that only serves a release before the last', () => {
+  const search = ['grep', '--line-number', '-E', 'Only for [0-9]+\\.[0-9]+\\.[0-9]+:'];
+  const { stdout } = spawnSync('git', search, { cwd: ownBuild.folder, encoding: 'utf8' });
+  const isOver = (line: string): boolean => !line.includes(`Only for ${newestRelease.version}:`);
+  assert.deepEqual(stdout.split('\n').filter(Boolean).filter(isOver), []);
 });
 
 test('the published packages and the chart have the version that the program reports', () => {

@@ -1,7 +1,7 @@
 /**
  * A cluster whose members are replaced one by one with those of another build, while callers of both builds make calls.
- * Halfway through, each elector leads once, so that each build gets records from the other. At the end the upgrade is
- * rolled back. One more elector leads several elections, so its records travel in batches.
+ * Halfway through, the commands of each build judge the cluster, let each elector lead, and hold a job. At the end the
+ * upgrade is rolled back. One more elector leads several elections, so its records travel in batches.
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -41,14 +41,15 @@ export async function upgradeWhileCalled(
   const electors = await takeSlots(['elector-1', 'elector-2', 'elector-3']);
   const nodes = await takeSlots(['node-1', 'node-2', 'node-3', 'node-4']);
   const sharded = await takeSlots(['sharded']);
-  const all = [...electors, ...nodes, ...sharded];
+  const jobs = await takeSlots(['job-1', 'job-2']);
+  const all = [...electors, ...nodes, ...sharded, ...jobs];
   const half = all.filter((each, index) => index % 2 === 0 || sharded.includes(each));
   await writeClusterKeys({
     folder: keys,
     cluster: parseClusterName('prod'),
     etcd: [],
     validForMs: 3_600_000,
-    electors: [...electors, ...sharded].map(({ id }) => parseNodeId(id)),
+    electors: [...electors, ...sharded, ...jobs].map(({ id }) => parseNodeId(id)),
   });
   await using fleet = new Fleet(electors, withKeys);
   const services = await Promise.all(
@@ -57,7 +58,10 @@ export async function upgradeWhileCalled(
 
   const commandOf = (slot: Slot): readonly string[] => {
     if (nodes.includes(slot)) return ['node', '--id', slot.id, '--keys', join(keys, 'node')];
-    const words = ['elector', '--keys', join(keys, slot.id), '--etcd', etcd.endpoint];
+    const own = ['--keys', join(keys, slot.id), '--etcd', etcd.endpoint];
+    if (jobs.includes(slot))
+      return ['run', ...own, '--election', 'yearly', '--schedule', '@yearly', '--', 'true'];
+    const words = ['elector', ...own];
     const service = services[electors.indexOf(slot)];
     if (service !== undefined) return [...words, '--election', `payments=${service.address}`];
     return [...words, '--check', 'off', ...shards.flatMap((shard) => ['--election', shard])];
@@ -84,9 +88,34 @@ export async function upgradeWhileCalled(
   await untilCalled();
   say(`all members are of ${before.name}`);
   await replace(half, after);
-  for (const elector of electors) {
-    await letLead(elector, keys, [before, after]);
-    await untilCalled();
+  /** Runs a command of `build` at this member, until it succeeds and prints `text`. */
+  const operate = async (build: Build, { address }: Slot, line: string, text = '') => {
+    const words = [...line.split(' '), '--keys', join(keys, 'operator'), '--join', address];
+    const attempt = async (note: (problem: unknown) => void) => {
+      const answer = await runHerald(words, withKeys, { program: programOf(build) });
+      note(`${answer.stdout}${answer.stderr}`);
+      return answer.exit === 0 && answer.stdout.includes(text);
+    };
+    await eventually(`"herald ${line}" of ${build.name}`, attempt, soon);
+  };
+  for (const [build, other] of [
+    [before, after],
+    [after, before],
+  ] as const) {
+    for (const elector of electors) {
+      if (!(await isOk(`${elector.url}/leader`)))
+        await operate(build, elector, `step-down --election payments --to ${elector.id}`);
+      await untilCalled();
+      await operate(other, elector, 'status --election payments');
+    }
+    // These two electors are of different builds, and each takes the orders that are sent to it.
+    for (const slot of jobs) {
+      await operate(build, slot, 'runs yearly --hold');
+      await operate(other, slot, 'status --election yearly', 'held by');
+      await operate(build, slot, 'runs yearly --release');
+      await operate(other, slot, 'status --election yearly', '-01-01T00:00:00Z');
+    }
+    say(`the commands of ${build.name} hand over and hold, and those of ${other.name} report it`);
   }
   for (const { id, url } of nodes) {
     for (const shard of shards) {
@@ -124,20 +153,6 @@ function startCallers(
   });
 }
 
-/** Has leaders step down until this elector leads, by the commands of all these builds. */
-async function letLead(elector: Slot, keys: string, builds: readonly Build[]): Promise<void> {
-  const operator = ['--keys', join(keys, 'operator'), '--join', elector.address];
-  const words = ['step-down', '--election', 'payments', ...operator];
-  let tried = 0;
-  const leads = async (): Promise<boolean> => {
-    if (await isOk(`${elector.url}/leader`)) return true;
-    const build = builds[tried++ % builds.length];
-    await runHerald(words, withKeys, { program: build && programOf(build) });
-    return false;
-  };
-  await eventually(`${elector.id} to lead`, leads, soon);
-}
-
 function judge(fleet: Fleet, reports: readonly CallerReport[]): FleetOutcome {
   const outcome = fleet.judge(['payments']);
   const { leaderships } = outcome;
@@ -146,7 +161,11 @@ function judge(fleet: Fleet, reports: readonly CallerReport[]): FleetOutcome {
   for (const { id, line } of fleet.log) {
     if (line.msg === 'record refused' || String(line['reason']).startsWith('malformed'))
       broken.push(`${id} refused a message: ${JSON.stringify(line)}`);
-    if (id !== 'sharded' && line.msg === 'leader record published' && line['leaderId'] !== id)
+    if (
+      line['election'] === 'payments' &&
+      line.msg === 'leader record published' &&
+      line['leaderId'] !== id
+    )
       vouchings.push({ epoch: BigInt(String(line['epoch'])), atMs: Number(line.monotonicMs) });
   }
   for (const each of reports) if (each.kind === 'failed') broken.push(`a call failed: ${each.why}`);

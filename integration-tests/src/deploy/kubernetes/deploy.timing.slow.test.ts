@@ -10,14 +10,13 @@ import { test } from 'node:test';
 import { eventually, temporaryFolder } from '@herald/testbed';
 import { printed, saveScripts } from '../canary/printed.ts';
 import { hasCommit } from '../earlier-build.ts';
-import { commitOf } from '../releases.ts';
+import { newestRelease } from '../releases.ts';
 import { givenCluster, machinesOf, rolloutLimits, withoutCluster, type Pod } from './cluster.ts';
 import { Page } from './page.ts';
 import { Release, type Outcome } from './release.ts';
 import { assertAtMost, callFiguresOf, figuresOf, stepsOf } from './steps.ts';
 
-const earlierVersion = '0.2.0';
-const earlierChart = commitOf(earlierVersion);
+const { commit: earlierChart, version: earlierVersion } = newestRelease;
 const upgrade = 'helm upgrade herald deploy/helm/herald --values values.yaml';
 const rollElectors = 'kubectl rollout restart statefulset/herald-elector';
 /** Calls that are made while a machine is cut off. They end before Kubernetes notices the loss, so it cannot help. */
@@ -42,7 +41,7 @@ const failedMax = {
    * HAProxy then cuts those in flight. Both periods end at that moment, so the longer one counts.
    */
   perChangeInTcpMode: callsWithin(Math.max(noticeMsMax, callMsMax)),
-  /** The earlier chart's proxies stop without a grace period. A stale address in the DNS would cost hundreds. */
+  /** An upgrade can replace electors and proxies at once. A stale address in the DNS would cost hundreds. */
   upgrade: 100,
 };
 
@@ -57,9 +56,8 @@ test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (
   await using folder = await temporaryFolder('herald-earlier-chart');
   const page = await Page.ofCommit(earlierChart, join(folder.path, earlierChart));
   const [machine] = await machinesOf(cluster);
-  // That chart starts no image that runs as root.
-  const serviceImage = `${cluster.image.repository}:${cluster.image.tag}`;
-  await using release = await Release.install({ cluster, page, machine, serviceImage });
+  const options = { cluster, page, machine, serviceImage: cluster.nodeImage };
+  await using release = await Release.install({ ...options, mode: 'tcp' });
   const step = stepsOf(t, release.namespace, figuresOf);
 
   await step(`an upgrade from the chart of ${earlierVersion} fails few calls`, async () => {
@@ -71,10 +69,8 @@ test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (
   });
 
   await step('a rolling update fails only the calls in flight', async () => {
-    // The second upgrade also removes the Deployment of proxies that the first has kept.
-    const outcome = await release.during(() => release.run(`${upgrade}\n${rollElectors}`));
+    const outcome = await release.during(() => release.run(rollElectors));
     assertAtMost(outcome, failedMax.perChangeInTcpMode * outcome.gapsMs.length);
-    assert.deepEqual(await release.namespace.list('deployments'), []);
     return outcome;
   });
 });

@@ -24,6 +24,8 @@ interface ReleaseOptions {
   readonly machine: string;
   /** Whether the service runs under `herald run`, and not beside its elector. */
   readonly usesRun?: boolean;
+  /** The proxy's mode. Default: that of the page. */
+  readonly mode?: 'tcp';
 }
 
 /** What callers and electors saw of an event. */
@@ -193,7 +195,7 @@ async function etcdFiles(
 
 /** Values that replace the page's example images and its example etcd. */
 async function siteValues(
-  { cluster, serviceImage, usesRun }: ReleaseOptions,
+  { cluster, mode, serviceImage, usesRun }: ReleaseOptions,
   endpoint: string,
 ): Promise<string> {
   const service = { name: 'payments', image: serviceImage, command: await commandOf('service') };
@@ -203,6 +205,6 @@ async function siteValues(
     electors: usesRun
       ? { containers: [], image: serviceImage, run: service.command }
       : { containers: [service] },
-    leaderService: { image: cluster.haproxyImage },
+    leaderService: { image: cluster.haproxyImage, mode },
   });
 }

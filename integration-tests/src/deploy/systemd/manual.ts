@@ -1,16 +1,11 @@
 /** Provides the systemd section of docs/DEPLOY.md, and the files that its commands name. */
 import assert from 'node:assert/strict';
-import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { cp, mkdir, readFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { heraldVersion } from '@herald/program/embedding';
-import { heraldProgram } from '@herald/testbed';
 import { ownBuild } from '../earlier-build.ts';
-import { commitOf } from '../releases.ts';
+import { newestRelease } from '../releases.ts';
 import { runTool } from '../tools.ts';
-
-/** The last release whose page has one folder of keys for both roles. */
-export const earlierVersion = '0.2.0';
-export const earlierCommit = commitOf(earlierVersion);
 
 interface Section {
   /** The first block of code that contains these words. */
@@ -56,26 +51,13 @@ export async function cacheNodeOfArchive(): Promise<void> {
   await runTool('npm', ['cache', 'add', name, '--prefer-offline']);
 }
 
-/** Puts the archive into `home`, and a package with the `deploy/` of the earlier commit into `home/earlier`. */
+/** Puts the archive into `home`, and the units of the last release into `home/earlier`. */
 export async function writeOperatorFiles(home: string): Promise<void> {
   const build = ['-C', ownBuild.folder, process.execPath, 'scripts/archive.mjs'];
   const archive = (await runTool('env', build)).trim();
   await cp(archive, join(home, basename(archive)));
   const earlier = join(home, 'earlier');
   await mkdir(earlier);
-  await git('archive', `--output=${earlier}/units.tar`, earlierCommit, 'deploy/systemd');
+  await git('archive', `--output=${earlier}/units.tar`, newestRelease.commit, 'deploy/systemd');
   await runTool('tar', ['-xf', `${earlier}/units.tar`, '-C', earlier]);
-  await pack(home);
-  // The earlier units run this build, because building another takes longer than the whole test.
-  await runTool('ln', ['-s', '../keys', '../herald-0.1.0.tgz', earlier]);
-}
-
-/** The published package. The machines reach no registry, so it names no dependencies, and finds those of this clone. */
-async function pack(home: string): Promise<void> {
-  const folder = join(home, 'package');
-  await cp(dirname(dirname(heraldProgram())), folder, { recursive: true });
-  const path = join(folder, 'package.json');
-  const manifest = JSON.parse(await readFile(path, 'utf8')) as object;
-  await writeFile(path, JSON.stringify({ ...manifest, dependencies: {} }));
-  await runTool('tar', ['-czf', join(home, 'herald-0.1.0.tgz'), '-C', home, 'package']);
 }
