@@ -87,9 +87,10 @@ export class Elector implements AsyncDisposable {
    *   dies, the command is terminated before the leases are revoked. Requires `lastWill`.
    *
    * @param group undefined once the command has ended
+   * @returns false if nothing guards the command
    */
-  includeInLastWill(group: GuardedGroup | undefined): void {
-    this.#runtime.lastWill?.include(group);
+  includeInLastWill(group: GuardedGroup | undefined): boolean {
+    return this.#runtime.lastWill?.include(group) === true;
   }
 
   /** All elections that this elector campaigns in. */

@@ -56,10 +56,10 @@ export const leasedOptions = defineOptions({
     flag: '--kill-mode <mode>',
     env: 'HERALD_KILL_MODE',
     schema: oneOf(killModes),
-    default: 'all',
+    default: 'tree',
     description:
-      'Which processes of the command get --stop-signal: all or mixed. With mixed, only the main process gets the ' +
-      'signal, and the others get SIGTERM after the main process has exited',
+      'Which processes of the command get --stop-signal. tree: each one when its parent has exited. all: all at once. ' +
+      'mixed: only the main process, and the others get SIGTERM after it has exited',
     group: 'Command',
   },
   finishTimeoutMs: {

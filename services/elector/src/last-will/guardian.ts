@@ -14,6 +14,7 @@ import type { LeasedGroup, Will } from './last-will.ts';
 import { removeNotice } from './notice.ts';
 import { ProcessSession, forbiddenStopSignals } from './process-session.ts';
 import { revokeLeases } from './revoke.ts';
+import { stopSession } from './stop-session.ts';
 
 /** The pipe closes a moment before the kernel has finished removing the process. */
 const deathMsMax = 1_000;
@@ -65,21 +66,11 @@ function endInTime(group: LeasedGroup): () => void {
 async function isEnded({ group, pid }: Will): Promise<boolean> {
   if (group === undefined) return true;
   const session = new ProcessSession(group);
-  const waitWhile = async (isAlive: () => boolean): Promise<void> => {
-    while (overdueMs(group.deadline) < 0 && isAlive()) await pause(pollMs);
-  };
+  const leftMs = (): number => -overdueMs(group.deadline);
   // Under Herald's systemd unit, systemd already sends its signal when the leader dies. Do not send
   // another, because many programs exit immediately on a second one.
-  if (process.env['HERALD_SYSTEMD'] !== String(pid)) {
-    if (group.killMode === 'mixed') {
-      session.terminateMain(group.stopSignal);
-      await waitWhile(() => session.isMainAlive());
-      session.terminate();
-    } else {
-      session.terminate(group.stopSignal);
-    }
-  }
-  await waitWhile(() => session.isAlive());
+  if (process.env['HERALD_SYSTEMD'] !== String(pid)) await stopSession(session, group, leftMs);
+  while (leftMs() > 0 && session.isAlive()) await pause(pollMs);
   return isKilled(session);
 }
 

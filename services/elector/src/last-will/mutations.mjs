@@ -29,8 +29,8 @@ export const lists = [
       [
         'P1.10',
         'the command of a dead process outlives the deadline',
-        'overdueMs(group.deadline) < 0',
-        'overdueMs(group.deadline) < 500',
+        '=> -overdueMs(group.deadline)',
+        '=> 500 - overdueMs(group.deadline)',
       ],
       ['P1.10', 'the notice of a dead process stays', 'await unmark(will.group);', ''],
       ['P1.10', 'the notice of a stopped process stays', 'void unmark(group);', ''],
@@ -73,14 +73,30 @@ export const lists = [
     ],
   },
   {
+    file: 'last-will.ts',
+    tests: ['../run/runner'],
+    edits: [
+      ['P1.10', 'the sweeper is not told of the command', '?.watch(group)', '?.watch(undefined)'],
+      ['P1.10', 'the sweeper does not wait for the guardian', '...(sweeper ? [sweeper] : [])', ''],
+    ],
+  },
+  {
+    file: 'stop-session.ts',
+    tests: ['../run/stopping'],
+    edits: [
+      ['P12', 'the workers of a pool get the signal', 'pids.has(parent) && !isPassedOver', 'false'],
+      ['P12', 'a server behind a trap never gets the signal', ' && !isPassedOver', ''],
+    ],
+  },
+  {
     file: 'process-session.ts',
     tests: ['./process-session'],
     edits: [
       [
         'P1.10',
         'only the group of the command is found',
-        'stat?.session === session',
-        'stat?.group === session',
+        'stat?.session === id',
+        'stat?.group === id',
       ],
       [
         'P1.10',

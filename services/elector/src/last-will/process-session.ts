@@ -4,15 +4,11 @@
  *
  * The system cannot signal a session, so its groups are looked up in `/proc`. A signal to a group also reaches a child that is
  * being forked. Where there is no `/proc`, as on macOS, only the command's own group is known.
+ *
+ * A _daemon_ has left the session. It is found by a mark that each process inherits: the soft limit of file locks, which Linux has
+ * not enforced since 2.4.25 (getrlimit(2)). Unlike a variable or a descriptor, that survives what daemons do to themselves.
  */
-import { closeSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs';
-
-/**
- * Which processes get the stop signal: all of the session, or with `mixed` only its first process. The others then get
- * SIGTERM when that process has ended.
- */
-export const killModes = ['all', 'mixed'] as const;
-export type KillMode = (typeof killModes)[number];
+import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
 
 /** The guardian has to survive the stop signal. It cannot catch the first two, and the others report faults of its own. */
 export const forbiddenStopSignals: readonly string[] = [
@@ -33,6 +29,13 @@ export interface SessionIdentity {
    * the id to a later process.
    */
   readonly startTicks?: number | undefined;
+  /** Processes with this mark count as part of the session. */
+  readonly mark?: number | undefined;
+}
+
+/** The step by which a shell gives the mark to itself. Dash has another letter for that limit. */
+export function markingStep(mark: number): string {
+  return `{ ulimit -S -x ${mark} || ulimit -S -w ${mark} || :; } 2>/dev/null`;
 }
 
 /** Bounds a search on a machine whose other processes come and go faster than they can be read. */
@@ -53,14 +56,16 @@ export class ProcessSession {
   }
 
   /** @param pid A child that leads a session, and whose exit has not been reported yet. */
-  static of(pid: number): ProcessSession {
-    return new ProcessSession({ id: pid, startTicks: readStat(pid)?.startTicks });
+  static of(pid: number, mark?: number): ProcessSession {
+    return new ProcessSession({ id: pid, startTicks: readStat(pid)?.startTicks, mark });
   }
 
-  /** Sends the signal once to each process of the session. */
+  /** Sends the signal once to each process of the session, but to no daemon. */
   terminate(signal: NodeJS.Signals = 'SIGTERM'): void {
-    const groups = new Set([this.identity.id, ...this.#findGroups()]);
-    if (!this.#hasEnded) for (const group of groups) signalGroup(group, signal);
+    const { id } = this.identity;
+    this.#findGroups();
+    const groups = this.#members.filter(({ session }) => session === id).map(({ group }) => group);
+    if (!this.#hasEnded) for (const group of new Set([id, ...groups])) signalGroup(group, signal);
   }
 
   /** Sends the signal only to the session's first process. */
@@ -99,22 +104,24 @@ export class ProcessSession {
 
   /** Whether any process of the session can still run. Cheap enough to be polled. */
   isAlive(): boolean {
-    const { id } = this.identity;
     if (this.#isOver()) return false;
-    const isWatched = this.#members.some(({ pid, group }) => {
-      const now = readStat(pid);
-      return now?.session === id && now.group === group && canRun(now);
-    });
-    if (isWatched) return true;
+    if (this.#members.some(stillRuns)) return true;
     const groups = this.#findGroups();
     if (this.#isKilled) for (const group of groups) signalGroup(group, 'SIGKILL');
     return groups.length > 0;
   }
 
-  /** The names of the session's processes that can still run. Empty where there is no `/proc`. */
-  names(): readonly string[] {
+  /**
+   * The session's processes that can run and be signalled, or else its daemons. The oldest is first. Empty where there is
+   * no `/proc`.
+   */
+  members(): readonly ProcessStat[] {
     if (this.#findGroups().length === 0) return [];
-    return this.#members.filter(canRun).map(({ name }) => name);
+    const all = this.#members.filter((each) => canRun(each) && maySignal(each.pid));
+    const own = all.filter(({ session }) => session === this.identity.id);
+    return (own.length > 0 ? own : all).sort(
+      (a, b) => a.startTicks - b.startTicks || a.pid - b.pid,
+    );
   }
 
   #findGroups(): readonly number[] {
@@ -124,7 +131,7 @@ export class ProcessSession {
       this.#hasEnded = !signalGroup(id, 0);
       return this.#hasEnded ? [] : [id];
     }
-    this.#members = search(id);
+    this.#members = search(this.identity);
     // `/proc` can hide processes, so also probe the session's own group with a signal.
     this.#hasEnded = this.#members.length === 0 && !signalGroup(id, 0);
     return [...new Set(this.#members.map(({ group }) => group))];
@@ -148,11 +155,28 @@ function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
   return send(-id, signal);
 }
 
-function send(target: number, signal: NodeJS.Signals | 0): boolean {
+export function send(target: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(target, signal);
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== 'ESRCH';
+  }
+}
+
+function maySignal(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+function hasMark(pid: number, mark: number): boolean | undefined {
+  try {
+    const limits = readFileSync(`/proc/${pid}/limits`, 'latin1');
+    return limits === '' ? undefined : /^Max file locks +(\d+)/m.exec(limits)?.[1] === String(mark);
+  } catch {
+    return undefined;
   }
 }
 
@@ -163,7 +187,15 @@ function send(target: number, signal: NodeJS.Signals | 0): boolean {
  * result counts only once all new processes in a further listing are readable and belong to other
  * sessions.
  */
-function search(session: number): readonly ProcessStat[] {
+function search({ id, mark, startTicks = 0 }: SessionIdentity): readonly ProcessStat[] {
+  // One process answers for its session. A daemon of another user cannot be ended, so nothing waits for it.
+  const isMarked = new Map<number, boolean | undefined>();
+  const isOwn = (stat: ProcessStat | undefined): stat is ProcessStat => {
+    if (stat?.session === id) return true;
+    if (stat === undefined || mark === undefined || stat.startTicks < startTicks) return false;
+    isMarked.set(stat.session, isMarked.get(stat.session) ?? hasMark(stat.pid, mark));
+    return isMarked.get(stat.session) === true && maySignal(stat.pid);
+  };
   const seen = new Set<string>();
   for (let round = 0; round < roundsMax; round++) {
     // Read the youngest processes first, because they are the most likely to exit.
@@ -171,7 +203,7 @@ function search(session: number): readonly ProcessStat[] {
     const fresh = names.filter((name) => !seen.has(name) && /^\d+$/.test(name));
     for (const name of fresh) seen.add(name);
     const stats = fresh.map((name) => readStat(Number(name)));
-    const own = stats.filter((stat): stat is ProcessStat => stat?.session === session);
+    const own = stats.filter(isOwn);
     // Include the processes that have just ended, because their groups may still hold a child.
     if (own.some(canRun)) return own;
     if (round > 0 && own.length === 0 && !stats.includes(undefined)) break;
@@ -183,6 +215,7 @@ interface ProcessStat {
   readonly pid: number;
   readonly name: string;
   readonly state: string;
+  readonly parent: number;
   readonly group: number;
   readonly session: number;
   readonly threadCount: number;
@@ -197,6 +230,12 @@ function canRun({ state, threadCount }: ProcessStat): boolean {
   return !'ZX'.includes(state) || threadCount > 1;
 }
 
+/** Whether a process that was found can still run, in the same group and session. */
+export function stillRuns({ group, pid, session }: ProcessStat): boolean {
+  const now = readStat(pid);
+  return now?.session === session && now.group === group && canRun(now);
+}
+
 /** `readFileSync` would allocate 64 KiB for each process. The fields that are used fit into this. */
 const statBuffer = Buffer.alloc(1_024);
 
@@ -209,13 +248,14 @@ function readStat(pid: number): ProcessStat | undefined {
     const text = statBuffer.toString('latin1', 0, readSync(file, statBuffer));
     // "PID (NAME) STATE PARENT GROUP SESSION …"; the name can hold anything.
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ', 20);
-    const [state = '', , group, session] = fields;
+    const [state = '', parent, group, session] = fields;
     // The kernel is removing the process, which no longer shows its session.
     if (session === undefined || session === '-1') return undefined;
     return {
       pid,
       name: text.slice(text.indexOf('(') + 1, text.lastIndexOf(')')),
       state,
+      parent: Number(parent),
       group: Number(group),
       session: Number(session),
       threadCount: Number(fields[17]),
@@ -229,7 +269,7 @@ function readStat(pid: number): ProcessStat | undefined {
 }
 
 /** The `/proc` of another PID namespace does not count: its numbers name other processes. */
-const hasProc = ((): boolean => {
+export const hasProc = ((): boolean => {
   try {
     return process.platform === 'linux' && readlinkSync('/proc/self') === String(process.pid);
   } catch {

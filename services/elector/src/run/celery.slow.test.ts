@@ -38,9 +38,9 @@ def asked(**_):
     note("asked")
 `;
 /** A killed Celery leaves temporary files behind, so they go into its own folder. */
-const worker = `cd "$0" && TMPDIR="$0" exec celery -A tasks worker --concurrency 1 --without-mingle --without-gossip`;
+const worker = `cd "$0" && TMPDIR="$0" celery -A tasks worker --concurrency 1 --without-mingle --without-gossip; :`;
 
-describe('Celery with --kill-mode mixed', { skip, concurrency: 3 }, () => {
+describe('Celery under a script without exec', { skip, concurrency: 3 }, () => {
   let scene: RunScene;
   before(async () => {
     scene = await RunScene.start();
@@ -63,7 +63,7 @@ describe('Celery with --kill-mode mixed', { skip, concurrency: 3 }, () => {
       await using first = runOther(
         ['sh', '-c', worker, folder.path],
         'a',
-        ...['--kill-mode', 'mixed', '--stop-timeout', '1m', '--ttl', ttl],
+        ...['--stop-timeout', '1m', '--ttl', ttl],
       );
       await first.logged('command starts');
       await using next = run('b');

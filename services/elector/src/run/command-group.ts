@@ -3,15 +3,25 @@
  * process of the session is left.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { assert } from '@herald/core';
-import { ProcessSession, type GuardedGroup, type KillMode } from '../last-will/index.ts';
+import {
+  hasProc,
+  markingStep,
+  ProcessSession,
+  stopSession,
+  type GuardedGroup,
+  type StopManner,
+} from '../last-will/index.ts';
 import { shellProgram, throughShell } from './exact-environment.ts';
 
 const pollMs = 5;
+/** A helper in a session of its own, such as a browser, may end a moment after its program. */
+const helperMs = 1_000;
 
 /**
  * The shell reports that it has started, and waits for `begin`. That sends a line for each further
@@ -24,13 +34,11 @@ const gateSteps = [
   'exec 3<&-',
 ];
 
-export interface StopOptions {
+export interface StopOptions extends StopManner {
   /** The time between the stop signal and SIGKILL. */
   readonly stopTimeoutMs: number;
-  /** Default: `all`. */
-  readonly killMode?: KillMode | undefined;
-  /** Default: SIGTERM. */
-  readonly stopSignal?: NodeJS.Signals | undefined;
+  /** Whether processes that leave the session still belong to the command. */
+  readonly endsDaemons?: boolean;
 }
 
 export class CommandGroup {
@@ -49,9 +57,9 @@ export class CommandGroup {
   #killTimer: NodeJS.Timeout | undefined;
   #isBegun = false;
   #isStopped = false;
-  #isTerminated = false;
   #mayWait: () => boolean = () => false;
   #leftBehind: readonly string[] | undefined;
+  #wasDaemon = false;
 
   /**
    * Prepares the command, which does not run until `begin` is called.
@@ -63,19 +71,21 @@ export class CommandGroup {
     env: Readonly<Record<string, string>>,
     options: StopOptions,
   ): Promise<CommandGroup> {
-    const launch = await throughShell(command, { ...process.env, ...env }, gateSteps);
+    const mark = options.endsDaemons === true && hasProc ? randomInt(2 ** 30, 2 ** 31) : undefined;
+    const steps = mark === undefined ? gateSteps : [markingStep(mark), ...gateSteps];
+    const launch = await throughShell(command, { ...process.env, ...env }, steps);
     const child = spawn(shellProgram, ['-c', launch.script, 'sh', ...launch.words], {
       detached: true, // in a session of its own
       env: launch.env,
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
     });
     await once(child, 'spawn');
-    return new CommandGroup(child, child.pid ?? 0, options);
+    return new CommandGroup(child, ProcessSession.of(child.pid ?? 0, mark), options);
   }
 
-  private constructor(child: ChildProcess, id: number, options: StopOptions) {
-    this.id = id;
-    this.#session = ProcessSession.of(id);
+  private constructor(child: ChildProcess, session: ProcessSession, options: StopOptions) {
+    this.id = session.identity.id;
+    this.#session = session;
     this.#process = child;
     this.#options = options;
     this.ended = this.#untilEnded();
@@ -110,6 +120,11 @@ export class CommandGroup {
   /** The names of the processes that outlasted the command and had to be ended; undefined if none did. */
   get leftBehind(): readonly string[] | undefined {
     return this.#leftBehind;
+  }
+
+  /** Whether the command succeeded, but left only daemons behind. */
+  get wasDaemon(): boolean {
+    return this.#wasDaemon;
   }
 
   /**
@@ -156,32 +171,40 @@ export class CommandGroup {
     const [code, signal] = (await once(this.#process, 'exit')) as [number | null, NodeJS.Signals];
     this.#exited.abort();
     // A shell at its gate leaves nothing behind, and a search for it would need descriptors.
-    if (this.#isBegun) await this.#endSession();
+    if (this.#isBegun) await this.#endSession(code === 0);
     clearTimeout(this.#killTimer);
     this.#over.abort();
     return code ?? 128 + constants.signals[signal];
   }
 
-  async #endSession(): Promise<void> {
-    const untilMs = performance.now() + this.#options.stopTimeoutMs;
-    const mayWait = (): boolean =>
-      !this.#isStopped && performance.now() < untilMs && this.#mayWait();
-    while (mayWait() && this.#session.isAlive()) await pause(pollMs);
-    if (!this.#isStopped && this.#session.isAlive()) this.#leftBehind = this.#session.names();
+  async #endSession(hasSucceeded: boolean): Promise<void> {
+    const session = this.#session;
+    const waitUpTo = async (limitMs: number, mayWait: () => boolean): Promise<void> => {
+      const untilMs = performance.now() + limitMs;
+      while (!this.#isStopped && performance.now() < untilMs && mayWait() && session.isAlive())
+        await pause(pollMs);
+    };
+    const areDaemons = (): boolean => (session.members()[0]?.session ?? this.id) !== this.id;
+    await waitUpTo(this.#options.stopTimeoutMs, this.#mayWait);
+    const mayBeDaemon = hasSucceeded && !this.#isStopped && areDaemons();
+    if (mayBeDaemon) await waitUpTo(helperMs, () => true);
+    if (!this.#isStopped && session.isAlive()) {
+      this.#leftBehind = session.members().map(({ name }) => name);
+      this.#wasDaemon = mayBeDaemon;
+    }
     // Background processes would otherwise keep working.
     this.#terminate();
     while (this.#session.isAlive()) await pause(pollMs);
   }
 
   #terminate(): void {
-    const { killMode, stopSignal = 'SIGTERM', stopTimeoutMs } = this.#options;
-    const isFirst = this.#killTimer === undefined;
-    this.#killTimer ??= setTimeout(() => this.#session.kill(), stopTimeoutMs);
-    if (killMode === 'mixed' && !this.exited.aborted) {
-      if (isFirst) this.signal(stopSignal);
-    } else if (!this.#isTerminated) {
-      this.#isTerminated = true;
-      this.#session.terminate(killMode === 'mixed' ? 'SIGTERM' : stopSignal);
-    }
+    if (this.#killTimer !== undefined || this.over.aborted) return;
+    const { stopTimeoutMs } = this.#options;
+    const untilMs = performance.now() + stopTimeoutMs;
+    this.#killTimer = setTimeout(() => this.#session.kill(), stopTimeoutMs);
+    // A search fails without a free descriptor. SIGKILL then ends the command.
+    stopSession(this.#session, this.#options, () => untilMs - performance.now()).catch(
+      () => undefined,
+    );
   }
 }

@@ -34,12 +34,6 @@ export const lists = [
         'while (this.#session.isAlive()) await pause(pollMs);',
         '',
       ],
-      [
-        'P1.10',
-        'with "mixed" the children never get SIGTERM',
-        "killMode === 'mixed' && !this.exited.aborted",
-        "killMode === 'mixed'",
-      ],
     ],
   },
   {
@@ -51,6 +45,13 @@ export const lists = [
     file: 'runner.ts',
     tests: ['./runner'],
     edits: [
+      ['P1.10', 'a daemon is not looked for', 'endsDaemons: true', 'endsDaemons: false'],
+      [
+        'P1.10',
+        'a command starts unguarded',
+        'if (!elector.includeInLastWill(',
+        'if (undefined === elector.includeInLastWill(',
+      ],
       [
         'P1.10',
         'the guardian is not told that a command on standby leads',

@@ -18,13 +18,12 @@ import {
 } from '../campaign/health.ts';
 import type { FailedCheck } from '../campaign/after-check.ts';
 import { oneLineMessage } from '../errors.ts';
-import { ProcessSession } from '../last-will/index.ts';
+import { ProcessSession, Sweeper } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';
 import { SerialQueue, untilAborted } from '../time/wait.ts';
 import { shellProgram } from './exact-environment.ts';
 import { ProbeOutput, shellArguments } from './probe-output.ts';
 import { openPipe } from './probe-pipe.ts';
-import { ProbeSweeper } from './probe-sweeper.ts';
 
 /** How long the output may stay open after the probe has ended. A child that it left behind can hold it for ever. */
 const drainMs = 50;
@@ -53,7 +52,8 @@ export class Probe implements Checker, Disposable {
   readonly intervalMs: number;
   readonly #options: ProbeOptions;
   readonly #queue = new SerialQueue();
-  readonly #sweeper = new ProbeSweeper();
+  /** A probe of a frozen service would wait for ever after a crash of this process. */
+  readonly #sweeper = new Sweeper();
   /** Extra checks share their own probes, or a regular check could get an old one of theirs. */
   readonly #latest: { regular?: Shared; extra?: Shared } = {};
   /** The last probe that had to be killed, until its processes are gone. */
@@ -140,7 +140,7 @@ export class Probe implements Checker, Disposable {
   ): Promise<Exit | undefined> {
     const session = ProcessSession.of(shell.pid ?? 0);
     for (const stream of streams) output.readFrom(stream);
-    this.#sweeper.watch(session.identity.id);
+    this.#sweeper.watch(session.identity);
     const closed = Promise.allSettled(
       streams.map((stream) => finished(stream, { writable: false })),
     );

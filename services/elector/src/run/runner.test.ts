@@ -6,10 +6,12 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { parseNodeId } from '@herald/core';
+import { parseNodeId, tryRead } from '@herald/core';
 import { silentLogger } from '@herald/program/log';
 import {
   eventually,
+  needsLinux,
+  processRuns,
   startEtcd,
   startHerald,
   temporaryFolder,
@@ -78,6 +80,7 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
       includeInLastWill: (group: GuardedGroup | undefined) => {
         const hasNotice = existsSync(notice);
         wills.push(group && { leads: group.leads, removes: group.notice?.path, hasNotice });
+        return true;
       },
     };
     const stopping = new AbortController();
@@ -129,6 +132,75 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     leader.signal('SIGKILL');
     await eventually('the command gets SIGTERM', () => existsSync(join(folder.path, 'asked')));
   });
+
+  test(
+    'if "herald run" and its guardian are killed together, the command and its daemon end',
+    { skip: needsLinux('/proc') },
+    async () => {
+      await using folder = await temporaryFolder('herald-runner');
+      const loop = `sh -c 'echo $$ >>"$0/pids"; while [ -d "$0" ]; do sleep 0.02; done' "$0"`;
+      const script = `exec >/dev/null 2>&1; setsid -f ${loop}; timeout 600 ${loop} & exec ${loop}`;
+      await using leader = startHerald([
+        ...['run', '--etcd', etcd.endpoint, '--election', 'both', '--cluster', 'both', '--id', 'a'],
+        ...['--listen', '127.0.0.1:0', '--', 'sh', '-c', script, folder.path],
+      ]);
+      const numbersIn = (file: string) =>
+        (existsSync(file) ? (readFileSync(file, 'utf8').match(/\d+/g) ?? []) : []).map(Number);
+      const pids = () => numbersIn(join(folder.path, 'pids'));
+      await eventually('all three run', () => pids().length === 3);
+      const childWith = (word: string) =>
+        numbersIn(`/proc/${leader.pid}/task/${leader.pid}/children`).find((pid) =>
+          tryRead(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(word)),
+        );
+      // A sweeper that is killed is replaced, together with the guardian.
+      const first = childWith('last-will/guardian');
+      process.kill(childWith('herald-sweeper')!, 'SIGKILL');
+      const guardian = await eventually('a new guardian', () => {
+        const pid = childWith('last-will/guardian');
+        return pid !== first && pid;
+      });
+      process.kill(guardian, 'SIGSTOP');
+      leader.signal('SIGKILL');
+      process.kill(guardian, 'SIGKILL');
+      for (const pid of pids()) await eventually('it ends', async () => !(await processRuns(pid)));
+    },
+  );
+
+  test('a command that nothing guards does not start', async (t) => {
+    const { candidacy, notice } = await newLeader(t);
+    const options = { logger: silentLogger, restart: false, standby: undefined, stopTimeoutMs };
+    const runner = new Runner({ ...options, command: ['touch', notice] });
+    const elector = { elections: [candidacy], includeInLastWill: () => false };
+    await assert.rejects(runner.run(elector, new AbortController().signal), /to guard the command/);
+    assert.ok(!existsSync(notice));
+  });
+
+  test(
+    'a command that becomes a daemon fails, and is told to stay in the foreground',
+    { skip: needsLinux('/proc') },
+    async (t) => {
+      const { candidacy } = await newLeader(t);
+      const errors: unknown[] = [];
+      const logger = Object.assign(Object.create(silentLogger) as typeof silentLogger, {
+        error: (text: unknown) => void errors.push(text),
+      });
+      const command = [
+        'sh',
+        '-c',
+        `setsid -f sh -c 'echo; exec sleep 600 >&- 2>&-' | read -r line`,
+      ];
+      const runner = new Runner({
+        command,
+        logger,
+        restart: false,
+        standby: undefined,
+        stopTimeoutMs,
+      });
+      const elector = { elections: [candidacy], includeInLastWill: () => true };
+      assert.equal(await runner.run(elector, new AbortController().signal), 1);
+      assert.match(errors.join(), /became a daemon.*\(sleep\)\. Keep it in the foreground/);
+    },
+  );
 
   const nothing = { command: false, notice: false };
 

@@ -9,12 +9,13 @@
  * | the key or the lease is lost        | SIGKILL, since another one may lead already        |
  * | it fails its check                  | SIGKILL, and then the leadership is given up       |
  * | this process is killed              | by its guardian: SIGTERM, SIGKILL at the deadline  |
+ * | its guardian is killed too          | by the sweeper: SIGKILL                            |
  * | this process is stopped             | by its guardian: SIGKILL at the deadline           |
  *
  * `--stop-signal` replaces each SIGTERM of this table.
  */
 import { assert, messageOf } from '@herald/core';
-import { aborted, visibleText } from '@herald/program';
+import { aborted, exitCodes, visibleText } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
@@ -71,8 +72,8 @@ export interface RunnerOptions extends StopOptions {
 export type RunningElector = Pick<Elector, 'elections' | 'includeInLastWill'>;
 
 /**
- * Rule P1.10: The command starts only after the guardian has been told of it. The lease is given
- * back only when no process of its session can run and the file of `--standby` is gone, even after
+ * Rule P1.10: The command starts only after the guardian and the sweeper have been told of it. The lease is given
+ * back only when no process of its session and none of its daemons can run, and the file of `--standby` is gone, even after
  * a failed check. If the lease is not renewed, this process or its guardian ends the session and
  * removes that file by the deadline. Without Linux's `/proc`, only the process group is ended.
  */
@@ -138,7 +139,10 @@ export class Runner {
       const first = standby === undefined ? await nextTerm(candidacy, stopping) : undefined;
       if (isStopping()) return 0;
       const variables = first && variablesOf(candidacy, first.open);
-      const group = await CommandGroup.create(command, variables ?? {}, this.#options);
+      const group = await CommandGroup.create(command, variables ?? {}, {
+        ...this.#options,
+        endsDaemons: true,
+      });
       this.#guard(elector, group, variables);
       // Check again, because this process may have been frozen for any length of time, or asked to
       // end, since it saw the leadership.
@@ -187,17 +191,20 @@ export class Runner {
     const candidacy = candidacyOf(elector);
     // Wait for the command of an earlier leadership, which is already being ended.
     await this.#group?.ended;
-    const group = await this.#nextRun.take().catch((error: unknown) => {
-      this.#exitCode = notStartedCode;
-      this.#options.report?.(`its command cannot be started: ${messageOf(error)}`);
-      throw error;
-    });
     const variables = {
       ...variablesOf(candidacy, run),
       HERALD_DUE: formatTime(run.due.getTime()),
       HERALD_ATTEMPT: String(run.attempt),
     };
-    this.#guard(elector, group, variables);
+    let group: CommandGroup;
+    try {
+      group = await this.#nextRun.take();
+      this.#guard(elector, group, variables);
+    } catch (error) {
+      this.#exitCode = notStartedCode;
+      this.#options.report?.(`its command cannot be started: ${messageOf(error)}`);
+      throw error;
+    }
     const term = run.isLeader() ? candidacy.term : undefined;
     if (term === undefined) group.kill();
     else group.begin(variables, () => (term.progress?.leftMs ?? Infinity) > backgroundMarginMs);
@@ -212,14 +219,24 @@ export class Runner {
     throw new CommandFailed(`exit code ${exitCode}${remark === undefined ? '' : `; ${remark}`}`);
   }
 
-  /** Tells the guardian of a command that is about to begin. */
+  /**
+   * Tells the guardian of a command that is about to begin.
+   *
+   * @throws Error if nothing guards it. It is discarded then.
+   */
   #guard(
     elector: RunningElector,
     group: CommandGroup,
     variables: LeaderVariables | undefined,
   ): void {
     this.#group = group;
-    elector.includeInLastWill({ ...group.identity, leads: variables !== undefined });
+    if (!elector.includeInLastWill({ ...group.identity, leads: variables !== undefined })) {
+      group.discard();
+      elector.includeInLastWill(undefined);
+      throw new Error(
+        'no process could be started to guard the command; check the limits on processes, open files and memory',
+      );
+    }
     this.#options.logger.info({ pid: group.id, ...variables }, 'command starts');
   }
 
@@ -235,7 +252,9 @@ export class Runner {
     const exitCode = await group.ended;
     const { logger, report } = this.#options;
     const remark = remarkOn(group);
-    if (remark !== undefined) {
+    if (group.wasDaemon) {
+      logger.error(`the command became a daemon, and its ${remark}. Keep it in the foreground`);
+    } else if (remark !== undefined) {
       const text = `${remark}. Let the command wait for what it starts`;
       if (report === undefined) logger.warn(text);
       else report(text);
@@ -243,7 +262,7 @@ export class Runner {
     // Ignore a failed announcement here, because `run` reports it.
     await announced?.catch(() => undefined);
     elector.includeInLastWill(undefined);
-    return exitCode;
+    return group.wasDaemon ? exitCodes.failed : exitCode;
   }
 
   /**

@@ -1,0 +1,72 @@
+/**
+ * A shell that kills a session when all processes that hold its input have ended, even by SIGKILL. It outlives a clean-up
+ * of all Node processes, and a lack of memory that keeps a guardian from starting.
+ */
+import { spawn } from 'node:child_process';
+import type { Writable } from 'node:stream';
+import type { SessionIdentity } from './process-session.ts';
+
+/** Each line names the present session, or is empty. The search is that of `process-session.ts`, in one round. */
+const script = `trap '' HUP INT QUIT TERM USR1 USR2
+last=; while read -r line; do last=$line; done
+set -- $last; id=$1 ticks=$2 mark=$3
+[ -n "$id" ] || exit
+fields() { read -r stat <"$1/stat" && stat=\${stat##*) }; }
+[ -n "$ticks" ] && fields "/proc/$id" && set -- $stat && [ "\${20}" != "$ticks" ] && exit
+kill -s KILL -- "-$id"
+[ -n "$ticks" ] || exit
+marked=; [ -z "$mark" ] || marked=$(grep -ls "^Max file locks  *$mark " /proc/[0-9]*/limits)
+for each in /proc/[0-9]*; do
+  fields "$each" && set -- $stat || continue
+  case $marked in *"$each/"*) ;; *) [ "$4" = "$id" ] || continue ;; esac
+  kill -s KILL -- "-$3"
+done`;
+
+export class Sweeper implements Disposable {
+  readonly #onReplaced: () => void;
+  #input: Writable | undefined;
+  #line = '';
+  #isClosed = false;
+
+  /** @param onReplaced Called if the shell was killed. Other processes then hold the input of the former one. */
+  constructor(onReplaced = (): void => undefined) {
+    this.#onReplaced = onReplaced;
+  }
+
+  /** Starts the shell if none runs. Undefined if that fails. A child that inherits the input delays the sweep until its own end. */
+  open(): Writable | undefined {
+    if (this.#input !== undefined || this.#isClosed) return this.#input;
+    const ignore = (): void => undefined;
+    try {
+      const shell = spawn('/bin/sh', ['-c', script, 'herald-sweeper'], {
+        cwd: '/',
+        detached: true, // out of the reach of Ctrl-C
+        stdio: ['pipe', 'ignore', 'ignore'],
+      }).on('error', ignore);
+      if (shell.pid === undefined) return undefined;
+      shell.once('exit', (code) => {
+        this.#input = undefined;
+        if (code === null && this.open() !== undefined) this.#onReplaced();
+      });
+      shell.unref();
+      this.#input = shell.stdin.on('error', ignore);
+      this.#input.write(`${this.#line}\n`);
+    } catch {
+      // The system is short of processes or descriptors. The next call tries again.
+    }
+    return this.#input;
+  }
+
+  /** @returns Whether a shell watches. */
+  watch(session: SessionIdentity | undefined): boolean {
+    this.#line = [session?.id, session?.startTicks, session?.startTicks && session.mark].join(' ');
+    this.#input?.write(`${this.#line}\n`);
+    return this.open() !== undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    // `end` would also close the input for the children that share it.
+    this.#input?.destroy();
+  }
+}
