@@ -69,6 +69,8 @@ export interface StepDownOptions extends CallOptions {
   readonly reason?: string;
   /** Id of the elector to lead next. The request is refused if that elector is not on standby, or does not answer. */
   readonly to?: string;
+  /** Does not wait for the leader's work, so the successor may begin beside it. Default: false. */
+  readonly force?: boolean;
 }
 
 export interface RaiseLineageOptions extends CallOptions {
@@ -131,6 +133,7 @@ const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
     election: true,
     reason: true,
     to: true,
+    force: true,
   }),
   pause: optionCheck<CallOptions>('pause', callNames),
   resume: optionCheck<CallOptions>('resume', callNames),
@@ -239,6 +242,7 @@ export function createOperatorOver(options: AllowUndefined<OperatorOptions>): Op
         election,
         reason: takeText(call.reason ?? '', 'reason'),
         to: ifGiven(call.to, 'to', (to, field) => takeName(to, field, parseNodeId)),
+        ...(parseBoolean(call.force, 'force') && { force: true }),
       }));
       return askOnce(
         target,

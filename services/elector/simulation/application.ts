@@ -5,12 +5,10 @@
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { JobOrderRequest } from '@herald/wire';
-import { HandOverChecks } from './hand-over-checks.ts';
+import { HandOverChecks, type Asker } from './hand-over-checks.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
-import type { AwaitedWork } from '#src/term/hand-over-mode';
 import type { Candidacy } from '#src/candidacy';
-import { defaults } from '#src/config';
 import type { DueRun } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
 
@@ -25,8 +23,8 @@ interface ApplicationOptions {
    * loops.
    */
   readonly pieceMs?: (() => number) | undefined;
-  /** The stop timeout of its elector. */
-  readonly stopTimeoutMs?: number;
+  /** The option of its elector. */
+  readonly stopTimeoutMs?: number | undefined;
 }
 
 export class Application {
@@ -45,7 +43,7 @@ export class Application {
     this.machine = machine;
     this.#world = world;
     this.#options = options;
-    const { pieceMs, stopTimeoutMs = defaults.stopTimeoutMs } = options;
+    const { pieceMs, stopTimeoutMs } = options;
     machine.onStart = (runtime, { process }) => {
       const checks = new HandOverChecks(machine.id, process, stopTimeoutMs, world.report);
       this.#checks = checks;
@@ -78,11 +76,11 @@ export class Application {
   }
 
   /**
-   * Makes a call that gives up a leadership. `waitsFor` tells the checks how long the call should
+   * Makes a call that gives up a leadership. `asker` tells the checks how long the call should
    * wait for work in progress.
    */
-  giveUp(waitsFor: AwaitedWork, act: (runtime: ElectorRuntime) => unknown, delayMs = 0): void {
-    this.machine.call((runtime) => this.#checks?.during(waitsFor, () => act(runtime)), delayMs);
+  giveUp(asker: Asker, act: (runtime: ElectorRuntime) => unknown, delayMs = 0): void {
+    this.machine.call((runtime) => this.#checks?.during(asker, () => act(runtime)), delayMs);
   }
 
   /**
@@ -125,13 +123,16 @@ export class Application {
     const { id, life } = this.machine;
     const checked = this.#world.jobChecks.began(this.machine, run, retry ? 3 : 1);
     const { signal } = run;
-    this.#checks?.note({ signal, what: 'a run', isOfJob: true, hasEnded: checked.isSettled });
+    let hasReturned = false;
+    const ends = { hasEnded: checked.isSettled, hasReturned: () => hasReturned };
+    this.#checks?.note({ signal, what: 'a run', isOfJob: true, ...ends });
     if (this.#running?.signal === run.signal) {
       this.#world.report(new BrokenPromise('P11', `${id} began a run beside its last one`));
     }
     this.runs.push(run);
     this.#running = run;
     await life.process.sleep(runMs());
+    hasReturned = true;
     checked.returned();
     if (this.#running === run) this.#running = undefined;
   }

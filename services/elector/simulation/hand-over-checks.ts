@@ -3,14 +3,33 @@
  * compares them with the moments at which its leaderships end. P1 holds until those moments, so
  * work that has ended by then overlaps no other leader's.
  */
-import { messageOf } from '@herald/core';
+import { assert, messageOf } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
-import type { Ending } from '#src/term/ending';
-import type { AwaitedWork } from '#src/term/hand-over-mode';
+import { defaults } from '#src/config';
+import { describeEnding, type Ending } from '#src/term/ending';
 import type { Term } from '#src/term/term';
 import type { Clock } from '#src/time/clock';
 
-const onPurpose: readonly (Ending | undefined)[] = ['stepped-down', 'paused', 'closing'];
+/** Who gives a leadership up. `force` stands for each explicit order not to wait. */
+export type Asker = 'force' | 'operator' | 'program';
+
+/** Why each cause may stop waiting for work. `gone`: the lease or the key has ended. */
+const causes: Readonly<Record<Ending, 'asked' | 'closing' | 'gone' | 'unfit'>> = {
+  'stepped-down': 'asked',
+  paused: 'asked',
+  closing: 'closing',
+  unhealthy: 'unfit',
+  refused: 'unfit',
+  deadline: 'gone',
+  'key-lost': 'gone',
+  'key-stays': 'gone',
+  'lease-lost': 'gone',
+  'lineage-lost': 'gone',
+  'lineage-raised': 'gone',
+  'pulse-expired': 'gone',
+  'set-aside': 'gone',
+  succeeded: 'gone',
+};
 const roundingMs = 2;
 
 /** A piece of work, identified by the abort signal of its leadership. */
@@ -19,30 +38,43 @@ interface Noted {
   readonly what: string;
   readonly isOfJob: boolean;
   readonly hasEnded: () => boolean;
+  /** Whether only the write of a run's result is left. */
+  readonly hasReturned?: () => boolean;
 }
 
 export class HandOverChecks {
   readonly #clock: Clock;
-  readonly #limitMs: number;
+  readonly #stopTimeoutMs: number;
+  readonly #waitMsMax: number;
   readonly #break: (message: string) => void;
-  /** Calls that give a leadership up, and have not ended. */
-  readonly #calls = new Set<{ readonly waitsFor: AwaitedWork; readonly sinceMs: number }>();
+  /** Calls that give a leadership up, until they and their hand-overs have ended. */
+  readonly #calls = new Set<{ readonly asker: Asker; readonly sinceMs: number }>();
+  /** The ends of the leaderships that take no new work. */
+  readonly #stopping = new Set<Promise<unknown>>();
   #work: readonly Noted[] = [];
 
-  /** @param limitMs The elector's stop timeout, which is also the time for a run to finish. */
-  constructor(id: string, clock: Clock, limitMs: number, report: (error: unknown) => void) {
+  /** @param stopTimeoutMs The elector's option, if it is set. */
+  constructor(
+    id: string,
+    clock: Clock,
+    stopTimeoutMs: number | undefined,
+    report: (error: unknown) => void,
+  ) {
     this.#clock = clock;
-    this.#limitMs = limitMs;
+    this.#stopTimeoutMs = stopTimeoutMs ?? defaults.stopTimeoutMs;
+    this.#waitMsMax = stopTimeoutMs ?? Infinity;
     this.#break = (message) => report(new BrokenPromise('P12', `${id} ${message}`));
   }
 
-  async during(waitsFor: AwaitedWork, act: () => unknown): Promise<void> {
-    const call = { waitsFor, sinceMs: this.#clock.nowMs() };
+  async during(asker: Asker, act: () => unknown): Promise<void> {
+    const call = { asker, sinceMs: this.#clock.nowMs() };
     this.#calls.add(call);
     try {
       await act();
     } finally {
-      this.#calls.delete(call);
+      // Only the program's own call resolves before its hand-over has ended.
+      const stopping = asker === 'program' ? [...this.#stopping] : [];
+      void Promise.all(stopping).then(() => this.#calls.delete(call));
     }
   }
 
@@ -56,36 +88,66 @@ export class HandOverChecks {
     }
   }
 
-  /**
-   * Called when the leadership stops accepting new work, either in a planned change or because it
-   * has ended.
-   */
+  /** Called when the leadership stops accepting new work, either in a hand-over or because it has ended. */
   #told(term: Term): void {
     const { held, open, ticket } = term;
     const toldAtMs = this.#clock.nowMs();
-    if (ticket.ending !== undefined && !onPurpose.includes(ticket.ending)) return;
-    // P15.12: this hand-over has only the time that the pledges leave.
-    if (messageOf(open.signal.reason).includes('the pulse has expired')) return;
-    const sinceMs = Math.min(...[...this.#calls].map((call) => call.sinceMs));
-    this.#checkWait(term, sinceMs, 'stopped', ({ isOfJob }) => isOfJob);
-    const checkEnd = (): void => {
-      if (onPurpose.includes(ticket.ending))
-        this.#checkWait(term, toldAtMs, 'handed over during', () => true);
-    };
-    if (held.signal.aborted) checkEnd();
-    else held.signal.addEventListener('abort', checkEnd);
-    this.#clock.after(this.#limitMs + roundingMs, () => {
-      if (held.isLeader()) this.#break('has not handed over after the stop timeout');
+    const told = (Object.keys(causes) as Ending[]).find((each) =>
+      messageOf(open.signal.reason).includes(`ended: ${describeEnding(each, '')}`),
+    );
+    assert(told !== undefined, 'the signal names its cause');
+    // A leader that is unfit stops its run at once.
+    if (causes[told] !== 'unfit') {
+      const sinceMs = Math.min(...[...this.#calls].map((call) => call.sinceMs));
+      this.#checkWait(term, told, sinceMs, 'stopped', ({ isOfJob }) => isOfJob);
+    }
+    const checkEnd = (): void =>
+      this.#checkWait(term, ticket.ending ?? told, toldAtMs, 'handed over during', () => true);
+    if (held.signal.aborted) {
+      checkEnd();
+      return;
+    }
+    const ended = new Promise<void>((resolve) => {
+      held.signal.addEventListener('abort', () => {
+        checkEnd();
+        this.#stopping.delete(ended);
+        resolve();
+      });
+    });
+    this.#stopping.add(ended);
+    const limitMs = this.#limitMs(term, told);
+    if (limitMs === Infinity) return;
+    this.#clock.after(limitMs + roundingMs, () => {
+      if (held.isLeader()) this.#break(`has not handed over after ${limitMs} ms (${told})`);
     });
   }
 
-  #checkWait({ open }: Term, sinceMs: number, did: string, counts: (work: Noted) => boolean): void {
-    if ([...this.#calls].some(({ waitsFor }) => waitsFor === 'cleanup')) return;
-    const waitedMs = Math.max(0, this.#clock.nowMs() - sinceMs);
+  /** The longest wait that this cause allows. */
+  #limitMs({ ticket }: Term, ending: Ending): number {
+    if (causes[ending] === 'closing') return this.#stopTimeoutMs;
+    return Math.min(this.#waitMsMax, causes[ending] === 'unfit' ? ticket.lease.ttlMs : Infinity);
+  }
+
+  #checkWait(
+    term: Term,
+    ending: Ending,
+    sinceMs: number,
+    did: string,
+    counts: (work: Noted) => boolean,
+  ): void {
+    const askers = [...this.#calls].map(({ asker }) => asker);
+    if (causes[ending] === 'gone') return;
+    if (causes[ending] !== 'unfit' && askers.includes('force')) return;
+    const waitedMs = Math.max(0, this.#clock.nowMs() - sinceMs) + roundingMs;
+    if (waitedMs >= this.#limitMs(term, ending)) return;
+    const isExcused = (work: Noted): boolean =>
+      waitedMs >= this.#stopTimeoutMs &&
+      (work.hasReturned?.() === true || (causes[ending] === 'asked' && askers.includes('program')));
     const cut = this.#work.find(
-      (work) => work.signal === open.signal && counts(work) && !work.hasEnded(),
+      (work) =>
+        work.signal === term.open.signal && counts(work) && !work.hasEnded() && !isExcused(work),
     );
-    if (cut === undefined || waitedMs >= this.#limitMs - roundingMs) return;
-    this.#break(`${did} ${cut.what} after ${waitedMs.toFixed(0)} ms`);
+    if (cut !== undefined)
+      this.#break(`${did} ${cut.what} after ${waitedMs.toFixed(0)} ms (${ending})`);
   }
 }

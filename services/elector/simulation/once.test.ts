@@ -153,7 +153,7 @@ test('P11.5, P11.6: a hold stops the due time and --now, and it leaves an ordere
   assert.match(await exitOf(world, x, 1_500), /^payments is held by operator /);
   x.start();
   await world.run(200);
-  a.giveUp('cleanup', () => candidacyOf(a.machine).stepDown());
+  a.giveUp('force', () => candidacyOf(a.machine).stepDown({ graceful: false }));
   assert.equal(await exitOf(world, x), 'skipped');
 
   a.reschedule(Infinity);
@@ -162,7 +162,7 @@ test('P11.5, P11.6: a hold stops the due time and --now, and it leaves an ordere
   await world.run(12_000);
   x.start();
   await world.run(200);
-  a.giveUp('cleanup', () => candidacyOf(a.machine).stepDown());
+  a.giveUp('force', () => candidacyOf(a.machine).stepDown({ graceful: false }));
   assert.equal(await exitOf(world, x), 'ran');
   assert.deepEqual([x.runs[0]?.due.getUTCSeconds(), world.jobChecks.hasOrders], [0, true]);
 });

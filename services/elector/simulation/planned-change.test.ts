@@ -8,13 +8,14 @@ import { lost } from './network.ts';
 import { candidacyOf, election, join, newsAt, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
 import { CheckError } from '#src/campaign/health';
-import { planned } from '#src/term/hand-over-mode';
+import { keepPromise } from '#src/command/stop-delay';
+import { ownMode, planned } from '#src/term/hand-over-mode';
 import { jobKey, readJob, type DueRun, type ScheduleOptions } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
 import type { GivenOptions } from '#src/options/settings';
 
-const own = { waitsFor: 'cleanup', isOwn: true } as const;
-const graceful = { waitsFor: 'all', isOwn: true } as const;
+const [own, graceful, abrupt] = [ownMode(undefined), ownMode(true), ownMode(false)];
+const forEver = () => new Promise(() => undefined);
 
 /** `a` leads, and `b` is next. */
 async function pair(options: GivenOptions = {}, elections = ['payments']) {
@@ -28,7 +29,7 @@ async function pair(options: GivenOptions = {}, elections = ['payments']) {
   /** How long it takes until `b` leads. */
   const successionMs = async () => {
     const sinceMs = world.time.nowMs;
-    await untilLeads(world, b, 4_000_000);
+    await untilLeads(world, b, 200_000);
     return world.time.nowMs - sinceMs;
   };
   return { world, a, b, sleep, logged, successionMs };
@@ -48,8 +49,9 @@ function loop(machine: Machine, last: () => unknown) {
 async function running(
   work: (run: DueRun, scene: Awaited<ReturnType<typeof pair>>) => unknown,
   options: ScheduleOptions = {},
+  elector: GivenOptions = {},
 ) {
-  const scene = await pair();
+  const scene = await pair(elector);
   const { a, world } = scene;
   const runs: DueRun[] = [];
   const begin = async (run: DueRun) => {
@@ -77,6 +79,8 @@ const changes: Record<string, (runtime: ElectorRuntime) => unknown> = {
   'a step-down': ({ candidacies }) => candidacies.get(election)!.handOver('', planned),
   'a step-down to b': ({ candidacies }) => candidacies.get(election)!.handOver('', planned, 'b'),
   'a pause': (runtime) => runtime.pause(),
+  'stepDown()': ({ candidacies }) => candidacies.get(election)!.stepDown(),
+  'pause()': (runtime) => runtime.pause(undefined, own),
   'a graceful stepDown()': ({ candidacies }) =>
     candidacies.get(election)!.stepDown('', { graceful: true }),
 };
@@ -111,9 +115,9 @@ for (const [name, change] of Object.entries(changes)) {
 test('P12: a hand-over by priority waits for the loop', async () => {
   const { world, a, b, sleep } = await pair({ preemptDelayMs: 1_000 });
   const body = { isBack: false };
-  loop(a, () => sleep(5_000).then(() => (body.isBack = true)));
+  loop(a, () => sleep(20_000).then(() => (body.isBack = true)));
   const c = await join(world, 'c', { priority: 1 });
-  await untilLeads(world, c);
+  await untilLeads(world, c, 30_000);
   assert.ok(body.isBack && !candidacyOf(b).isLeader());
 });
 
@@ -141,7 +145,7 @@ describe('P12.1: a run', () => {
       await once(signal, 'abort');
       await sleep(1_000);
     });
-    a.call(changes['a step-down']!);
+    a.call(changes['a signal']!);
     assertAbout(await successionMs(), 9_000);
     assert.deepEqual(results(), [undefined]);
     assert.ok(logged('the run has not finished in time'));
@@ -178,7 +182,87 @@ describe('P12.1: a run', () => {
 });
 
 describe('P12.4: the wait', () => {
-  const forEver = () => new Promise(() => undefined);
+  for (const [name, expectedMs] of [
+    ['a step-down', 30_000],
+    ['a pause', 30_000],
+    ['a signal', 8_000],
+    ['stepDown()', 8_000],
+    ['pause()', 8_000],
+  ] as const) {
+    test(`after ${name} lasts ${expectedMs} ms for a body, or for a run, of 30 s`, async () => {
+      const { a, sleep, successionMs } = await pair();
+      loop(a, () => sleep(30_000));
+      a.call(changes[name]!, 10);
+      assertAbout(await successionMs(), expectedMs);
+      const job = await running(({ signal }, { a }) => a.life.process.sleep(30_000, signal));
+      job.a.call(changes[name]!);
+      assertAbout(await job.successionMs(), expectedMs);
+      assert.deepEqual(job.results(), [expectedMs === 30_000 ? 'ok' : undefined]);
+    });
+  }
+
+  test('ends for a guarded call or a command at the stop timeout, also beside a longer body', async () => {
+    for (const [kind, bodyMs] of [
+      ['call', 0],
+      ['command', 0],
+      ['call', 20_000],
+    ] as const) {
+      const { a, sleep, successionMs } = await pair();
+      candidacyOf(a).term!.begin(kind);
+      loop(a, () => sleep(bodyMs));
+      a.call(changes['a step-down']!, 10);
+      assertAbout(await successionMs(), Math.max(8_000, bodyMs));
+    }
+  });
+
+  test('keeps the limits that the program has set for a run', async () => {
+    for (const [options, elector, expectedMs] of [
+      [{ finishTimeoutMs: 1_000 }, {}, 9_000],
+      [{}, { stopTimeoutMs: 1_000 }, 2_000],
+      [{}, { stopTimeoutMs: 0 }, 0],
+    ] as const) {
+      const { a, successionMs } = await running(forEver, options, elector);
+      a.call(changes['a step-down']!);
+      assertAbout(await successionMs(), expectedMs);
+    }
+  });
+
+  test('for a long run includes its result, but not for ever if that cannot be written', async () => {
+    const { a, successionMs } = await running((_, { sleep }) => sleep(20_000));
+    a.network.disturb((call) => (writes(call) ? lost : undefined));
+    a.call(changes['a step-down']!);
+    assertAbout(await successionMs(), 20_000 + 2 * 8_000);
+  });
+
+  const force = ({ candidacies }: ElectorRuntime) =>
+    candidacies.get(election)!.handOver('', { waitsFor: 'cleanup' });
+  for (const [name, end, expectedMs] of [
+    ['a signal', changes['a signal']!, 8_000],
+    ['force', force, 0],
+  ] as const) {
+    test(`for a body that hangs is reported after 8 s, and is ended by ${name}`, async () => {
+      const { a, successionMs, world } = await pair();
+      loop(a, forEver);
+      const term = candidacyOf(a).term!;
+      a.call(changes['a step-down']!, 10);
+      await world.run(7_900);
+      assert.deepEqual([term.isStuck, term.progress?.leftMs], [false, Infinity]);
+      await world.run(200);
+      assert.ok(term.isStuck);
+      a.call(end);
+      await world.run(10);
+      assert.ok(!term.isStuck);
+      assertAbout(await successionMs(), expectedMs);
+    });
+  }
+
+  test('for a long run is not reported, although the program has a loop', async () => {
+    const { a, world } = await running(forEver);
+    loop(a, forEver);
+    a.call(changes['a step-down']!);
+    await world.run(20_000);
+    assert.ok(candidacyOf(a).isLeader() && candidacyOf(a).term?.isStuck === false);
+  });
 
   test('ends after the stop timeout, which a later request does not extend', async () => {
     const { world, a, logged, successionMs } = await pair({ stopTimeoutMs: 5_000 });
@@ -227,20 +311,74 @@ describe('P12.4: the wait', () => {
     assertAbout(await successionMs(), 2_000);
   });
 
-  for (const [when, isPlanned, expectedMs] of [
-    ['is skipped by a failed health check', false, 1_000],
-    ['ignores health checks once it has begun', true, 5_000],
-  ] as const) {
-    test(when, async () => {
+  const failed = new CheckError('failed', 'failed', false);
+
+  test('after a failed check stops new work at once, and lasts for the work, but one lease at most', async () => {
+    for (const [workMs, expectedMs] of [
+      [2_000, 2_000],
+      [60_000, 3_000],
+    ] as const) {
+      const { a, sleep, successionMs, world } = await running((_, { sleep }) => sleep(workMs));
+      loop(a, () => sleep(workMs));
+      await world.run(1);
+      candidacyOf(a).reportHealth(failed);
+      await world.run(5);
+      assert.deepEqual([candidacyOf(a).isLeader(), candidacyOf(a).trouble], [false, 'failed']);
+      assertAbout(await successionMs(), expectedMs);
+    }
+  });
+
+  test('after a refusal by the cluster lasts one lease at most', async () => {
+    const { a, successionMs, world } = await pair();
+    loop(a, forEver);
+    await world.run(10);
+    const { signal } = candidacyOf(a).term!.open;
+    a.life.gossip.refusal = 'other keys';
+    await world.until('new work stops', () => signal.aborted);
+    assertAbout(await successionMs(), 3_000);
+  });
+
+  test('ignores failed checks for the stop timeout, and for as long as the elector is closing', async () => {
+    let isHealthy = true;
+    const { a, sleep, successionMs } = await pair({ health: () => isHealthy });
+    loop(a, () => sleep(7_000));
+    a.call((runtime) => ((isHealthy = false), changes['a step-down']!(runtime)), 10);
+    assertAbout(await successionMs(), 7_000);
+    const job = await running((_, { sleep }) => sleep(30_000), { finishTimeoutMs: 60_000 });
+    job.a.call(changes['a signal']!);
+    job.a.call(() => candidacyOf(job.a).reportHealth(failed), 10_000);
+    assertAbout(await job.successionMs(), 30_000);
+  });
+
+  test('without a limit ends one lease after a failed check, and goes on while checks pass', async () => {
+    for (const isRun of [false, true]) {
       let isHealthy = true;
-      const { a, sleep, successionMs } = await pair({ health: () => isHealthy });
-      loop(a, () => sleep(5_000));
+      const options = { health: () => isHealthy };
+      const { a, successionMs, world } = await (isRun
+        ? running(forEver, {}, options)
+        : pair(options));
+      loop(a, forEver);
+      a.call(changes['a step-down']!, 10);
+      await world.run(30_000);
       isHealthy = false;
-      if (isPlanned) a.call(changes['a signal']!);
-      const tookMs = await successionMs();
-      assert.ok(tookMs > expectedMs - 1_000 && tookMs < expectedMs + 100, `${tookMs} ms`);
-    });
-  }
+      await world.until('the check fails', () => candidacyOf(a).trouble !== '', 1_100);
+      assertAbout(await successionMs(), 3_000);
+    }
+  });
+
+  test('lasts until the last promise of /leader has run out, and not for a promise that is over', async () => {
+    for (const idleMs of [0, 3_000]) {
+      const { a, successionMs, world } = await pair();
+      const term = candidacyOf(a).term!;
+      void keepPromise(term);
+      await world.run(2_000);
+      const promisedMs = term.open.leadingForMs();
+      void keepPromise(term);
+      await world.run(idleMs);
+      a.call(changes['a step-down']!);
+      assertAbout(await successionMs(), Math.max(0, promisedMs - idleMs));
+    }
+  });
 
   test('delays only the election whose work is in progress', async () => {
     const { world, a, b, sleep } = await pair({}, ['payments', 'reports']);
@@ -254,19 +392,79 @@ describe('P12.4: the wait', () => {
 
 describe("P12.5: the program's own", () => {
   const calls: Record<string, (runtime: ElectorRuntime) => unknown> = {
-    'stepDown()': ({ candidacies }) => candidacies.get(election)!.stepDown(),
-    'pause()': (runtime) => runtime.pause(undefined, own),
-    'close()': (runtime) => runtime.close(undefined, own),
+    'stepDown()': ({ candidacies }) => candidacies.get(election)!.stepDown({ graceful: false }),
+    'pause()': (runtime) => runtime.pause(undefined, abrupt),
+    'close()': (runtime) => runtime.close(undefined, abrupt),
   };
 
   for (const [name, call] of Object.entries(calls)) {
-    test(`${name} waits neither for a loop nor for a run`, async () => {
+    test(`${name} with graceful: false waits neither for a loop nor for a run`, async () => {
       const { a, sleep, successionMs } = await running((_, { sleep }) => sleep(5_000));
       loop(a, () => sleep(5_000));
       a.call(call, 1);
       assertAbout(await successionMs(), 0);
     });
   }
+
+  for (const name of ['stepDown()', 'pause()']) {
+    test(`${name} may be awaited by a body, and the successor begins when that body has ended`, async () => {
+      const { a, logged, sleep, successionMs } = await pair();
+      a.call(async (runtime) => {
+        for await (const { isLeader } of candidacyOf(a).leadership()) {
+          await changes[name]!(runtime);
+          assert.ok(!isLeader());
+          await sleep(2_000);
+        }
+      });
+      assertAbout(await successionMs(), 2_000);
+      assert.ok(!logged('still in progress'));
+    });
+
+    test(`${name} may be awaited by a guarded call or a run, which is then waited for`, async () => {
+      const inRun = await running(async (_, { a, sleep }) => {
+        await sleep(100);
+        await changes[name]!(a.runtime!);
+        await sleep(2_000);
+      });
+      assertAbout(await inRun.successionMs(), 2_100);
+      const { a, sleep, successionMs } = await pair();
+      a.call(async (runtime) => {
+        const call = candidacyOf(a).term!.begin('call');
+        await changes[name]!(runtime);
+        await sleep(2_000).then(call.end);
+      });
+      assertAbout(await successionMs(), 2_000);
+    });
+  }
+
+  test('call resolves after the hand-over if the body returns at its signal, or with graceful: true', async () => {
+    for (const [name, bodyMs] of [
+      ['stepDown()', 0],
+      ['pause()', 0],
+      ['a graceful stepDown()', 2_000],
+    ] as const) {
+      const { a, sleep, world } = await pair();
+      const states: string[] = [];
+      loop(a, () => bodyMs > 0 && sleep(bodyMs));
+      a.call(async (runtime) => {
+        await changes[name]!(runtime);
+        states.push(candidacyOf(a).state);
+      }, 10);
+      await world.until('it resolves', () => states.length > 0);
+      assert.notEqual(states[0], 'leading', name);
+    }
+  });
+
+  test("stepDown() does not shorten an operator's hand-over that has stopped the work", async () => {
+    const { a, sleep, successionMs } = await pair();
+    loop(a, () =>
+      candidacyOf(a)
+        .stepDown()
+        .then(() => sleep(20_000)),
+    );
+    a.call(changes['a step-down']!, 10);
+    assertAbout(await successionMs(), 20_000);
+  });
 
   test('close() joins a planned change', async () => {
     const { a, sleep, successionMs } = await pair();
@@ -279,7 +477,7 @@ describe("P12.5: the program's own", () => {
   test('close() records a run that has just returned', async () => {
     const { results, successionMs } = await running((_, { a, sleep }) => {
       const run = sleep(100);
-      void run.then(() => a.runtime!.close(undefined, own));
+      void run.then(() => a.runtime!.close(undefined, abrupt));
       return run;
     });
     await successionMs();
@@ -293,7 +491,7 @@ describe("P12.5: the program's own", () => {
       void run.then(async () => {
         const sinceMs = world.time.nowMs;
         a.network.disturb(() => lost);
-        await a.runtime!.close(400, own);
+        await a.runtime!.close(400, abrupt);
         tookMs = world.time.nowMs - sinceMs;
       });
       return run;
@@ -312,7 +510,7 @@ describe("P12.5: the program's own", () => {
 
   test('call from the body of a loop waits for itself until the limit, and a warning is logged', async () => {
     const { a, logged, successionMs } = await pair();
-    loop(a, () => a.runtime!.close(undefined, own));
+    loop(a, () => a.runtime!.close(undefined, graceful));
     a.call(changes['a signal']!, 1);
     assertAbout(await successionMs(), 8_000);
     assert.ok(logged('it waits for itself'));

@@ -116,8 +116,8 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * Keeps this elector out of all its elections until `resume`, for maintenance. If it leads, the
-   * call waits until a standby has taken over. With `graceful` it also waits for the leader's work.
+   * Keeps this elector out of all its elections until `resume`, for maintenance. If it leads, a
+   * standby takes over when the leader's work has ended. `graceful` says how long the call waits.
    * The pause survives a restart with the same id.
    *
    * @throws ElectorError `PAUSE_REFUSED` if the write to etcd fails. Nothing has changed, and the
@@ -138,9 +138,9 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * Steps down in all elections, so that successors lead at once, and leaves the cluster. The call waits for the
-   * leader's work if `graceful` is set, or if a graceful hand-over is under way, as after SIGTERM. It is safe to call
-   * again, and never rejects.
+   * Hands over in all elections, and leaves the cluster. The call waits for the leader's work, so do not await it
+   * inside that work. With `graceful: false`, it waits only if a hand-over is under way, as after SIGTERM. It is safe to
+   * call again, and never rejects.
    *
    * @param options A number is taken as `timeoutMs`.
    */
@@ -148,9 +148,12 @@ export class Elector implements AsyncDisposable {
     checkCloseOptionNames(options);
     const { graceful, timeoutMs }: CloseOptions =
       typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
-    // `close` never rejects, so an invalid timeout is ignored.
+    // `close` never rejects, so invalid options are ignored.
     const validTimeoutMs = tryRead(() => takeNumber(timeoutMs, 'timeoutMs', { min: -Infinity }));
-    return this.#close(ownMode(graceful === true), validTimeoutMs);
+    return this.#close(
+      tryRead(() => modeOf({ graceful: graceful ?? true })) ?? ownMode(true),
+      validTimeoutMs,
+    );
   }
 
   /** @internal Leaves all elections gracefully, and keeps serving gRPC calls until `close`. */

@@ -49,7 +49,8 @@ export const lists = [
         "#close({ waitsFor: 'cleanup' })",
       ],
       ['P12.5', 'pause() ignores graceful', 'modeOf(checkPauseNames(options))', 'ownMode(false)'],
-      ['P12.5', 'close() ignores graceful', 'ownMode(graceful === true)', 'ownMode(false)'],
+      ['P12.5', 'close() ignores graceful', 'graceful: graceful ?? true', 'graceful: true'],
+      ['P12.5', 'close() cuts work by default', 'graceful ?? true', 'graceful ?? false'],
     ],
   },
   {
@@ -68,12 +69,8 @@ export const lists = [
     file: 'service.ts',
     tests: ['./service'],
     edits: [
-      [
-        'P12.1',
-        'StepDown makes an unplanned change',
-        '(why, { ...planned, cause }, to)',
-        "(why, { waitsFor: 'cleanup' }, to)",
-      ],
+      ['P12.1', 'StepDown makes an unplanned change', 'force === true ?', 'true ?'],
+      ['P12.4', 'StepDown ignores force', 'force === true ?', 'false ?'],
       [
         'P12.1',
         'SetPaused makes an unplanned change',

@@ -156,11 +156,18 @@ const plannedChanges: Readonly<Record<string, Change>> = {
   'a graceful stepDown()': (elector) => elector.election(election).stepDown('', graceful),
   'a graceful pause()': (elector) => elector.pause(graceful),
   'a graceful close()': (elector) => elector.close(graceful),
-};
-const unplannedChanges: Readonly<Record<string, Change>> = {
   'stepDown()': (elector) => elector.election(election).stepDown(),
   'pause()': (elector) => elector.pause(),
   'close()': (elector) => elector.close(),
+  'await using': (elector) => elector[Symbol.asyncDispose](),
+};
+const abrupt = { graceful: false };
+const unplannedChanges: Readonly<Record<string, Change>> = {
+  'stepDown() with graceful: false': (elector) => elector.election(election).stepDown(abrupt),
+  'pause() with graceful: false': (elector) => elector.pause(abrupt),
+  'close() with graceful: false': (elector) => elector.close(abrupt),
+  'StepDown with force': ({ address }) =>
+    ask(address, (client, done) => client.stepDown({ election, reason: '', force: true }, done)),
 };
 
 /** Calls `change` during a job run, and returns whether the elector keeps leading until the run ends. */
@@ -186,7 +193,7 @@ for (const [name, change] of Object.entries(plannedChanges)) {
 }
 
 for (const [name, change] of Object.entries(unplannedChanges)) {
-  test(`P12.5: ${name} without the graceful option does not wait for the running job`, async () => {
+  test(`P12.5: ${name} does not wait for the running job`, async () => {
     assert.equal(await letsRunFinish(change), false);
   });
 }

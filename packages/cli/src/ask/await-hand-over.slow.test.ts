@@ -16,11 +16,15 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
   after(() => etcd[Symbol.asyncDispose]());
 
   /** `one` leads, and is busy with a loop or a run until `finish`. `two` is on standby. */
-  async function startBusy(cluster: string, kind: 'loop' | 'run') {
+  async function startBusy(
+    cluster: string,
+    kind: 'loop' | 'run',
+    limits: object = { stopTimeoutMs: 600_000 },
+  ) {
     const start = (id: string, join: string[]): Promise<Elector> =>
       createElector({
         ...{ id, cluster, join, insecure: true, listen: '127.0.0.1:0', elections: ['payments'] },
-        ...{ ttlSeconds: 60, stopTimeoutMs: 600_000, handleSignals: false },
+        ...{ ttlSeconds: 60, handleSignals: false, ...limits },
         etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
       });
     const one = await start('one', []);
@@ -102,6 +106,26 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
     scene.finish();
     await verified.ended();
     assert.match(verified.stdout, /payments is led by two/);
+  });
+
+  test('by default a body holds the hand-over, which is a problem after 8 s, until the printed command forces it', async () => {
+    await using scene = await startBusy('forced', 'loop', {});
+    await using patient = scene.begin(stepDown);
+    const status = await eventually(
+      'a problem',
+      async () => {
+        const ended = await scene.run('status --timeout 10s');
+        return ended.stdout.includes('more than 8 s for the body') && ended;
+      },
+      { pollMs: 1_000 },
+    );
+    assert.equal(status.exit, exitCodes.unwell);
+    assert.match(patient.stderr, /waits without a limit for the body .* payments --force$/);
+    assert.ok(!scene.two.election('payments').isLeader());
+    const [, remedy = ''] = /beside it: herald (step-down .*)/.exec(status.stdout) ?? [];
+    const forced = await runHere(createProgram(), remedy.split(' '));
+    assert.deepEqual([forced.exit, await patient.ended()], [exitCodes.ok, exitCodes.ok]);
+    assert.match(forced.stdout, /two leads/);
   });
 
   test('pause waits for a run, and fails if the elector is resumed meanwhile', async () => {

@@ -12,8 +12,7 @@ import { listNames } from '../output.ts';
 
 const askEveryMs = 250;
 /**
- * The time limit of the request if the user gave none. One day is the most that a call allows, and
- * also the longest finish timeout of a job's run.
+ * The time limit of the request if the user gave none. One day is the most that a call allows.
  */
 const orderMsMax = 86_400_000;
 
@@ -108,7 +107,10 @@ export function describeWaits(
     Array.from(alike, ([key, { names, handOver }]) => {
       const { leftMs, step, waitingFor } = handOver;
       const meanwhile = step === 'finishing' ? 'leads as usual' : 'begins nothing new';
-      const waits = `waits up to ${formatSpan(leftMs, 'up')} for ${waitingFor}`;
+      const waits =
+        leftMs < Number.MAX_SAFE_INTEGER
+          ? `waits up to ${formatSpan(leftMs, 'up')} for ${waitingFor}`
+          : `waits without a limit for ${waitingFor}; to stop waiting: herald step-down ${names[0]} --force`;
       return [key, `the leader of ${listNames(names)} ${meanwhile}, and ${waits}`];
     }),
   );

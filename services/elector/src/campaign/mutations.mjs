@@ -71,7 +71,21 @@ export const lists = [
   {
     file: 'campaign.ts',
     tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
-    edits: [['P12.4', 'a failed check cuts a hand-over short', ' && !isHandingOver', '']],
+    edits: [
+      [
+        'P12.4',
+        'a failed check cuts a hand-over short',
+        ' && this.term?.excusesHealth !== true',
+        '',
+      ],
+      ['P12.4', 'an unfit leader does not wait', "waitsFor: 'all-but-runs'", "waitsFor: 'cleanup'"],
+      [
+        'P12.4',
+        'an unfit leader goes on with its run',
+        "waitsFor: 'all-but-runs'",
+        "waitsFor: 'all'",
+      ],
+    ],
   },
   {
     file: 'campaign.ts',
@@ -149,7 +163,7 @@ export const lists = [
         ';',
       ],
       ['P1.13', 'a refused elector stands', 'notAdmitted: this.#membership.refusal,', ''],
-      ['P1.13', 'a refused elector keeps its lease', "this.#keeper.lease?.end('refused');", ';'],
+      ['P1.13', 'a refused elector keeps its lease', "each.giveUp('refused');", ';'],
       [
         'P2.4',
         'a lease lasts into another history',

@@ -97,7 +97,7 @@ export class Strangers {
     }
     this.#warn('stays out of the election: the cluster refuses this elector', yielding.reason);
     const wouldLead = campaign.candidates[0]?.createRevision === ticket.epoch;
-    if (wouldLead || clock.nowMs() - yielding.sinceMs >= findableMs) ticket.end('refused');
+    if (wouldLead || clock.nowMs() - yielding.sinceMs >= findableMs) campaign.giveUp('refused');
     return true;
   }
 

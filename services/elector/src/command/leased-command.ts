@@ -68,7 +68,7 @@ export const leasedOptions = defineOptions({
     schema: durationMs({ minMs: 0, maxMs: electorLimits.finishTimeoutMsMax }),
     optional: true,
     description:
-      'How long a hand-over waits for a running job before sending --stop-signal; default: --stop-timeout',
+      'How long a hand-over waits for a running job before sending --stop-signal; default: --stop-timeout if Herald itself is stopped, and otherwise no limit',
     group: 'Command',
   },
   ttlMs: {

@@ -21,7 +21,19 @@ export const lists = [
         'P12.3',
         'a signal cuts the delay of herald elector',
         'await elector.leave();',
-        'await elector.close();',
+        'await elector.close({ graceful: false });',
+      ],
+      [
+        'P12.3',
+        'herald elector keeps no promise',
+        'keepsPromises: !isFixed',
+        'keepsPromises: false',
+      ],
+      [
+        'P12.3',
+        'a promise outlasts --stop-delay',
+        'keepsPromises: !isFixed',
+        'keepsPromises: true',
       ],
     ],
   },
@@ -38,10 +50,33 @@ export const lists = [
     ],
   },
   {
+    file: 'stop-delay.ts',
+    tests: ['../../simulation/planned-change'],
+    edits: [
+      [
+        'P12.3',
+        'only the first promise counts',
+        'promisedUntilMs.set(term, lease.untilMs);',
+        'if (!isKept) promisedUntilMs.set(term, lease.untilMs);',
+      ],
+      [
+        'P12.3',
+        'a promise grows with each renewal',
+        '(promisedUntilMs.get(term) ?? 0)',
+        'lease.untilMs',
+      ],
+    ],
+  },
+  {
     file: 'run-command.ts',
     tests: ['../hand-over/signals'],
     edits: [
-      ['P12.3', 'a signal kills the command of herald run', 'elector.leave()', 'elector.close()'],
+      [
+        'P12.3',
+        'a signal kills the command of herald run',
+        'elector.leave()',
+        'elector.close({ graceful: false })',
+      ],
     ],
   },
   {

@@ -1,9 +1,10 @@
 /**
- * `herald elector` cannot see the work of its service, so in a hand-over it waits for a fixed
- * time instead (P12).
+ * `herald elector` cannot see the work of its service. So the service counts as working for as long as `/leader` has
+ * promised it the leadership, or else for a fixed time after a hand-over has begun (P12).
  */
 import { aborted } from '@herald/program';
 import type { Candidacy } from '../candidacy.ts';
+import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
 
 /**
@@ -25,4 +26,19 @@ export async function delayHandOvers(candidacy: Candidacy, delayMs: number): Pro
     await processClock.sleep(delayMs, term.held.signal);
     work.end();
   }
+}
+
+const promisedUntilMs = new WeakMap<Term, number>();
+
+/** Holds the leadership until its present deadline, which `/leader` has just given out as `leadingForMs`. */
+export async function keepPromise(term: Term): Promise<void> {
+  const { lease, signal } = term.ticket;
+  const isKept = promisedUntilMs.has(term);
+  promisedUntilMs.set(term, lease.untilMs);
+  if (isKept) return;
+  const work = term.begin('promise');
+  const leftMs = (): number => (promisedUntilMs.get(term) ?? 0) - lease.clock.nowMs();
+  while (!signal.aborted && leftMs() > 0) await lease.clock.sleep(leftMs(), signal);
+  promisedUntilMs.delete(term);
+  work.end();
 }

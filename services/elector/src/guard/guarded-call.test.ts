@@ -17,6 +17,7 @@ test('a call whose caller is gone keeps no timer after its answer', () => {
     ...about,
     clock,
     logger: console as never,
+    waitMsMax: Infinity,
     stopTimeoutMs: 1_000,
   });
   const call = new GuardedCall({

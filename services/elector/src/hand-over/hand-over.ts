@@ -7,6 +7,8 @@ import type { CandidateKey } from '../campaign/election-cache.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import { isPlanned, type HandOverMode } from '../term/hand-over-mode.ts';
+import type { Term } from '../term/term.ts';
+import { untilAborted } from '../time/wait.ts';
 import { successorOf } from './successor.ts';
 
 /** A leadership that was given up. */
@@ -35,7 +37,10 @@ export async function stepDown(
   { to, ...request }: StepDown,
 ): Promise<EndedLeadership | undefined> {
   const { election } = campaign;
-  const term = isPlanned(request) ? campaign.term : campaign.openTerm;
+  // Without `graceful: true`, the program's call does not shorten a hand-over that is already under way.
+  const isLeftAlone =
+    request.isOwn === true && (request.resolvesEarly === true || !isPlanned(request));
+  const term = isLeftAlone ? campaign.openTerm : campaign.term;
   if (term === undefined) return undefined;
   const { epoch, lease } = term.ticket;
   const own = { key: candidateKey(context.clusterPath, election, lease.id), createRevision: epoch };
@@ -43,7 +48,8 @@ export async function stepDown(
   if (to !== undefined) candidatesBefore(campaign.candidates, own, to);
   const prepare =
     to === undefined ? undefined : () => moveToFront(context, campaign.candidates, own, to);
-  await term.handOver({ ...request, ending: 'stepped-down', prepare });
+  const handing = term.handOver({ ...request, ending: 'stepped-down', prepare });
+  if (await isLeftAtWork(handing, term, request, context)) return { epoch };
   await campaign.untilLeft(term.ticket);
   if (to === undefined) return { epoch };
   return { epoch, successor: await successorOf(context, election, term.held.token) };
@@ -61,7 +67,8 @@ export async function applyPause(
   const { pauseKey } = context;
   const { election, term } = campaign;
   if (pauseKey.isSet && term !== undefined) {
-    await term.handOver({ ...mode, ending: 'paused', signal: campaign.resumed });
+    const handing = term.handOver({ ...mode, ending: 'paused', signal: campaign.resumed });
+    if (await isLeftAtWork(handing, term, mode, context)) return;
     // The elector was resumed meanwhile, so it still leads. A later pause requests its own
     // hand-over.
     if (term.ticket.isLeader()) return;
@@ -73,6 +80,27 @@ export async function applyPause(
   if (term?.held.isLeader() === false && campaign.candidates.length > 0) {
     await successorOf(context, election, term.held.token);
   }
+}
+
+/**
+ * Awaits a hand-over, and returns false. With `resolvesEarly`, it returns true instead if work goes on after it was told
+ * to stop, because nothing shows whether that work is the caller.
+ */
+async function isLeftAtWork(
+  handing: Promise<void>,
+  term: Term,
+  { resolvesEarly }: HandOverMode,
+  { clock }: ElectorContext,
+): Promise<boolean> {
+  const isAtWork = (): boolean => term.held.isLeader() && term.has('loop', 'call', 'run');
+  if (resolvesEarly === true) {
+    await untilAborted(handing, term.open.signal);
+    // A body that only waits for its signal returns within this turn.
+    if (isAtWork()) await clock.sleep(0);
+    if (isAtWork()) return true;
+  }
+  await handing;
+  return false;
 }
 
 /**

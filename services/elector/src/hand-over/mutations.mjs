@@ -19,6 +19,27 @@ export const lists = [
     ],
   },
   {
+    file: 'hand-over.ts',
+    tests: ['../../simulation/planned-change'],
+    edits: [
+      ['P12.5', 'stepDown() waits for its caller', 'if (isAtWork()) return true;', ''],
+      ['P12.5', 'graceful: true resolves early', 'if (resolvesEarly === true) {', '{'],
+      [
+        'P12.5',
+        'a body that returns at once makes stepDown() resolve early',
+        'if (isAtWork()) await clock.sleep(0);',
+        '',
+      ],
+      [
+        'P12.5',
+        "stepDown() shortens an operator's hand-over",
+        'request.resolvesEarly === true || ',
+        '',
+      ],
+      ['P12.4', 'force cannot end a wait', 'request.isOwn === true && ', ''],
+    ],
+  },
+  {
     file: 'leadership-loops.ts',
     tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
     edits: [
@@ -78,7 +99,7 @@ export const lists = [
         'P12.3',
         'a signal cuts the work of a program',
         '(elector) => elector.stop()',
-        '(elector) => elector.close()',
+        '(elector) => elector.close({ graceful: false })',
       ],
       ['P12.6', "the signal cuts a program's own handler", 'if (hasHandler) {', 'if (false) {'],
       ['P12.6', 'the hooks of signal-exit are left out', 'process.emit(signal, signal)', 'true'],

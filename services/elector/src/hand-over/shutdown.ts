@@ -1,9 +1,9 @@
 /**
  * The steps in which an elector shuts down: on a signal, on `close()`, or when its command ends.
  *
- * Rule P12.5: The program's own `stepDown()`, `pause()` and `close()` wait for work only with
- * `graceful`, and never for the run that calls them. `close()` waits for a planned change that is
- * under way. A run that has just returned is always recorded.
+ * Rule P12.5: The program's own `stepDown()`, `pause()` and `close()` wait for work unless
+ * `graceful` is false. None of them waits for the run that calls it. `close()` always waits for a
+ * planned change that is under way. A run that has just returned is always recorded.
  */
 import type { Campaign } from '../campaign/campaign.ts';
 import type { ElectorContext } from '../campaign/context.ts';

@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import {
   bundled,
+  eventually,
   startEtcd,
   startHerald,
   startProgram,
@@ -88,6 +89,29 @@ describe('P12: SIGTERM waits for the work', { concurrency: 3 }, () => {
     await leader.logged('elector ready');
     leader.signal('SIGTERM');
     await leader.logged('waiting before the hand-over');
+  });
+
+  test('of "herald elector" only if its service has asked /leader, and no --stop-delay is set', async () => {
+    for (const [headers, flags, waits] of [
+      [{}, [], true],
+      [{ 'herald-if-ready': 'true' }, [], false],
+      [{}, ['--stop-delay', '0s'], false],
+    ] as const) {
+      const own = ['--prefix', `asked-${waits}-${flags.length}`, '--http-listen', '127.0.0.1:0'];
+      await using leader = herald('elector', ...own, ...flags);
+      const { url } = await leader.logged('HTTP server ready');
+      await leader.logged('leadership started');
+      assert.equal((await fetch(`${String(url)}/leader`, { headers })).status, 200);
+      leader.signal('SIGTERM');
+      const lines = ['waiting before the hand-over', 'leadership ended'];
+      const first = await eventually('it waits or ends', () =>
+        leader.lines.find(({ msg }) => lines.includes(String(msg))),
+      );
+      assert.deepEqual(
+        [first.msg, first['limitMs']],
+        waits ? [lines[0], 8_000] : [lines[1], undefined],
+      );
+    }
   });
 
   test('of "herald run"', async () => {

@@ -73,7 +73,7 @@ export function warnOfWorkerThread(warn: Warn): void {
   warn(
     'handleSignals',
     'a worker thread gets no signals, so SIGTERM ends this elector without a hand-over. The main thread has to pass ' +
-      'the signal on, as a message at which the worker calls elector.close({ graceful: true }). ' +
+      'the signal on, as a message at which the worker calls elector.close(). ' +
       'handleSignals: false silences this warning',
   );
 }

@@ -7,7 +7,7 @@
  * That is not the default, because a program may ask this route while it starts. It is no query,
  * because a program may serve the route itself and compare the URL.
  */
-import { parseElectionName, type NodeId } from '@herald/core';
+import { parseElectionName, type ElectionName, type NodeId } from '@herald/core';
 import {
   addApiRoute,
   invalidRequest,
@@ -39,6 +39,9 @@ export type AskedCandidacy = Pick<
 /** Whether the service can take calls in this leadership. */
 export type IsReady = (leadership: Leadership) => boolean;
 
+/** Called right before a 200 goes to a service, which may then work for `leadingForMs`. A proxy's check begins no work. */
+type OnPromise = (election: ElectionName) => void;
+
 const leadingSchema = z.object({
   election: z.string(),
   electorId: z.string(),
@@ -61,10 +64,15 @@ const query = z.object({
 
 const headers = {
   'herald-if-ready':
-    'With any value: answer 503 until the command of `herald run` has passed a check',
+    'With any value: answer 503 until the command of `herald run` has passed a check. No hand-over waits out the leadingForMs of such a request',
 };
 
-export function addLeaderRoute(routes: HttpRoutes, elector: AskedElector, isReady?: IsReady): void {
+export function addLeaderRoute(
+  routes: HttpRoutes,
+  elector: AskedElector,
+  isReady?: IsReady,
+  onPromise?: OnPromise,
+): void {
   addApiRoute(routes, {
     path: '/leader',
     summary: 'Whether this elector leads at this moment',
@@ -98,12 +106,9 @@ export function addLeaderRoute(routes: HttpRoutes, elector: AskedElector, isRead
         const detail = `this elector takes no part in election ${election ?? ''}`;
         return sendProblem(reply, 404, 'unknown-election', detail);
       }
-      return answer(
-        reply,
-        elector,
-        asked,
-        'herald-if-ready' in request.headers ? isReady : undefined,
-      );
+      const isProxy = 'herald-if-ready' in request.headers;
+      if (!isProxy && asked.currentLeadership() !== undefined) onPromise?.(asked.election);
+      return answer(reply, elector, asked, isProxy ? isReady : undefined);
     },
   });
 }

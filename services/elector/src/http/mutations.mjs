@@ -14,4 +14,9 @@ export const lists = [
       ['P9.9', 'a starting program gets 503', "'herald-if-ready' in request.headers", 'true'],
     ],
   },
+  {
+    file: 'leader-route.ts',
+    tests: ['../hand-over/signals'],
+    edits: [['P12.3', "a proxy's check causes a wait", '!isProxy && ', '']],
+  },
 ];

@@ -33,7 +33,7 @@ export interface ScheduleOptions {
   readonly retry?: boolean | undefined;
   /**
    * How long a hand-over waits for a run to finish, in milliseconds. After that the run's signal aborts, and
-   * it counts as cut off. Default: the elector's `stopTimeoutMs`.
+   * it counts as cut off. Default: as long as `stopTimeoutMs` lets that hand-over wait.
    */
   readonly finishTimeoutMs?: number | undefined;
   /** If the job or its schedule is new, due times before this date are skipped. Default: now. */

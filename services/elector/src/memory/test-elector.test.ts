@@ -61,6 +61,26 @@ for (const timers of ['real', 'fake']) {
       assert.equal(payments.state, 'waiting');
     });
 
+    test('stepDown and close wait for the body of a loop, which may await stepDown', async (t) => {
+      const { kit, elector, payments } = start(t);
+      const [stepped, body] = [gate(), gate()];
+      void (async () => {
+        for await (const { signal } of payments.leadership()) {
+          await payments.stepDown();
+          if (signal.aborted) stepped.open();
+          await body.opened;
+        }
+      })();
+      await kit.grant();
+      await stepped.opened;
+      const closing = elector.close();
+      await nextTurn();
+      assert.equal(payments.state, 'leading');
+      body.open();
+      await closing;
+      assert.equal(payments.state, 'stopped');
+    });
+
     test('stepDown takes a plain object for its options', async (t) => {
       const { kit, payments } = start(t);
       for (const options of [

@@ -229,7 +229,7 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
       { leads: false, removes: undefined, hasNotice: false },
       { leads: true, removes: notice, hasNotice: false },
     ]);
-    void candidacy.stepDown();
+    void candidacy.stepDown({ graceful: false });
     assert.deepEqual(await ended(), nothing);
   });
 

@@ -9,6 +9,39 @@ const leaseTests = [
 
 export const lists = [
   {
+    file: 'wait-limit.ts',
+    tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
+    edits: [
+      [
+        'P12.4',
+        'every wait ends at the stop timeout',
+        'isLimited ? stopTimeoutMs : waitMsMax',
+        'stopTimeoutMs',
+      ],
+      ['P12.4', 'an explicit stop timeout is ignored', ': waitMsMax,', ': Infinity,'],
+      ['P12.4', 'a closing elector waits without a limit', "ending === 'closing' || ", ''],
+      ['P12.4', "the program's own call waits without a limit", ' || isOwn === true', ''],
+      ['P12.4', 'a guarded call has no limit', "['call', ", '['],
+      ['P12.4', 'a command has no limit', "'command', ", ''],
+      ['P12.4', 'a result has no limit', ", 'result']", ']'],
+      ['P12.4', 'a run outlasts its finish timeout for ever', ' || finishMs !== undefined', ''],
+      ['P12.4', 'an unhealthy leader waits without a limit', "ending === 'unhealthy' || ", ''],
+      ['P12.4', 'a refused leader waits without a limit', " || ending === 'refused'", ''],
+    ],
+  },
+  {
+    file: 'hand-over-mode.ts',
+    tests: ['../../simulation/planned-change'],
+    edits: [
+      [
+        'P12.5',
+        "the program's calls cut work by default",
+        'graceful === false',
+        'graceful !== true',
+      ],
+    ],
+  },
+  {
     file: 'lease.ts',
     tests: leaseTests,
     edits: [
@@ -125,6 +158,40 @@ export const lists = [
     edits: [
       ['P12.1', 'a run is not let finish', 'if (this.#work.has(isJobWork))', 'if (false)'],
       ['P12.1', "a run's own limit is ignored", 'this.#work.list(isRun)[0]?.finishMs ?? ', ''],
+      [
+        'P12.4',
+        'a result is waited for without a limit',
+        'if (limitMs === Infinity) {',
+        'if (false) {',
+      ],
+      [
+        'P12.4',
+        'the shortest limit ends the wait for all work',
+        'Promise.all(limitsMs',
+        'Promise.race(limitsMs',
+      ],
+      [
+        'P12.4',
+        'a leader that hangs in a hand-over is not replaced',
+        '|| !this.#isOverdue',
+        '|| true',
+      ],
+      ['P12.4', 'a failed check cuts a shutdown short', "this.isEndingBy('closing') || ", ''],
+      [
+        'P12.4',
+        'a failed check is hidden during its hand-over',
+        " || this.isEndingBy('unhealthy')",
+        '',
+      ],
+      ['P12.4', 'a short wait is reported', '&& this.#isOverdue && ', '&& '],
+      ['P12.4', 'a long run is reported', "step === 'stopping' && ", ''],
+      ['P12.4', 'a wait with a limit is reported', 'leftMs === Infinity && ', ''],
+      [
+        'P12.5',
+        'a run that steps down is not waited for',
+        ' && request.resolvesEarly !== true',
+        '',
+      ],
       ['P12.1', 'the result is not waited for', " || kind === 'result';", ';'],
       [
         'P12.2',

@@ -9,16 +9,22 @@ import { abandonedMs, Term, type HandOverRequest } from './term.ts';
 import { Ticket } from './ticket.ts';
 import { callingWork, runAs, type WorkKind, type WorkOptions } from './work.ts';
 
-function lead(stopTimeoutMs = 1_000) {
+function lead(stopTimeoutMs = 1_000, waitMsMax = stopTimeoutMs, ttlMs = 600_000) {
   const clock = new JumpingClock();
-  const lease = new Lease({ leaseId: 1n, ttlMs: 600_000 }, 0, clock);
+  const lease = new Lease({ leaseId: 1n, ttlMs }, 0, clock);
   const ticket = new Ticket(lease, () => undefined);
   ticket.enter(1, { createRevision: 7n, modRevision: 7n });
   ticket.lead();
   const warnings: string[] = [];
   const logger = { info: () => undefined, warn: (_: object, text: string) => warnings.push(text) };
   const about = { conditions: new Conditions({ nowMs: () => 0 }), election: 'a' as never };
-  const term = new Term(ticket, { ...about, clock, logger: logger as never, stopTimeoutMs });
+  const term = new Term(ticket, {
+    ...about,
+    clock,
+    logger: logger as never,
+    stopTimeoutMs,
+    waitMsMax,
+  });
   /** When new work was refused, and when the ticket ended. */
   const timesMs: number[] = [];
   for (const { signal } of [term.open, term.held]) {

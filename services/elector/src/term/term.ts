@@ -23,6 +23,7 @@ import type { Ending } from './ending.ts';
 import { Streams } from './stream-ending.ts';
 import type { Ticket } from './ticket.ts';
 import { isPlanned, type HandOverMode } from './hand-over-mode.ts';
+import { waitLimitMs, type WaitLimits } from './wait-limit.ts';
 import {
   callingWork,
   WorkInProgress,
@@ -55,20 +56,22 @@ export interface HandOverProgress {
   readonly step: 'finishing' | 'stopping';
   /** A human-readable description of the work. */
   readonly waitingFor: string;
-  /** The time left until the limit of this step. */
+  /** The time left until the limit of this step; Infinity if it has none. */
   readonly leftMs: number;
 }
 
-export interface TermOptions {
+export interface TermOptions extends WaitLimits {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly conditions: Conditions;
   readonly election: ElectionName;
-  /**
-   * How long a hand-over waits for work in progress (step 3). Also the default for how long it lets
-   * a job's run finish (step 1).
-   */
-  readonly stopTimeoutMs: number;
+}
+
+/** A wait of a hand-over request for some of the work. */
+interface Wait {
+  readonly sinceMs: number;
+  readonly isAwaited: WorkFilter;
+  readonly limitMsOf: (work: Work) => number;
 }
 
 /**
@@ -82,10 +85,8 @@ const isKillable: WorkFilter = ({ kill }) => kill !== undefined;
 const isAny: WorkFilter = () => true;
 
 /**
- * Rule P12.4: The leader hands over after the stop timeout at the latest, and logs what it was waiting for. All waits
- * end at once if the ticket ends, as with a lost lease or a known successor, or at a second termination signal. A
- * failed health check ends a leadership without waiting too, but is ignored once a hand-over has begun. A process that
- * shuts down then keeps running for a while to answer its callers (`linger.ts`).
+ * `wait-limit.ts` has the limits of the waits. All waits end at once if the ticket ends, as with a lost lease or a known
+ * successor, at a second termination signal, or at `herald step-down --force`.
  */
 export class Term {
   readonly ticket: Ticket;
@@ -105,8 +106,8 @@ export class Term {
   readonly #work = new WorkInProgress();
   readonly #stopping = new AbortController();
   readonly #ending = new AbortController();
-  /** The pending hand-over requests, each with the deadline of its current wait. */
-  readonly #requests = new Map<HandOverRequest, number>();
+  /** The pending hand-over requests, each with its current wait. */
+  readonly #requests = new Map<HandOverRequest, Wait | undefined>();
   /** The functions that cancel the timers of abandoned work. */
   readonly #abandoned = new Set<() => void>();
 
@@ -124,12 +125,28 @@ export class Term {
     this.held.signal.addEventListener('abort', () => this.#stopping.abort(this.held.signal.reason));
   }
 
-  /**
-   * Whether a hand-over has begun. From then on no run of a job is started, and health checks are
-   * ignored.
-   */
+  /** Whether a hand-over has begun. From then on no run of a job is started. */
   get isHandingOver(): boolean {
     return this.#requests.size > 0;
+  }
+
+  /**
+   * Whether a failed health check is expected, because a service that stops closes its port before its work has ended.
+   * A wait that outlasts the stop timeout is no excuse, unless the elector is closing: the leader may be hanging.
+   */
+  get excusesHealth(): boolean {
+    if (!this.isHandingOver || this.isEndingBy('unhealthy')) return false;
+    return this.isEndingBy('closing') || !this.#isOverdue;
+  }
+
+  /** Whether the body of a loop has held up a hand-over for the stop timeout, and no limit will end that wait. */
+  get isStuck(): boolean {
+    const { leftMs, step } = this.progress ?? {};
+    return step === 'stopping' && leftMs === Infinity && this.#isOverdue && this.has('loop');
+  }
+
+  isEndingBy(ending: Ending): boolean {
+    return [...this.#requests.keys()].some((request) => request.ending === ending);
   }
 
   /** Whether a graceful hand-over, which waits for work in progress, has begun. */
@@ -146,13 +163,15 @@ export class Term {
   }
 
   get progress(): HandOverProgress | undefined {
-    const untilMs = Math.min(...this.#requests.values());
-    if (untilMs === Infinity) return undefined;
+    const deadlinesMs = this.#waits.map(({ isAwaited, limitMsOf, sinceMs }) =>
+      this.#work.list(isAwaited).reduce((ms, work) => Math.max(ms, sinceMs + limitMsOf(work)), 0),
+    );
+    if (deadlinesMs.length === 0) return undefined;
     const isOpen = this.open.isLeader();
     return {
       step: isOpen ? 'finishing' : 'stopping',
       waitingFor: this.#work.describe(isOpen ? isJobWork : isAny),
-      leftMs: Math.max(0, untilMs - this.#options.clock.nowMs()),
+      leftMs: Math.max(0, Math.min(...deadlinesMs) - this.#options.clock.nowMs()),
     };
   }
 
@@ -200,14 +219,15 @@ export class Term {
     const { cause, ending, prepare, reason, signal } = request;
     const caller = request.isOwn === true ? callingWork() : undefined;
     const isRun: WorkFilter = (work) => work !== caller && isJobWork(work);
+    const isBlocked: WorkFilter = (work) => work === caller && request.resolvesEarly !== true;
     const isAwaited: WorkFilter = (work) =>
-      isPlanned(request) ? work !== caller : work.kind === 'result';
-    this.#requests.set(request, Infinity);
+      isPlanned(request) ? !isBlocked(work) : work.kind === 'result';
+    this.#requests.set(request, undefined);
     try {
       if (this.#work.has(isJobWork)) await this.#letRunFinish(request, isRun);
       if (prepare !== undefined && this.ticket.isLeader()) await prepare();
       if (signal?.aborted === true || !this.ticket.isLeader()) return;
-      const untilMs = this.#options.clock.nowMs() + this.#options.stopTimeoutMs;
+      const untilMs = this.#options.clock.nowMs() + this.#limitMs(request, { kind: 'call' });
       if (isPlanned(request)) this.streams.dismiss();
       else this.streams.cut();
       this.#stopping.abort(this.ticket.endError(ending, reason));
@@ -221,25 +241,32 @@ export class Term {
   }
 
   async #letRunFinish(request: HandOverRequest, isRun: WorkFilter): Promise<void> {
-    const { clock, stopTimeoutMs } = this.#options;
+    const { clock } = this.#options;
     // Yield once even if there is nothing to wait for: a job run may just have returned without being recorded yet.
     if (request.waitsFor !== 'all' || !this.#work.has(isRun)) return clock.sleep(0);
-    const limitMs = this.#work.list(isRun)[0]?.finishMs ?? stopTimeoutMs;
+    let limitMs = this.#work.list(isRun)[0]?.finishMs ?? this.#limitMs(request, { kind: 'run' });
     const { signal = this.open.signal } = request;
     const cancelSignal = AbortSignal.any([signal, this.open.signal]);
-    if (await this.#wait(request, isRun, limitMs, cancelSignal)) return;
+    if (limitMs === Infinity) {
+      const isRunning: WorkFilter = ({ kind }) => kind === 'run';
+      await this.#wait(request, isRunning, () => Infinity, cancelSignal);
+      limitMs = this.#limitMs(request, { kind: 'result' });
+    }
+    if (await this.#wait(request, isRun, () => limitMs, cancelSignal)) return;
     this.#log('warn', 'the run has not finished in time, and is told to stop', { limitMs });
   }
 
   async #letWorkEnd(request: HandOverRequest, isAwaited: WorkFilter): Promise<void> {
     const { resultMs = defaults.closeTimeoutMs } = request;
-    const limitMs = isPlanned(request) ? this.#options.stopTimeoutMs : resultMs;
-    if (await this.#wait(request, isAwaited, limitMs, this.held.signal)) return;
+    const limitMsOf = (work: Work): number =>
+      isPlanned(request) ? this.#limitMs(request, work) : resultMs;
+    if (await this.#wait(request, isAwaited, limitMsOf, this.held.signal)) return;
+    const limitMs = Math.max(...new Set(this.#work.list(isAwaited).map(limitMsOf)));
     const mayWaitForItself = this.has('loop', 'call') && this.#hasOwnRequest;
     const text = 'handing over although work is still in progress';
     const waitingFor = this.#work.describe(isAwaited);
     const hint =
-      'if this work awaits close(), stepDown() or pause(), it waits for itself: make that call after the work';
+      'if this work awaits close(), or a call with graceful: true, it waits for itself: make that call after the work';
     this.#log('warn', text, { waitingFor, limitMs, ...(mayWaitForItself && { hint }) });
     // Report `WORK_OVERRUNS` only for a graceful hand-over. Other hand-overs wait only for a job result to be stored,
     // which an etcd outage can delay.
@@ -270,24 +297,52 @@ export class Term {
     await this.#work.untilEnded(isKillable, this.held.signal);
   }
 
-  /** @returns false if the wait timed out */
+  /**
+   * Waits until each piece of work has ended, or has reached its own limit.
+   *
+   * @returns false if the wait timed out
+   */
   async #wait(
     request: HandOverRequest,
-    filter: WorkFilter,
-    limitMs: number,
+    isAwaited: WorkFilter,
+    limitMsOf: Wait['limitMsOf'],
     cancelSignal: AbortSignal,
   ): Promise<boolean> {
     const { clock } = this.#options;
-    if (cancelSignal.aborted) return true;
+    const limitsMs = [...new Set(this.#work.list(isAwaited).map(limitMsOf))];
+    if (cancelSignal.aborted || limitsMs.length === 0) return true;
     if (isPlanned(request) && this.progress === undefined) {
-      const waitingFor = this.#work.describe(filter);
+      const waitingFor = this.#work.describe(isAwaited);
+      const limitMs = limitsMs.includes(Infinity) ? undefined : Math.max(...limitsMs);
       this.#log('info', 'waiting before the hand-over', { waitingFor, limitMs });
     }
-    this.#requests.set(request, clock.nowMs() + limitMs);
-    using deadline = clock.timeout(limitMs, cancelSignal);
-    await this.#work.untilEnded(filter, deadline.signal);
-    this.#requests.set(request, Infinity);
-    return isAborted(cancelSignal) || !this.#work.has(filter);
+    this.#requests.set(request, { isAwaited, limitMsOf, sinceMs: clock.nowMs() });
+    const waitUpTo = async (limitMs: number): Promise<void> => {
+      using deadline = limitMs < Infinity ? clock.timeout(limitMs, cancelSignal) : undefined;
+      const isIncluded: WorkFilter = (work) => isAwaited(work) && limitMsOf(work) >= limitMs;
+      await this.#work.untilEnded(isIncluded, deadline?.signal ?? cancelSignal);
+    };
+    await Promise.all(limitsMs.map(waitUpTo));
+    this.#requests.set(request, undefined);
+    return isAborted(cancelSignal) || !this.#work.has(isAwaited);
+  }
+
+  #limitMs(request: HandOverRequest, work: Pick<Work, 'finishMs' | 'kind'>): number {
+    const { stopTimeoutMs, waitMsMax } = this.#options;
+    return waitLimitMs(request, work, {
+      leaseMs: this.ticket.lease.ttlMs,
+      stopTimeoutMs,
+      waitMsMax,
+    });
+  }
+
+  get #waits(): readonly Wait[] {
+    return [...this.#requests.values()].filter((wait) => wait !== undefined);
+  }
+
+  get #isOverdue(): boolean {
+    const { clock, stopTimeoutMs } = this.#options;
+    return this.#waits.some(({ sinceMs }) => clock.nowMs() - sinceMs > stopTimeoutMs);
   }
 
   get #hasOwnRequest(): boolean {

@@ -15,12 +15,13 @@ const kinds = {
   call: ['a guarded call', 'guarded calls'],
   command: ['the command', 'commands'],
   delay: ['its service (--stop-delay)', 'services (--stop-delay)'],
+  promise: ['the time that /leader has promised its service', 'promised times'],
 } as const;
 
 export type WorkKind = keyof typeof kinds;
 
 export interface WorkOptions {
-  /** How long a run may take to finish before it is told to stop. Default: the stop timeout. */
+  /** How long a run may take to finish before it is told to stop. Default: see `waitLimitMs`. */
   readonly finishMs?: number | undefined;
   /**
    * Ends the work by force. A hand-over then waits until the work has really ended, even past its

@@ -78,6 +78,11 @@ export class ConditionScene implements AsyncDisposable {
     return elector;
   }
 
+  /** Ends a program's work, for which its elector would wait when it closes. */
+  beforeEnd(end: () => Promise<unknown>): void {
+    this.#started.push({ [Symbol.asyncDispose]: () => end().then(() => undefined) });
+  }
+
   /** Only `answer` sees these certificates, because the shared etcd has none. */
   startWithTls(tls: EtcdTls | (() => EtcdTls)): Promise<Elector> {
     const endpoints = this.#etcd.endpoint.replace('http:', 'https:');
