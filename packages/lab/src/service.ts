@@ -52,6 +52,8 @@ export async function startService(electorId: string): Promise<LabService> {
       ...['--election', `${election}=${host}:${port}`],
       ...['--check', `http://${host}:${port}${healthPath}`],
       ...['--http-listen', `${host}:${electorPort}`],
+      // The service asks only when its work is done, so it needs no time to finish.
+      ...['--stop-delay', '0s'],
     ],
     [Symbol.asyncDispose]: async () => {
       server.close().closeAllConnections();

@@ -281,10 +281,11 @@ export class Stage implements AsyncDisposable {
 
   async #untilElectorSays({ machine }: Replica, status: number): Promise<void> {
     const url = `http://${machine.name}:${checkPort}/leader`;
+    // Without that header, a sidecar would promise this test its lease, and wait it out.
+    const asProxy = this.#options.form === 'sidecar' && { 'herald-if-ready': 'true' };
+    const headers = { connection: 'close', ...asProxy };
     await eventually(`${machine.name} to answer ${status}`, async (note) => {
-      return (
-        (await fetch(url, { headers: { connection: 'close' } }).catch(note))?.status === status
-      );
+      return (await fetch(url, { headers }).catch(note))?.status === status;
     });
   }
 }
