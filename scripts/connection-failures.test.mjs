@@ -1,6 +1,6 @@
 /**
  * What each part of Herald makes of the same failed connection. `connection-failures.json` has errors of grpc-js and
- * OpenSSL, recorded from real sockets unless a row is marked as made up. Scripts may look for the wordings.
+ * OpenSSL, recorded from real sockets unless a row is marked as made up.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -42,7 +42,7 @@ function reportsOf(text, isTls) {
 const rows = JSON.parse(readFileSync(new URL('connection-failures.json', import.meta.url), 'utf8'));
 
 for (const { error, isTls, meets, ...reports } of rows) {
-  it(`a ${isTls ? 'TLS' : 'plain'} connection that meets ${meets} is reported as released`, () => {
+  it(`a ${isTls ? 'TLS' : 'plain'} connection that meets ${meets} is reported as recorded`, () => {
     assert.deepEqual(reportsOf(error, isTls), reports);
   });
 }

@@ -35,7 +35,7 @@ export function copyDeclarations(entries, placeOf, isInstalled) {
   return { files, imported };
 }
 
-/** An editor shows nothing for `@internal`, but strikes a deprecated name through. Released names have to stay. */
+/** An editor shows nothing for `@internal`, but strikes a deprecated name through. */
 function forEditors(text) {
   return text
     .replace(/^\/\/# sourceMappingURL=.*\n?/m, '')

@@ -99,7 +99,7 @@ export function leaderRecord(election: string, electorId: string): LeaderRecord 
 }
 
 /** An elector's service that answers every caller that passes the checks of certificate and role. */
-function neverLeading(name: string): ElectorHandlers {
+function neverLeading(name: string): Partial<ElectorHandlers> {
   const electorId = parseNodeId(name);
   const best: LeaderAnswer = {
     status: 'unknown',

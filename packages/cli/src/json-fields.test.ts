@@ -116,7 +116,7 @@ for (const [command, fields] of Object.entries(commands)) {
   });
 }
 
-test('a leader is printed with its released fields, and none that the SDK has gained', async () => {
+test('a leader is printed with its documented fields, and none that the SDK has gained', async () => {
   const { network } = clusterOf({ 'elector-a': leading });
   await using client = createClientOver({
     transport: network.transport(),
@@ -132,7 +132,7 @@ test('a leader is printed with its released fields, and none that the SDK has ga
   assert.doesNotMatch(toLine(leaderJson(withExtra(result))), /unpublished/);
 });
 
-// Electors and etcd give the fields of a job in different orders, and released programs see both.
+// Electors and etcd give the fields of a job in different orders, and programs see both.
 test('fields keep their order, an undefined field is null, and an absent one stays absent', () => {
   assert.equal(toLine(jobJson(withExtra(job))), toLine(job));
 });

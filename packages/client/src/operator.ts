@@ -119,10 +119,7 @@ export interface Operator extends AsyncDisposable {
   forgetRuns(options: AllowUndefined<JobOptions>): Promise<JobInfo>;
   /** All jobs of the cluster, each with its last run. */
   jobs(options?: AllowUndefined<CallOptions>): Promise<JobList>;
-  /**
-   * Requests one run of a job, puts the job on hold, or ends the hold. The request is refused while
-   * a candidate does not support such orders.
-   */
+  /** Requests one run of a job, puts the job on hold, or ends the hold. */
   orderJob(options: AllowUndefined<JobOrderOptions>): Promise<JobInfo>;
 }
 

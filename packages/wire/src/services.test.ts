@@ -74,7 +74,7 @@ const answer: LeaderAnswer = {
   nodeId,
   sentAtMs: 2 ** 31 - 1,
 };
-const nodeHandlers: NodeHandlers = {
+const nodeHandlers: Partial<NodeHandlers> = {
   getLeader: (call, callback) => {
     callback(null, { ...answer, behind: call.request.minVersion !== undefined });
   },

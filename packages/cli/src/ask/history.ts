@@ -1,8 +1,7 @@
 /** `herald history` lists the last leaderships of an election, and why they ended. */
-import { parseElectionName } from '@herald/core';
 import { historyRows, historyTitles, type HistoryRow } from '@herald/core/wording';
 import { etcdProblems } from '@herald/elector/command';
-import { exitCodes, ProcessError } from '@herald/program';
+import { exitCodes } from '@herald/program';
 import type { ListedLeadership } from '@herald/wire';
 import { leadershipJson } from '../json-fields.ts';
 import { formatTable, toLine, type Screen } from '../output.ts';
@@ -24,23 +23,15 @@ export const historyCommand = (io: CommandIo) =>
       ...storedOptions,
     },
     variables: storedVariables,
-    // Not `argument`, because here the argument overrides --election, on which scripts may rely.
-    operands: '[election]',
+    argument: '--election',
     examples: ['herald history payments --insecure'],
     check: etcdProblems,
     asksOnlyEtcd: namesEtcd,
     run: async (context) => {
-      const { note, operands, options, print } = context;
-      const [name = options.election, ...more] = operands;
-      if (more.length > 0) {
-        const fix =
-          'name one election, as in "herald history payments"; "herald status" lists them';
-        throw new ProcessError('BAD_CONFIGURATION', fix);
-      }
+      const { note, options, print } = context;
       const election =
-        name === undefined
-          ? onlyElection((await askStored(io, context, (stored) => stored.elections())).answer)
-          : parseElectionName(name);
+        options.election ??
+        onlyElection((await askStored(io, context, (stored) => stored.elections())).answer);
       const { answer, route } = await askStored(io, context, async (stored) => {
         const { leaderships } = await stored.history(election);
         if (leaderships.length > 0) return { leaderships, hint: '' };

@@ -65,15 +65,12 @@ test('a redirect goes to the mapped address', async () => {
   assert.ok(f.network.questions.every(({ endpoint }) => endpoint !== advertised));
 });
 
-test('an addressMap key that differs only in letter case is ignored with one warning', (context) => {
-  const warnings = context.mock.method(process, 'emitWarning', () => undefined).mock;
-  const targets = new Targets([], undefined, parseAddressMap('Web:1=x:1,b:1=x:2,B:1=x:3'));
+test('the keys of addressMap match in any letter case', () => {
+  const targets = new Targets([], undefined, parseAddressMap('Web:1=x:1,b:1=x:2'));
   assert.deepEqual(
-    ['web:1', 'web:1', 'b:1', 'B:1', 'c:1'].map((address) => targets.mapped(address)),
-    ['web:1', 'web:1', 'x:2', 'x:3', 'c:1'],
+    ['web:1', 'Web:1', 'B:1', 'C:1'].map((address) => targets.mapped(address)),
+    ['x:1', 'x:1', 'x:2', 'C:1'],
   );
-  assert.equal(warnings.callCount(), 1);
-  assert.match(String(warnings.calls[0]?.arguments[0]), /Web:1 is ignored.*write web:1$/);
 });
 
 test('client options that are set to false use their defaults', async () => {

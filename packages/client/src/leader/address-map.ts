@@ -15,7 +15,7 @@ export function parseAddressMap(
     const map = new Map<string, Address>();
     for (const [from, to] of given === false ? [] : pairsIn(given ?? {})) {
       const advertised = takeAddress(from, 'a key of addressMap');
-      map.set(advertised, takeAddress(to, `addressMap['${advertised}']`));
+      map.set(advertised.toLowerCase(), takeAddress(to, `addressMap['${advertised}']`));
     }
     return map;
   });

@@ -7,7 +7,6 @@
 import { refuse, takeList, takeText, type Address } from '@herald/core';
 import { checked } from '../errors.ts';
 import { clientLimits } from '../base/tuning.ts';
-import { warn } from '../base/warn.ts';
 
 /**
  * Patterns of `host:port`, where `*` stands for any characters but a colon: `10.0.*:8080`, `*.payments.svc:*`. Or a
@@ -21,12 +20,8 @@ export class Targets {
   /** The addresses that the user configured: the seeds and the values of `addressMap`. */
   readonly #configuredAddresses: ReadonlySet<string>;
   readonly #isAllowed: Predicate | undefined;
+  /** Its keys are in lower case. */
   readonly #map: ReadonlyMap<string, Address>;
-  /**
-   * Maps the lower-case form of each `addressMap` key to the key. Entries are removed once warned about, so each warns
-   * once.
-   */
-  readonly #keysByLowerCase: Map<string, string>;
   #members: Set<string> | undefined;
   /** True if `addressMap` contains a member's address, which means that the client is outside the cluster's network. */
   #isOutsideCluster = false;
@@ -38,35 +33,18 @@ export class Targets {
   ) {
     this.#configuredAddresses = new Set([...seeds, ...map.values()]);
     this.#map = map;
-    this.#keysByLowerCase = new Map([...map.keys()].map((key) => [key.toLowerCase(), key]));
     this.#isAllowed = isAllowed;
   }
 
   /** Replaces the list of members. */
   setMembers(members: readonly Address[]): void {
     this.#members = new Set(members);
-    for (const address of members) this.#warnOfCase(address);
-    this.#isOutsideCluster ||= members.some((address) => this.#map.has(address));
+    this.#isOutsideCluster ||= members.some((address) => this.#map.has(address.toLowerCase()));
   }
 
   /** Applies `addressMap` to an advertised address. */
   mapped<Given extends string>(address: Given): Given | Address {
-    this.#warnOfCase(address);
-    return this.#map.get(address) ?? address;
-  }
-
-  /**
-   * Warns if `address` differs from a key of `addressMap` only in letter case. The entry is not applied, because that
-   * would reroute programs that work today.
-   */
-  #warnOfCase(address: string): void {
-    if (this.#keysByLowerCase.size === 0 || this.#map.has(address)) return;
-    const key = this.#keysByLowerCase.get(address.toLowerCase());
-    if (key === undefined) return;
-    this.#keysByLowerCase.delete(address.toLowerCase());
-    warn(
-      `the address map's entry for ${key} is ignored, because letter case matters: write ${address}`,
-    );
+    return this.#map.get(address.toLowerCase()) ?? address;
   }
 
   /** The address to dial for a member, or `undefined` if the client has no route to it. */

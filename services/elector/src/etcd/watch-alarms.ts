@@ -16,7 +16,7 @@ const alarms = [
   {
     name: 'NOSPACE',
     condition: 'ETCD_FULL',
-    // `herald status` shows this in place of a failed write, so it has etcd's words, which scripts may look for.
+    // `herald status` shows this in place of a failed write, so it has etcd's words.
     text: 'etcd is full (alarm NOSPACE, etcdserver: mvcc: database space exceeded), so jobs stop, and a restarted elector cannot rejoin',
     ends: 'etcd no longer reports that it is full',
   },

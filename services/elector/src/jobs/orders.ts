@@ -1,10 +1,9 @@
 /**
  * What operators have ordered for a job, and the manual runs that resulted. Pure. Orders have their
- * own key in etcd, because an earlier build drops unknown fields when it rewrites the job's record.
+ * own key in etcd.
  *
  * Rule P11.6: An order to run begins at most one run, after the previous result was recorded, and
- * does not change the last due time. It is dropped if the lineage is raised. Orders are refused
- * while an elector that would ignore them is a candidate.
+ * does not change the last due time. It is dropped if the lineage is raised.
  */
 import { limits, type ElectionName } from '@herald/core';
 import { printableText } from '@herald/wire';

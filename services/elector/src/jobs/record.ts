@@ -78,7 +78,7 @@ export function formatJob({ hasBegun, laterFields, runs, sinceMs, ...record }: J
     herald: valueFormat,
     ...record,
     since: formatTime(sinceMs),
-    // A time and not a flag, because an earlier build keeps this field when it moves `since`.
+    // It counts only if it equals `since`, because stored records may have a stale one.
     begun: hasBegun && formatTime(sinceMs),
     runs: formatRuns(runs),
     ...laterFields,
