@@ -376,6 +376,8 @@ describe('P12.4: the wait', () => {
       void keepPromise(term);
       await world.run(idleMs);
       a.call(changes['a step-down']!);
+      await world.run(5);
+      assert.notEqual(term.progress?.leftMs, Infinity);
       assertAbout(await successionMs(), Math.max(0, promisedMs - idleMs));
     }
   });

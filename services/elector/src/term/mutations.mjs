@@ -23,6 +23,7 @@ export const lists = [
       ['P12.4', "the program's own call waits without a limit", ' || isOwn === true', ''],
       ['P12.4', 'a guarded call has no limit', "['call', ", '['],
       ['P12.4', 'a command has no limit', "'command', ", ''],
+      ['P12.4', 'a promise is shown as endless', " || kind === 'promise'", ''],
       ['P12.4', 'a result has no limit', ", 'result']", ']'],
       ['P12.4', 'a run outlasts its finish timeout for ever', ' || finishMs !== undefined', ''],
       ['P12.4', 'an unhealthy leader waits without a limit', "ending === 'unhealthy' || ", ''],

@@ -13,9 +13,9 @@ export interface WaitLimits {
 
 /**
  * One slow caller must not keep all others waiting, and a command is killed. A result is Herald's own write, which a
- * full etcd refuses for ever.
+ * full etcd refuses for ever. With `--stop-delay`, the stop timeout is that delay.
  */
-const limitedKinds: readonly WorkKind[] = ['call', 'command', 'result'];
+const limitedKinds: readonly WorkKind[] = ['call', 'command', 'delay', 'result'];
 
 export function waitLimitMs(
   { ending, isOwn }: { readonly ending: Ending; readonly isOwn?: boolean },
@@ -27,5 +27,7 @@ export function waitLimitMs(
   const isLimited = isHurried || limitedKinds.includes(kind) || finishMs !== undefined;
   // No operator can reach an elector that the cluster refuses, so nobody could end its wait.
   const isUnfit = ending === 'unhealthy' || ending === 'refused';
-  return Math.min(isLimited ? stopTimeoutMs : waitMsMax, isUnfit ? leaseMs : Infinity);
+  // A promise ends within a lease by itself. Its limit only tells operators so.
+  const longestMs = isUnfit || kind === 'promise' ? leaseMs : Infinity;
+  return Math.min(isLimited ? stopTimeoutMs : waitMsMax, longestMs);
 }
