@@ -27,7 +27,7 @@ const causes: Readonly<Record<Ending, 'asked' | 'closing' | 'gone' | 'unfit'>> =
   'lineage-lost': 'gone',
   'lineage-raised': 'gone',
   'pulse-expired': 'gone',
-  'set-aside': 'gone',
+  'reads-fail': 'gone',
   succeeded: 'gone',
 };
 const roundingMs = 2;

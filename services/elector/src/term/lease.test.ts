@@ -120,7 +120,7 @@ test('P16: a Ticket reports the duration and the end cause of its leadership', (
   for (const [ending, code] of [
     ['deadline', 'blocked'],
     ['key-stays', 'etcd-refused'],
-    ['set-aside', 'etcd-refused'],
+    ['reads-fail', 'etcd-unreachable'],
     ['lineage-lost', 'etcd-restored'],
     ['lineage-raised', 'etcd-restored'],
     ['succeeded', 'revoked'],
