@@ -8,6 +8,7 @@ import {
   type AllowUndefined,
 } from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
+import { abort } from '@herald/wire/wait';
 import { parseAddressMap } from './leader/address-map.ts';
 import {
   parseCall,
@@ -29,7 +30,6 @@ import { safeHooks } from './hooks.ts';
 import { readRequestFailure } from './http/fetch.ts';
 import { parseHttpOptions } from './options/http-options.ts';
 import { MemberLists } from './discovery/member-lists.ts';
-import { abort } from './base/on-abort.ts';
 import { AdaptiveDelays } from './discovery/adaptive-delays.ts';
 import { ClientCounters } from './discovery/parts.ts';
 import type { ClientParts } from './work/followed.ts';

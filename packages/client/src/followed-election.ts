@@ -11,6 +11,7 @@ import {
   type AllowUndefined,
 } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
+import { onAbort } from '@herald/wire/wait';
 import { atLeader } from './work/at-leader.ts';
 import { failedCall } from './call/failure.ts';
 import type { AttemptResult } from './call/retry-policy.ts';
@@ -45,7 +46,6 @@ import { safeHook, type CallStart } from './hooks.ts';
 import { LeaderWatch } from './watch/leader-watch.ts';
 import { successorDueInMs } from './leader/signs-of-life.ts';
 import { Monitor } from './discovery/monitor.ts';
-import { onAbort } from './base/on-abort.ts';
 import type { ClientParts, ElectionContext } from './work/followed.ts';
 import {
   fromCache,

@@ -28,6 +28,7 @@ import {
   type StepDownResponse,
 } from '@herald/wire';
 import { forgetAddresses, withSlowName } from '@herald/wire/look-up-host';
+import { abort } from '@herald/wire/wait';
 import { AttemptLog, type Attempt } from './base/attempts.ts';
 import { limitAdvice } from './call/causes.ts';
 import { ask, type RequestSpec } from './call/question.ts';
@@ -42,7 +43,6 @@ import { checkTrusted } from './work/confirm.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { OperatorTransport, TransportCall } from './transport.ts';
 import { defaults, handOverTuning } from './base/tuning.ts';
-import { abort } from './base/on-abort.ts';
 import { callNames } from './options/option-names.ts';
 
 export interface OperatorOptions {

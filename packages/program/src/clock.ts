@@ -2,6 +2,7 @@
  * The clock of Herald's processes is CLOCK_MONOTONIC, which all processes of a machine share. `performance.now()`
  * starts at zero in each process, so its readings cannot be compared. Time limits are here too.
  */
+import { onAbort } from '@herald/wire/wait';
 
 /** Milliseconds of this machine's monotonic clock, comparable across its processes. */
 export function monotonicNowMs(): number {
@@ -28,20 +29,19 @@ export function timeLimit(
   startTimer: StartTimer = startProcessTimer,
 ): Timeout {
   const late = new AbortController();
+  let stopFollowing = (): void => undefined;
   const dispose = (): void => {
     cancel();
-    signal?.removeEventListener('abort', follow);
+    stopFollowing();
   };
-  const follow = (): void => {
+  const end = (reason: unknown): void => {
     dispose();
-    late.abort(signal?.reason);
+    late.abort(reason);
   };
-  const cancel = startTimer(delayMs, () => {
-    dispose();
-    late.abort(new DOMException(`timed out after ${delayMs} ms`, 'TimeoutError'));
-  });
-  if (signal?.aborted === true) follow();
-  else signal?.addEventListener('abort', follow);
+  const cancel = startTimer(delayMs, () =>
+    end(new DOMException(`timed out after ${delayMs} ms`, 'TimeoutError')),
+  );
+  if (signal !== undefined) stopFollowing = onAbort(signal, () => end(signal.reason));
   return { signal: late.signal, [Symbol.dispose]: dispose };
 }
 

@@ -19,7 +19,6 @@ export { runCommandLine, runOneCommand, runProgram } from './run-program.ts';
 export type { ListedCommand, ProgramDefinition } from './run-program.ts';
 export { heraldVersion } from './version.ts';
 export { visibleJson, visibleText } from '@herald/core';
-export { aborted } from './process-scope.ts';
 export type { Resource } from './process-scope.ts';
 export { limitConnections } from './limit-connections.ts';
 export { describeError, exitCodes, listenError, ProcessError } from './process-error.ts';

@@ -6,10 +6,10 @@
  */
 import { constants, fstatSync, openSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
+import { aborted } from '@herald/wire/wait';
 import { processLimits } from './limits.ts';
 import { isJournal, withPriority } from './log/journal.ts';
 import { openLogDestination, type OpenLog } from './log/log-sink.ts';
-import { aborted } from './process-scope.ts';
 
 const descriptors = { stdout: 1, stderr: 2 } as const;
 type StreamName = keyof typeof descriptors;

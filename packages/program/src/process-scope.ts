@@ -132,14 +132,3 @@ async function close(resource: Resource): Promise<void> {
   if (Symbol.asyncDispose in resource) await resource[Symbol.asyncDispose]();
   else resource[Symbol.dispose]();
 }
-
-/**
- * Resolves when `signal` is aborted. A service awaits this as its last step, to run until it is
- * stopped.
- */
-export function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
-}

@@ -2,7 +2,7 @@
  * The client's monotonic clock and timers. They are passed in, so that tests can run the whole client in virtual time.
  * The wall clock is never used for them.
  */
-import { onAbort } from './on-abort.ts';
+import { firstOf } from '@herald/wire/wait';
 
 /** Ends a timer that has not fired; does nothing otherwise. */
 export type CancelTimer = () => void;
@@ -57,18 +57,5 @@ export function startStallTolerantTimer(
 
 /** Resolves when `delayMs` have passed or `signal` aborts, whichever comes first. */
 export function sleep(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) {
-      resolve();
-      return;
-    }
-    const cancelTimer = clock.startTimer(delayMs, () => {
-      stopListening();
-      resolve();
-    });
-    const stopListening = onAbort(signal, () => {
-      cancelTimer();
-      resolve();
-    });
-  });
+  return firstOf([(then) => clock.startTimer(delayMs, then)], signal);
 }

@@ -3,13 +3,13 @@
  *
  * Rule P5.2: Every wait ends with the call's deadline, and the error lists the attempts.
  */
+import { abort, onAbort } from '@herald/wire/wait';
 import { AttemptLog } from '../base/attempts.ts';
 import type { Requirement } from '../leader/leader-cache.ts';
 import type { CancelTimer, Clock } from '../base/clock.ts';
 import { HeraldClientError, type ClientErrorCode } from '../errors.ts';
 import type { CallObserver, CallStart, ClientHooks } from '../hooks.ts';
 import { WorkTrace } from './may-have-run.ts';
-import { abort, onAbort } from '../base/on-abort.ts';
 import type { LeaderResult } from '../leader/results.ts';
 import type { TimeLimit } from './time-limit.ts';
 

@@ -7,12 +7,12 @@
  */
 import { isBehind, type Address, type ElectionName, type Version } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
+import { abort, onAbort } from '@herald/wire/wait';
 import { transitMs, type LeaderCache } from '../leader/leader-cache.ts';
 import { AttemptLog } from '../base/attempts.ts';
 import { ask, type RequestResult } from '../call/question.ts';
 import { startStallTolerantTimer, type CancelTimer } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
-import { abort, onAbort } from '../base/on-abort.ts';
 import type { DiscoveryParts } from './parts.ts';
 import { clientLimits, endpointTuning, delayTuning } from '../base/tuning.ts';
 

@@ -5,11 +5,11 @@
  */
 import { experimental, Metadata, status, type ChannelOptions } from '@grpc/grpc-js';
 import { formatVersion, type AllowUndefined } from '@herald/core';
+import { abort, onAbort } from '@herald/wire/wait';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
 import { awaitsSuccessorMs, refusalsOf } from '../followed-election.ts';
 import { systemClock, type CancelTimer } from '../base/clock.ts';
-import { abort, onAbort } from '../base/on-abort.ts';
 import { explainLeaderless } from '../leader/record-refusal.ts';
 import type { LeaderFacts } from '../leader/results.ts';
 import { loadBalancingConfig, versionAttribute, waitAttribute } from './leader-balancer.ts';

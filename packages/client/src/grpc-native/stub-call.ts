@@ -21,10 +21,10 @@ import {
 import { hostOf, type Version } from '@herald/core';
 import { callerMetadata, readNotLeader } from '@herald/wire';
 import { withSlowName } from '@herald/wire/look-up-host';
+import { abort } from '@herald/wire/wait';
 import { systemClock } from '../base/clock.ts';
 import type { Election } from '../election.ts';
 import { setsTimeout, versionOf } from '../followed-election.ts';
-import { abort } from '../base/on-abort.ts';
 import { clientLimits, defaults } from '../base/tuning.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
 import type { Work } from '../work/work.ts';

@@ -9,10 +9,10 @@
 import { hostOf, messageOf } from '@herald/core';
 import { dialledHeader } from '@herald/wire';
 import { lookUpHost, slowLookUpMs } from '@herald/wire/look-up-host';
+import { onAbort } from '@herald/wire/wait';
 import type { WithLeaderOptions } from '../options/client-options.ts';
 import { HeraldClientError } from '../errors.ts';
 import { withMayHaveRun } from '../call/may-have-run.ts';
-import { onAbort } from '../base/on-abort.ts';
 import { fieldsOf } from '../base/thrown.ts';
 import type { ClientParts, ElectionContext } from '../work/followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';

@@ -6,8 +6,8 @@
  * was replaced, or that there has been no leader for the client's `timeoutMs`.
  */
 import type { Version } from '@herald/core';
+import { onAbort } from '@herald/wire/wait';
 import { startStallTolerantTimer, type CancelTimer } from '../base/clock.ts';
-import { onAbort } from '../base/on-abort.ts';
 import { defaults } from '../base/tuning.ts';
 import { HeraldClientError } from '../errors.ts';
 import { endOfLeadership, leaderlessMs } from '../leader/leadership.ts';

@@ -24,9 +24,9 @@ import {
   type MemberList,
   type MemberStanding,
 } from '@herald/wire';
+import { abort, aborted, onAbort } from '@herald/wire/wait';
 import { sleep, type Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
-import { abort, onAbort } from '../base/on-abort.ts';
 import type { Transport, TransportCall } from '../transport.ts';
 
 /**
@@ -324,10 +324,4 @@ function nodeIdAt(address: Address): NodeId {
 
 function unsigned(record: LeaderRecord): SealedRecord {
   return { record, bytes: new Uint8Array(), keyId: '', signature: new Uint8Array() };
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    onAbort(signal, resolve);
-  });
 }

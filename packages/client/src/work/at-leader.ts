@@ -5,13 +5,13 @@
  * a call never returns to an older leader.
  */
 import { isSameChange, withJson } from '@herald/core';
+import { abort } from '@herald/wire/wait';
 import { unmetRequirement, type KnownRecord } from '../leader/leader-cache.ts';
 import type { PendingCall } from '../call/call.ts';
 import { sleep } from '../base/clock.ts';
 import { confirm, type Confirmed } from './confirm.ts';
 import { failedCall } from '../call/failure.ts';
 import type { ElectionContext } from './followed.ts';
-import { abort } from '../base/on-abort.ts';
 import { fromCache, leaderResult, type LeaderResult } from '../leader/results.ts';
 import { retry, RetryPolicy, type AttemptResult } from '../call/retry-policy.ts';
 

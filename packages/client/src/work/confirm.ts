@@ -5,8 +5,8 @@
  */
 import { isSameChange, parseAddress, type Address } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';
+import { abort } from '@herald/wire/wait';
 import { unansweredCheckDetail } from '../base/attempts.ts';
-import { abort } from '../base/on-abort.ts';
 import { retry, type Retry } from '../call/retry-policy.ts';
 import {
   unmetRequirement,

@@ -8,7 +8,7 @@
  */
 import { isSameChange, type Address, type Version } from '@herald/core';
 import type { ConfirmRequest, ConfirmResponse } from '@herald/wire';
-import { abort, onAbort } from '../base/on-abort.ts';
+import { abort, onAbort } from '@herald/wire/wait';
 import type { DiscoveryParts } from '../discovery/parts.ts';
 
 type Request = ConfirmRequest & { readonly version: Version };

@@ -3,11 +3,11 @@ import { Backoff, hostOf, type Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import { connectionFailureOf } from '@herald/wire';
 import { forgetAddresses, whyNoAddress } from '@herald/wire/look-up-host';
+import { untilAborted } from '@herald/wire/wait';
 import { processClock, type Clock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { reasonOf } from './etcd-errors.ts';
-import { untilAborted } from '../time/wait.ts';
 
 /** Warn this early, so that a user learns within a second why the program seems to hang. */
 const warnAfterMs = 500;

@@ -1,5 +1,6 @@
 /** The ways to give up a leadership: step down, pause or close. `term/term.ts` waits for work. */
 import type { NodeId } from '@herald/core';
+import { untilAborted } from '@herald/wire/wait';
 import type { Campaign } from '../campaign/campaign.ts';
 import type { ElectorContext } from '../campaign/context.ts';
 import { candidateKey } from '../campaign/candidate.ts';
@@ -8,7 +9,6 @@ import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import { isPlanned, type HandOverMode } from '../term/hand-over-mode.ts';
 import type { Term } from '../term/term.ts';
-import { untilAborted } from '../time/wait.ts';
 import { successorOf } from './successor.ts';
 
 /** A leadership that was given up. */

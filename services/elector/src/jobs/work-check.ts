@@ -7,9 +7,10 @@
  * hang, they lead in turn, and the first whose check answers begins the run.
  */
 import type { Logger } from '@herald/program/log';
+import { untilAborted } from '@herald/wire/wait';
 import { pace } from '../config.ts';
 import type { Clock } from '../time/clock.ts';
-import { isAborted, untilAborted } from '../time/wait.ts';
+import { isAborted } from '../time/wait.ts';
 
 /** A replica that has left a run, or that cron has started too, is a standby within this time. */
 const rejoinedMs = 5_000;

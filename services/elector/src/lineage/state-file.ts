@@ -15,11 +15,11 @@ import { join } from 'node:path';
 import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Conditions } from '@herald/wire';
+import { untilAborted } from '@herald/wire/wait';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage } from '../errors.ts';
 import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
-import { untilAborted } from '../time/wait.ts';
 import type { KnownLineage } from './judge.ts';
 import { realDisk, type StateDisk } from './state-disk.ts';
 

@@ -3,7 +3,7 @@
  * machine that is short of processes, descriptors or memory can still leave the run to a standby.
  */
 import { messageOf } from '@herald/core';
-import { aborted } from '@herald/program';
+import { aborted } from '@herald/wire/wait';
 import type { Obstacle } from '../jobs/index.ts';
 import { CommandGroup, type StopOptions } from './command-group.ts';
 import { programProblem } from './find-program.ts';

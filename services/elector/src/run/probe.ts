@@ -10,6 +10,7 @@ import { closeSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { Logger } from '@herald/program/log';
+import { untilAborted } from '@herald/wire/wait';
 import {
   failedCheck,
   type CheckedService,
@@ -20,7 +21,7 @@ import type { FailedCheck } from '../campaign/after-check.ts';
 import { oneLineMessage } from '../errors.ts';
 import { ProcessSession, Sweeper } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';
-import { SerialQueue, untilAborted } from '../time/wait.ts';
+import { SerialQueue } from '../time/wait.ts';
 import { shellProgram } from './exact-environment.ts';
 import { ProbeOutput, shellArguments } from './probe-output.ts';
 import { openPipe } from './probe-pipe.ts';

@@ -15,8 +15,9 @@
  * `--stop-signal` replaces each SIGTERM of this table.
  */
 import { assert, messageOf } from '@herald/core';
-import { aborted, exitCodes, visibleText } from '@herald/program';
+import { exitCodes, visibleText } from '@herald/program';
 import type { Logger } from '@herald/program/log';
+import { aborted, untilAborted } from '@herald/wire/wait';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { signalOf } from '../term/cause.ts';
@@ -27,7 +28,6 @@ import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
 import { CommandFailed, formatTime, RunRemark, type DueRun, type Obstacle } from '../jobs/index.ts';
 import { removeNotice, writeNotice } from '../last-will/index.ts';
-import { untilAborted } from '../time/wait.ts';
 import type { CommandCheck } from './command-check.ts';
 import { CommandGroup, type StopOptions } from './command-group.ts';
 import { CrashLoop } from './crash-loop.ts';

@@ -4,7 +4,8 @@
  */
 import { systemClock, type LeaseClock } from '@herald/member';
 import { startProcessTimer, timeLimit, type Timeout } from '@herald/program/clock';
-import { firstOf, type Changes } from './wait.ts';
+import { firstOf } from '@herald/wire/wait';
+import { type Changes } from './wait.ts';
 
 /** How long `inSlices` may block the event loop at a time. */
 const sliceMs = { min: 5, max: 50 } as const;

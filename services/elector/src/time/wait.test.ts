@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
+import { untilAborted } from '@herald/wire/wait';
 import { processClock } from './clock.ts';
-import { Changes, untilAborted } from './wait.ts';
+import { Changes } from './wait.ts';
 
 test('a promise is waited for until the signal aborts', async () => {
   const stop = new AbortController();

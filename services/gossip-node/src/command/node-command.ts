@@ -3,7 +3,6 @@ import { checkLabels, InvalidValueError, limits, type MemberLabels } from '@hera
 import { nodeWatchesMax } from '@herald/member';
 import { exposeKeys, exposeMember, LeaderMeter, Metrics, register } from '@herald/member/metrics';
 import {
-  aborted,
   defineCommand,
   defineOptions,
   followOwnAddress,
@@ -17,6 +16,7 @@ import {
 import type { Readiness } from '@herald/program/http';
 import { Registry } from 'prom-client';
 import { watchKeyFiles } from '@herald/wire';
+import { aborted } from '@herald/wire/wait';
 import { createGossipNode, type GossipNode } from '../gossip-node.ts';
 import { addNodeRoutes } from '../node-routes.ts';
 import { createAskElector } from '../page/index.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
-import { abort, onAbort } from './on-abort.ts';
+import { abort, firstOf, onAbort, untilAborted } from './wait.ts';
 
 test('an abort calls each callback once, except those that were removed', () => {
   const controller = new AbortController();
@@ -23,4 +23,16 @@ test('onAbort adds only one event listener to a signal, however many callbacks c
     assert.equal(getEventListeners(signal, 'abort').length, 1);
     for (const stop of stops) stop();
   }
+});
+
+test('waits share one listener, and leave none behind', async () => {
+  const { signal } = new AbortController();
+  const soon = (then: () => void) => {
+    const immediate = setImmediate(then);
+    return () => clearImmediate(immediate);
+  };
+  const waits = [untilAborted(Promise.resolve(1), signal), firstOf([soon], signal)];
+  assert.equal(getEventListeners(signal, 'abort').length, 1);
+  assert.deepEqual(await Promise.all(waits), [1, undefined]);
+  assert.equal(getEventListeners(signal, 'abort').length, 0);
 });
