@@ -60,8 +60,8 @@ export const lists = [
       [
         'P1.10',
         'the elector does not pass the command on to its last will',
-        'this.#runtime.lastWill?.include(group);',
-        '',
+        'this.#runtime.lastWill?.include(group) === true',
+        'true',
       ],
     ],
   },

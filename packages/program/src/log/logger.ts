@@ -1,5 +1,5 @@
 /** Loggers of Herald's processes: NDJSON by pino, with levels as words and times in ISO 8601. */
-import { messageOf, toJson, visibleJson } from '@herald/core';
+import { messageOf, toJson, tryRead, visibleJson } from '@herald/core';
 import { pino, type DestinationStream, type Logger } from 'pino';
 import { openLogDestination } from './log-sink.ts';
 import type { logLevels } from './log-levels.ts';
@@ -37,8 +37,11 @@ export function createLogger({ destination, level, name }: LoggerOptions): Logge
 
 /** The message and the stack include the causes. Other properties are left out, because they may hold a request's secrets. */
 function loggedError(thrown: unknown): object {
-  if (!(thrown instanceof Error)) return { message: messageOf(thrown) };
-  const error = pino.stdSerializers.err(thrown);
+  // A getter of the error may throw, and pino writes to it.
+  const error = tryRead(() =>
+    thrown instanceof Error ? pino.stdSerializers.err(thrown) : undefined,
+  );
+  if (error === undefined) return { message: messageOf(thrown) };
   const code: unknown = error['code'];
   return { type: error.type, message: messageOf(error), code, stack: messageOf(error.stack) };
 }

@@ -84,8 +84,13 @@ export const lists = [
     file: 'stop-session.ts',
     tests: ['../run/stopping'],
     edits: [
-      ['P12', 'the workers of a pool get the signal', 'pids.has(parent) && !isPassedOver', 'false'],
-      ['P12', 'a server behind a trap never gets the signal', ' && !isPassedOver', ''],
+      [
+        'P12.10',
+        'the workers of a pool get the signal',
+        'pids.has(parent) && !isPassedOver',
+        'false',
+      ],
+      ['P12.10', 'a server behind a trap never gets the signal', ' && !isPassedOver', ''],
     ],
   },
   {

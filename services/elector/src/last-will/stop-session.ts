@@ -23,8 +23,8 @@ export interface StopManner {
 const pollMs = 2;
 
 /**
- * Signals each process once at most, and daemons only after the session, which may still need them. Resolves when none is
- * left, or when the time is up.
+ * Rule P12.10: Each process gets the signal once at most, and daemons only after the session, which may still need them. The
+ * call resolves when none is left, or when the time is up.
  *
  * A shell runs its trap only after its foreground program has ended. That may be a task which is about to finish, or a server
  * which nobody has told to stop. So in `tree`, a shell's children get half of the time, and then the signal. Only SIGTERM

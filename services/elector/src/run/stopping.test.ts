@@ -42,7 +42,7 @@ const served = ['server asked', 'server ends'];
 const pooled = ['pool asked', 'task ends'];
 
 describe(
-  'P12: by default, a stop cuts no work',
+  'P12.10: by default, a stop cuts no work',
   { concurrency: 4, skip: needsLinux('/proc') },
   () => {
     for (const [script, expected, options] of [
