@@ -24,13 +24,12 @@ export function createStore(pool: Pool): Store {
     const db = await pool.connect();
     try {
       // A call, the loop or the job can be a new leader's first work, so each raises the fence.
-      await db.query(
-        'UPDATE fence SET lineage = $2, epoch = $3 WHERE name = $1 AND (lineage, epoch) < ($2, $3)',
-        own,
-      );
+      await db.query('SELECT raise_fence($1, $2, $3)', own);
       await db.query('BEGIN');
+      // The name shows the token until the transaction ends, so that a successor can end this session.
       const held = await db.query(
-        'SELECT 1 FROM fence WHERE name = $1 AND lineage = $2 AND epoch = $3 FOR SHARE',
+        `SELECT set_config('application_name', concat_ws(' ', 'fence', lineage, epoch, name), true)
+        FROM fence WHERE name = $1 AND lineage = $2 AND epoch = $3 FOR SHARE`,
         own,
       );
       if (held.rowCount === 0) throw new FencedError('a later leader has raised the fence');

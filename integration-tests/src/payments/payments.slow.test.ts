@@ -181,6 +181,30 @@ describe('examples/payments', () => {
   );
 });
 
+describe('a frozen leader of examples/payments', () => {
+  it('does not block its successor with queued transactions', { skip }, (t) =>
+    withFleet({ postgres: postgres!, env: { LOG_LEVEL: 'warn' } }, async (fleet) => {
+      const { copies, database } = fleet;
+      await Promise.all(copies.slice(0, 2).map((copy) => copy.start()));
+      const leader = await leaderOf(fleet);
+      const holder = await database.connect();
+      await holder.query(`BEGIN; INSERT INTO payment VALUES ('queued', 1)`);
+      const queued = Array.from({ length: 8 }, () => pay(fleet, 'queued').catch(messageOf));
+      const waiting = `SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'`;
+      await eventually('a queue', async () => (await database.query(waiting)).rowCount === 8);
+      leader.program.signal('SIGSTOP');
+      await holder.query('ROLLBACK');
+      holder.release();
+      await leaderOf(fleet);
+      const ledMs = performance.now();
+      // The idle timeout alone would take 80 s.
+      assert.equal((await pay(fleet, 'next', { timeoutMs: 30_000 })).status, 201);
+      t.diagnostic(`stored after ${Math.round(performance.now() - ledMs)} ms`);
+      await Promise.all(queued);
+    }),
+  );
+});
+
 describe('npm run example', () => {
   it('takes payments, and ends on Ctrl-C', { skip }, async () => {
     await using program = startProgram(trial);

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 // pg's types are a separate package, so the name is hidden from the compiler.
 const driver: string = 'pg';
 const { default: pg } = await import(driver);
-const connect = async () => {
-  const client = new pg.Client();
-  client.on('error', () => undefined); // its server ends one of them
+const connect = async (options = {}) => {
+  const client = new pg.Client(options);
+  client.on('error', () => undefined); // its server ends some of them
   await client.connect();
   return client;
 };
@@ -24,8 +24,12 @@ assert.equal(await setBalance('7', 90, 0, 17), 0);
 assert.equal(await setBalance('7', 70, 1, 3), 1);
 assert.deepEqual((await next.query(takeOver, ['7', 0, 18])).rows, []);
 
-const [createFence, firstRow, pass, , stillLeads] = read('fence.sql');
-await next.query(`${createFence}; CREATE TABLE payment (invoice int, epoch bigint)`);
+const [pass, , stillLeads] = read('fence.sql');
+const [, firstRow] = read('fence-schema.sql');
+await next.query(readFileSync('fence-schema.sql', 'utf8'));
+await next.query('CREATE TABLE payment (invoice int, epoch bigint)');
+// These leaders are not frozen, however busy the machine is.
+await next.query(`ALTER FUNCTION raise_fence SET lock_timeout = '1min'`);
 const isWaiting = async () => {
   const waiting = `SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'`;
   return (await watching.query(waiting)).rowCount > 0;
@@ -86,7 +90,8 @@ for (const call of [late, next]) {
   assert.equal(await begin(call, 'READ COMMITTED', 18), 1);
 }
 for (const call of [late, next]) await call.query('COMMIT');
-assert.equal((await late.query(pass, ['payments', 0, 17])).rowCount, 0, 'it is never lowered');
+await late.query(pass, ['payments', 0, 17]);
+assert.equal((await late.query('TABLE fence')).rows[0].epoch, '18', 'it is never lowered');
 
 const [createInvoice, insertInvoice] = read('invoices.sql');
 await next.query(createInvoice);
@@ -94,7 +99,40 @@ const invoice = ['nightly', '2027-03-01T03:00:00Z', '7', 100];
 assert.equal((await next.query(insertInvoice, invoice)).rowCount, 1);
 assert.equal((await late.query(insertInvoice, invoice)).rowCount, 0);
 
-await late.query(`SET idle_in_transaction_session_timeout = '100ms'`);
-await begin(late, 'READ COMMITTED', 18);
-assert.equal((await next.query(pass, ['payments', 0, 19])).rowCount, 1, 'it waits no longer');
+// The function as printed, and replicas that are no superusers.
+await next.query(`DROP TABLE fence; DROP FUNCTION raise_fence`);
+await next.query(readFileSync('fence-schema.sql', 'utf8'));
+await next.query(`INSERT INTO fence VALUES ('orders', 0, 1); CREATE TABLE counter AS SELECT 0 AS last;
+  CREATE ROLE replica LOGIN PASSWORD 'secret'; GRANT ALL ON fence, counter TO replica`);
+const replica = () => connect({ user: 'replica', password: 'secret' });
+const [idle, other, successor] = [await replica(), await replica(), await replica()];
+const count = 'UPDATE counter SET last = last + 1';
+await idle.query(pass, ['payments', 0, 9]);
+await begin(idle, 'READ COMMITTED', 9);
+await idle.query('COMMIT');
+await other.query('BEGIN');
+await other.query(stillLeads, ['orders', 0, 1]);
+
+// The leader of epoch 9 freezes with twenty transactions in a queue for one row.
+const queued = await Promise.all(Array.from({ length: 20 }, replica));
+for (const each of queued) assert.equal(await begin(each, 'READ COMMITTED', 9), 1);
+await Promise.race(queued.map((each) => each.query(count).catch(() => undefined)));
+const startedMs = performance.now();
+await successor.query(pass, ['payments', 0, 10]);
+assert.equal(await begin(successor, 'READ COMMITTED', 10), 1);
+await successor.query(count);
+console.log(`the successor wrote after ${Math.round(performance.now() - startedMs)} ms`);
+for (const each of queued) await assert.rejects(each.query('COMMIT'));
+await other.query('COMMIT');
+
+// A former leader wakes up, and has to wait for a lock. It ends no session of its successor.
+await next.query(`ALTER FUNCTION raise_fence SET lock_timeout = '10ms'`);
+const locking = successor.query('LOCK fence; SELECT pg_sleep(0.3); COMMIT');
+const isLocked = `SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'`;
+let isOver = false;
+void locking.finally(() => (isOver = true));
+while (!isOver && (await watching.query(isLocked)).rowCount === 0);
+await Promise.all([idle.query(pass, ['payments', 0, 9]), locking]);
+assert.deepEqual((await idle.query('TABLE counter')).rows, [{ last: 1 }]);
+await Promise.all([late, idle, other, successor].map((each) => each.end()));
 await Promise.all([next.end(), watching.end()]);
