@@ -1,7 +1,6 @@
 /** Starts the service and shuts it down. The order of the numbered steps matters. */
-import type { ServerResponse } from 'node:http';
 import Fastify, { type FastifyBaseLogger } from 'fastify';
-import { createElector } from 'herald';
+import { createElector, shutDownOnSignal } from 'herald';
 import pg from 'pg';
 import { pino } from 'pino';
 import { register } from 'prom-client';
@@ -20,20 +19,13 @@ const logger = pino({ level: setting('LOG_LEVEL', 'info') });
 const loggerInstance: FastifyBaseLogger = logger;
 // While the server closes, late callers need the guard's 421, because they do not repeat a 503.
 const app = Fastify({ loggerInstance, return503OnClosing: false });
-const uploads = new Set<ServerResponse>(); // polled, because Node warns of a response's eleventh listener
-const isArriving = ({ req, writableEnded }: ServerResponse): boolean =>
-  !(req.complete || req.destroyed || writableEnded);
-app.server.on('request', (_, response) => uploads.add(response));
-setInterval(() => {
-  for (const each of uploads) if (!isArriving(each)) uploads.delete(each);
-}, 100).unref();
 
 function openPool(max: number): pg.Pool {
   const pool = new pg.Pool({
     connectionString: setting('DATABASE_URL'),
     max,
     connectionTimeoutMillis: 5_000,
-    idle_in_transaction_session_timeout: 10_000, // a frozen leader must not block its successor
+    idle_in_transaction_session_timeout: 10_000, // frees the locks of a frozen replica
   });
   // Without listeners, a broken connection would end the process.
   pool.on('connect', (db) => db.on('error', (error) => logger.warn(error)));
@@ -57,7 +49,6 @@ const service = await addService(app, createStore(pool), async (payment) => {
 await app.listen({ host, port: Number(port) });
 
 // 2. Join the election. These are the settings for production, each with its reason.
-const stopTimeoutMs = 8_000;
 const elector = await createElector({
   elections: { payments: `${host}:${port}` },
   // A fixed port, so that `join` and the callers' seeds can name it.
@@ -83,7 +74,7 @@ const elector = await createElector({
   // With a folder that outlasts it, a restarted replica notices that etcd has lost data.
   state: process.env['STATE_FOLDER'],
   // A hand-over waits this long for work. The grace period must be twice this, plus 5 s.
-  stopTimeoutMs,
+  stopTimeoutMs: 8_000,
   // The log explains each change of leader.
   logger,
   // Herald's alerts read these from /metrics.
@@ -92,14 +83,6 @@ const elector = await createElector({
 const working = service.campaign(elector);
 
 // 3. On a signal, finish the work and hand over. Only then close the server and the database.
-await new Promise((resolve) => process.on('SIGTERM', resolve).on('SIGINT', resolve));
-const deadline = performance.now() + stopTimeoutMs;
-await elector.close({ graceful: true });
-// `close` would wait for a connection that a caller has opened and does not use.
-const cut = setTimeout(() => app.server.closeAllConnections(), 2_000).unref();
-// An upload has to arrive before the guard can refuse it.
-setInterval(() => {
-  if ([...uploads].some(isArriving) && performance.now() + 2_000 < deadline) cut.refresh();
-}, 50).unref();
-await Promise.all([working, app.close()]);
+await shutDownOnSignal(elector, app.server, () => app.close());
+await working;
 await Promise.all([pool.end(), healthPool.end()]);

@@ -32,7 +32,7 @@ const files = {
   'service.js': `
     import { setTimeout as delay } from 'node:timers/promises';
     import { createElector, leaderGuard } from 'herald';
-    const [etcd, cluster, listen, servicePort] = process.argv.slice(2);
+    const [etcd, cluster, listen, servicePort, stopTimeout] = process.argv.slice(2);
     const log = (msg) => console.log(JSON.stringify({ msg }));
     let isOpen = true;
     export const port = Number(servicePort);
@@ -45,7 +45,7 @@ const files = {
     const [toBytes, toText] = [(text) => Buffer.from(text), String];
     export const payments = { pay: { path: '${payPath}', requestDeserialize: toText, responseSerialize: toBytes } };
     const elections = { payments: '127.0.0.1:' + port };
-    export const elector = await createElector({ etcd, cluster, listen, elections, ttlSeconds: 60, insecure: true });
+    export const elector = await createElector({ etcd, cluster, listen, elections, ttlSeconds: 60, stopTimeoutMs: Number(stopTimeout), insecure: true });
     export const guarded = leaderGuard(elector, 'payments').middleware();`,
   'app.module.js': `
     import { Controller, Module, Post } from '@nestjs/common';
@@ -76,22 +76,22 @@ function sampleAfter(words: string): string {
 }
 
 function samplesOf(heading: string, framework: string): Record<string, string> {
-  const shutdown = sampleAfter('This `shutdown.js`');
   return {
-    // As the page advises, because a hook of AppModule closes the database.
-    'shutdown.js': heading === 'NestJS' ? shutdown.replace('await database.end();', '') : shutdown,
     'main.js': `${framework}
       import { database, elector, guarded, pay, payments, port } from './service.js';
-      import * as sample from './shutdown.js';
+      import { subscribe } from 'node:diagnostics_channel';
+      import * as herald from 'herald';
       // Node warns of an eleventh listener, and a program's own middleware may have added ten.
       const count = (each) => each.eventNames().flatMap((name) => each.listeners(name)).length;
-      function shutDownOnSignal(server, close) {
+      function shutDownOnSignal(elector, server, close) {
         let before;
-        server.on('request', (...call) => (before = [...call, call[0].socket].map(count).join()));
-        sample.shutDownOnSignal(server, close);
-        server.on('request', (...call) => {
-          if ([...call, call[0].socket].map(count).join() !== before) console.error('shutdown.js adds a listener');
+        const note = ({ request, response }) => (before = [request, response].map(count).join());
+        subscribe('http.server.request.start', note);
+        const closed = herald.shutDownOnSignal(elector, server, close);
+        subscribe('http.server.request.start', ({ request, response }) => {
+          if ([request, response].map(count).join() !== before) console.error('it adds a listener');
         });
+        return closed;
       }
       ${sampleAfter(`### ${heading}\n`)}`,
   };
@@ -150,7 +150,9 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
       const copies: Program[] = [];
       t.after(() => Promise.all(copies.map((each) => each.kill())));
       const start = async (at: number): Promise<void> => {
-        const words = ['main.js', etcd.endpoint, cluster, seeds[at]!, ports[at]!];
+        // With this stop timeout, copy 1 does not end in time if it waits for anything but an upload.
+        const stopTimeout = at === 1 ? '600000' : '8000';
+        const words = ['main.js', etcd.endpoint, cluster, seeds[at]!, ports[at]!, stopTimeout];
         const copy = startProgram([process.execPath, ...words], { cwd: folder.path });
         copies[at] = copy;
         await eventually('the copy listens', (note) => {
@@ -160,9 +162,6 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
         });
       };
       await start(0);
-      // With this stop timeout, copy 1 never ends if it waits for anything but an upload.
-      const shutdown = join(folder.path, 'shutdown.js');
-      await writeFile(shutdown, (await readFile(shutdown, 'utf8')).replace('8_000', '8_000_000'));
       await start(1);
 
       await using client = createClient({

@@ -93,6 +93,11 @@ export class Elector implements AsyncDisposable {
     return this.#runtime.lastWill?.include(group) === true;
   }
 
+  /** @internal */
+  get stopTimeoutMs(): number {
+    return this.#runtime.stopTimeoutMs;
+  }
+
   /** All elections that this elector campaigns in. */
   get elections(): readonly Candidacy[] {
     return [...this.#runtime.candidacies.values()];

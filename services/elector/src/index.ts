@@ -3,6 +3,7 @@ export { createElector } from './create-elector.ts';
 export type { ElectionOptions, ElectorOptions, EtcdOptions } from './options/options.ts';
 export { Elector } from './elector.ts';
 export type { CloseOptions } from './elector.ts';
+export { shutDownOnSignal } from './shut-down-on-signal.ts';
 export { Candidacy } from './candidacy.ts';
 export type { CampaignState } from './campaign/campaign.ts';
 export type { GracefulOptions, ProfileChange, StepDownOptions } from './candidacy.ts';

@@ -1,0 +1,120 @@
+/** Ends a Node program's HTTP server in the order that a hand-over needs. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { EventEmitter } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
+import type { Server, Socket } from 'node:net';
+import { ifAny, takeFunction } from '@herald/core';
+import type { Elector } from './elector.ts';
+import { checked, invalidArgument } from './errors.ts';
+
+/** How long connections stay open after the hand-over, or after the last upload has arrived. */
+const lingerMs = 2_000;
+const checkEveryMs = 50;
+
+/**
+ * Waits for SIGTERM or SIGINT, closes `elector` gracefully, and then closes `server`. The remaining connections are cut
+ * 2 s later, or by the stop timeout if an upload is still arriving. Call it as soon as you have the elector and the server.
+ *
+ * @param server A server of `node:http`, `node:https` or `node:http2`.
+ * @param close Closes the server in place of `server.close()`, such as `() => app.close()`.
+ * @returns Resolves when both are closed. Close your database then. The process ends once nothing is left open.
+ * @throws ElectorError `INVALID_ARGUMENT`
+ */
+export function shutDownOnSignal(
+  elector: Elector,
+  server: Server,
+  close?: () => unknown,
+): Promise<void> {
+  if (typeof (Object(elector) as Partial<Elector>).stopTimeoutMs !== 'number')
+    throw invalidArgument('elector', 'must be the result of await createElector(…)');
+  const given = Object(server) as Partial<Server>;
+  if (typeof given.on !== 'function' || typeof given.close !== 'function')
+    throw invalidArgument('server', 'must be a server, such as app.listen(port) or app.server');
+  const closeServer =
+    checked(() => ifAny(close, 'close', takeFunction)) ??
+    (() => new Promise((resolve) => server.close(resolve)));
+  return shutDown(elector, new Connections(server), closeServer);
+}
+
+async function shutDown(elector: Elector, open: Connections, close: () => unknown): Promise<void> {
+  using connections = open;
+  await new Promise<void>((resolve) => {
+    // A second signal then has its usual effect.
+    const onSignal = (): void => {
+      process.off('SIGTERM', onSignal).off('SIGINT', onSignal);
+      resolve();
+    };
+    process.on('SIGTERM', onSignal).on('SIGINT', onSignal);
+  });
+  const deadlineMs = performance.now() + elector.stopTimeoutMs;
+  await elector.close({ graceful: true });
+  connections.endBy(deadlineMs);
+  await close();
+}
+
+/** Adds no listener to a request or response, because Node warns of the eleventh, and middleware may have added ten. */
+class Connections implements Disposable {
+  readonly #server: Server & { closeAllConnections?(): void };
+  /** Includes those that have not finished their TLS handshake, and those that were upgraded. */
+  readonly #sockets = new Map<Socket, undefined>();
+  readonly #sessions = new Map<ServerHttp2Session, undefined>();
+  /** For each connection of HTTP/1 and each stream of HTTP/2, whether its request is arriving and has no answer. */
+  readonly #uploads = new Map<EventEmitter, () => boolean>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(server: Server) {
+    this.#server = server;
+    server.on('connection', (socket) => keep(this.#sockets, socket, undefined));
+    server.on('session', (session: ServerHttp2Session) => keep(this.#sessions, session, undefined));
+    server.on('stream', (stream: ServerHttp2Stream) => {
+      // Its session may be older than this object.
+      if (stream.session) keep(this.#sessions, stream.session as ServerHttp2Session, undefined);
+      keep(this.#uploads, stream, () => stream.state.remoteClose === 0 && !stream.writableEnded);
+    });
+    // A listener for `request` would switch an HTTP/2 server to its compatibility API.
+    subscribe('http.server.request.start', this.#onRequest);
+  }
+
+  /** Otherwise the server would wait for connections that a caller has opened and does not use. */
+  endBy(deadlineMs: number): void {
+    for (const session of this.#sessions.keys()) session.close();
+    let cutAtMs = performance.now() + lingerMs;
+    this.#timer = setInterval(() => {
+      const nowMs = performance.now();
+      // The guard can refuse an upload only after the body parser has read it.
+      if ([...this.#uploads.values()].some((isArriving) => isArriving()))
+        cutAtMs = Math.max(cutAtMs, Math.min(nowMs + lingerMs, deadlineMs));
+      if (nowMs >= cutAtMs) this.#cut();
+    }, checkEveryMs);
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer);
+    unsubscribe('http.server.request.start', this.#onRequest);
+  }
+
+  #cut(): void {
+    this.#server.closeAllConnections?.();
+    for (const each of [...this.#sessions.keys(), ...this.#sockets.keys()]) each.destroy();
+  }
+
+  readonly #onRequest = (message: unknown): void => {
+    const { response, server, socket } = message as RequestStart;
+    if (server !== this.#server) return;
+    const { req } = response;
+    keep(this.#uploads, socket, () => !(req.complete || req.destroyed || response.writableEnded));
+  };
+}
+
+interface RequestStart {
+  readonly response: ServerResponse;
+  readonly server: Server;
+  readonly socket: Socket;
+}
+
+/** Sets an entry that lasts until its key closes. */
+function keep<Key extends EventEmitter, Value>(map: Map<Key, Value>, key: Key, value: Value): void {
+  if (!map.has(key)) key.once('close', () => map.delete(key));
+  map.set(key, value);
+}
