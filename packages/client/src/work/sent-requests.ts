@@ -11,17 +11,17 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { peerOf, peersIn, serversAt, type Peer } from '../call/peers.ts';
 
-export const runHeader = 'herald-run';
+const runHeader = 'herald-run';
 const runIdInHead = new RegExp(`^${runHeader}: (.*)`, 'm');
 export const safeMethod = /^(?:GET|HEAD|OPTIONS)$/i;
 /** The limit on `lastUnclaimed`, for a program that calls very many hosts. */
 const serversMax = 4_096;
 
 /** Distinguishes the ids of this copy of the package from those of other copies and processes. */
-let idPrefix: string | undefined;
+let idPrefix = '';
 /** Orders the starts of runs and the requests without an id. */
 let sequence = 0;
-const openRuns = new Map<unknown, SentRequests>();
+const openRuns = new Map<number, SentRequests>();
 /** The run of each request that has an id. */
 const senders = new WeakMap<object, SentRequests>();
 /** For each server, the `sequence` of the last request that any run may have sent there. */
@@ -30,7 +30,6 @@ const lastUnclaimed = new Map<string, number>();
 /** The requests of one run at one leader. */
 export class SentRequests implements Disposable {
   readonly #startedAt = ++sequence;
-  readonly id = (idPrefix ??= startObserving()) + this.#startedAt.toString(36);
   readonly #address: string;
   #sent = 0;
   /** These two do not count the requests that were refused for want of leadership. */
@@ -39,7 +38,14 @@ export class SentRequests implements Disposable {
 
   constructor(address: string) {
     this.#address = address;
-    openRuns.set(this.id, this);
+    idPrefix ||= startObserving();
+    openRuns.set(this.#startedAt, this);
+  }
+
+  /** The value of the header `herald-run`. */
+  get id(): string {
+    // V8 caches decimal texts, which made the garbage collection of a call several times as costly.
+    return idPrefix + this.#startedAt.toString(36);
   }
 
   /** Whether another request may have run, if the work could not connect to `peers`. */
@@ -66,7 +72,7 @@ export class SentRequests implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    openRuns.delete(this.id);
+    openRuns.delete(this.#startedAt);
     // A run that began earlier and is still open may have called this one.
     if (this.#unrefused > 0 && openRuns.size > 0) noteUnclaimed(this.#address, this.#startedAt);
   }
@@ -92,7 +98,8 @@ interface Request {
 
 function onSent(request: Request, id: unknown, socket: Socket): void {
   if (openRuns.size === 0 || senders.has(request)) return;
-  const run = openRuns.get(id);
+  const isOurs = typeof id === 'string' && id.startsWith(idPrefix);
+  const run = isOurs ? openRuns.get(parseInt(id.slice(idPrefix.length), 36)) : undefined;
   if (run !== undefined) {
     senders.set(request, run);
     run.count(request, 1);
@@ -101,8 +108,8 @@ function onSent(request: Request, id: unknown, socket: Socket): void {
   const { remoteAddress = '', remotePort } = socket;
   const { origin, host } = request;
   const named = origin === undefined ? [peerOf(host ?? '', remotePort)] : peersIn(String(origin));
-  for (const peer of [...named, peerOf(remoteAddress, remotePort)])
-    noteUnclaimed(keyOf(peer), ++sequence);
+  if (named[0]?.host !== remoteAddress) named.push(peerOf(remoteAddress, remotePort));
+  for (const peer of named) noteUnclaimed(keyOf(peer), ++sequence);
 }
 
 /** @param headers Names and values in turn, or an object. */

@@ -26,7 +26,7 @@ import { announcesHandOver } from '../call/time-limit.ts';
 import { defaults } from '../base/tuning.ts';
 import { gracePeriodMs, type Replacement } from '../leader/signs-of-life.ts';
 import type { ClassifiedFailure, WorkFailure } from '../call/work-failure.ts';
-import { runHeader, SentRequests } from './sent-requests.ts';
+import { SentRequests } from './sent-requests.ts';
 
 /** The second argument of the work. */
 export interface WorkContext {
@@ -99,8 +99,8 @@ export async function runAt<T>(
   if (!idempotent && isLeaderDeposed(followed, call, leader)) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
-  using requests = new SentRequests(leader.address);
-  using workRun = new WorkRun(followed, call, known, rules, requests.id);
+  const requests = new SentRequests(leader.address);
+  using workRun = new WorkRun(followed, call, known, rules, requests);
   const end = await run(call, work, leader, workRun);
   const durationMs = clock.nowMs() - startedAtMs;
   const log = (outcome: AttemptOutcome, detail?: string): void => {
@@ -362,7 +362,7 @@ class WorkRun implements InternalWorkContext, Disposable {
   readonly #followed: ElectionContext;
   readonly #call: PendingCall;
   readonly #known: KnownRecord;
-  readonly #id: string;
+  readonly #requests: SentRequests;
   readonly #cleanups: (() => void)[];
   #controller: AbortController | undefined;
   #reason: unknown;
@@ -372,7 +372,7 @@ class WorkRun implements InternalWorkContext, Disposable {
     call: PendingCall,
     known: KnownRecord,
     rules: WorkRules,
-    id: string,
+    requests: SentRequests,
   ) {
     const { cache, monitor, name, parts } = followed;
     const { version } = known.sealed.record;
@@ -381,7 +381,7 @@ class WorkRun implements InternalWorkContext, Disposable {
     this.#followed = followed;
     this.#call = call;
     this.#known = known;
-    this.#id = id;
+    this.#requests = requests;
     this.#cleanups = [
       monitor.keepFreshForWork(parts.clock.nowMs()),
       cache.onChange(() => {
@@ -430,7 +430,7 @@ class WorkRun implements InternalWorkContext, Disposable {
       'herald-election': name,
       'herald-lineage': String(lineage),
       'herald-epoch': String(epoch),
-      [runHeader]: this.#id,
+      'herald-run': this.#requests.id,
     };
   }
 
@@ -445,6 +445,7 @@ class WorkRun implements InternalWorkContext, Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#requests[Symbol.dispose]();
     for (const cleanUp of this.#cleanups) cleanUp();
   }
 
