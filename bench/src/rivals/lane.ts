@@ -55,9 +55,13 @@ export class Lane {
     if (store.front) this.services.front.push(...run(fronts, store.front));
     if (store.agent) this.services.agent.push(...run([...replicas, ...callers], store.agent));
 
+    const isHerald = usage.recipe === 'herald';
+    if (isHerald) for (const each of replicas) await forwardLoopback(each, members);
     const peers = {
       replicas: addressesOf(replicas),
-      store: addressesOf(store.front ? fronts : members),
+      store: isHerald
+        ? members.map((_, index) => loopbackOf(index))
+        : addressesOf(store.front ? fronts : members),
     };
     for (const machine of [...replicas, ...callers]) {
       const role = replicas.includes(machine) ? 'replica' : 'caller';
@@ -139,4 +143,23 @@ async function pinNeighbours(machines: readonly Machine[]): Promise<void> {
     for (const other of machines.filter((each) => each !== machine))
       await other.ip('neigh', 'replace', machine.address, 'lladdr', mac, 'dev', 'eth0');
   }
+}
+
+const loopbackOf = (member: number): string => `127.0.1.${member + 1}`;
+
+/**
+ * All systems reach their store in plain text, which Herald with keys allows only on loopback. So the kernel forwards a
+ * loopback address to each member.
+ */
+async function forwardLoopback(machine: Machine, members: readonly Machine[]): Promise<void> {
+  const rules = members.map(
+    ({ address }, index) => `ip daddr ${loopbackOf(index)} dnat to ${address};`,
+  );
+  const chain = (hook: string, body: string): string =>
+    `chain ${hook} { type nat hook ${hook} priority 0; ${body} };`;
+  const chains =
+    chain('output', rules.join(' ')) +
+    chain('postrouting', 'oifname eth0 ip saddr 127.0.0.0/8 masquerade;');
+  await machine.run('sh', '-c', 'echo 1 >/proc/sys/net/ipv4/conf/all/route_localnet');
+  await machine.run('nft', `table ip store { ${chains} }`);
 }
