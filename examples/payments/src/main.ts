@@ -73,8 +73,6 @@ const elector = await createElector({
   lastWill: true,
   // With a folder that outlasts it, a restarted replica notices that etcd has lost data.
   state: process.env['STATE_FOLDER'],
-  // A hand-over waits this long for work. The grace period must be twice this, plus 5 s.
-  stopTimeoutMs: 8_000,
   // The log explains each change of leader.
   logger,
   // Herald's alerts read these from /metrics.

@@ -50,7 +50,8 @@ test('each metric that an alert names has a series, and a refused key is counted
 
   const path = new URL('../../../deploy/prometheus/alerts.yml', import.meta.url);
   const names = new Set((await readFile(path, 'utf8')).match(/\bherald_\w+/g));
-  assert.ok(names.size > 0);
+  // This one has a series only for a present condition.
+  assert.ok(names.delete('herald_condition') && names.size > 0);
   for (const name of [...names, 'herald_news_hops_count', 'herald_elector_etcd_calls_total']) {
     await eventually(name, async () => (await seriesOf(metrics, name)).length > 0);
   }
@@ -68,6 +69,7 @@ test('each metric that an alert names has a series, and a refused key is counted
     'herald_reloads_total{outcome="replaced",elector="elector-1"} 0',
     'herald_reloads_total{outcome="refused",elector="elector-1"} 1',
   ]);
+  assert.match((await seriesOf(metrics, 'herald_condition')).join(), /code="KEYS_/);
 });
 
 test('electors can share a registry, and a closed elector removes its series', async () => {

@@ -23,6 +23,7 @@ export const lists = [
         'await elector.leave();',
         'await elector.close({ graceful: false });',
       ],
+      ['P12.4', '--stop-timeout cuts a run for an operator', 'waitMsMax: Infinity,', ''],
       [
         'P12.3',
         'herald elector keeps no promise',

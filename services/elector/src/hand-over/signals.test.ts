@@ -3,6 +3,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { credentials } from '@grpc/grpc-js';
+import { parseElectionName } from '@herald/core';
+import { ElectorClient, type StatusResponse } from '@herald/wire';
 import {
   bundled,
   eventually,
@@ -112,6 +115,29 @@ describe('P12: SIGTERM waits for the work', { concurrency: 3 }, () => {
         waits ? [lines[0], 8_000] : [lines[1], undefined],
       );
     }
+  });
+
+  test("of a job only up to the stop timeout, which does not limit an operator's wait", async (t) => {
+    const job = ['--prefix', 'job', '--schedule', '0 3 1 6 *', '--stop-timeout', '1m'];
+    await using leader = herald('run', ...job, '--', 'sh', '-c', 'echo runs; exec sleep 600');
+    const { address } = await leader.logged('elector ready');
+    await leader.logged('waiting for the next run');
+    const client = new ElectorClient(String(address), credentials.createInsecure());
+    t.after(() => client.close());
+    const election = parseElectionName('payments');
+    client.orderJob({ election, order: 'run' }, () => undefined);
+    await leader.logged('runs');
+    client.stepDown({ election, reason: '' }, () => undefined);
+    assert.equal((await leader.logged('waiting before the hand-over'))['limitMs'], undefined);
+    leader.signal('SIGTERM');
+    await eventually('a limit', async () => {
+      const status = await new Promise<StatusResponse | undefined>((resolve) =>
+        client.status({ election }, (_, answer) => resolve(answer)),
+      );
+      return (status?.elections[0]?.handOver?.leftMs ?? Infinity) <= 60_000;
+    });
+    client.stepDown({ election, reason: '', force: true }, () => undefined);
+    await leader.ended();
   });
 
   test('of "herald run"', async () => {
