@@ -153,6 +153,8 @@ const uses = {
     t.mock.method(Math, 'random', () => 0.5);
     t.mock.method(globalThis, 'fetch', async (url, init) => {
       const { headers, method, redirect } = new Request(url, init);
+      // Each run has its own id.
+      headers.delete('herald-run');
       return Response.json([url, method, redirect, [...headers]]);
     });
     const clock = new VirtualClock();

@@ -10,6 +10,9 @@ test('K12: credentials are removed from URLs, and the rest stays', () => {
     ['redis://:s3cret@[::1]:6379', 'redis://…@[::1]:6379'],
     ['https://s3cret@git/x.git', 'https://…@git/x.git'],
     ['postgres://app:s3/cr@e#t@db/x', 'postgres://…@db/x'],
+    ['postgres://me@srv:a@b/s3cret@db/x', 'postgres://…@db/x'],
+    [String.raw`"https:\/\/app:s3cret@db\/x"`, String.raw`"https:\/\/…@db\/x"`],
+    ['{"u":"https://h/?key=s3cret","error":"boom"}', '{"u":"https://h/?key=…","error":"boom"}'],
     ['amqp://a:s3cret@one,amqp://a:s3cret@two', 'amqp://…@one,amqp://…@two'],
     ['"http://h/p?deep=1&access_token=s3cret".', '"http://h/p?deep=1&access_token=…".'],
     ['http://h?X-Amz-Signature=s3cret&a=1', 'http://h?X-Amz-Signature=…&a=1'],
@@ -28,6 +31,7 @@ test('texts that only resemble credentials stay as they are', () => {
     'at file:///app/node_modules/@grpc/grpc-js/index.js:1:2',
     'http://registry:4873/@scope/name and mail to ops@example.com',
     'http://[::1]:8080/users/@me?page=2&monkeys=3',
+    '{"url":"https://api.example.com","status":403,"user":"bob@example.com"}',
     'the token 0:17 is stale; key=value',
   ]) {
     assert.equal(withoutCredentials(text), text);
@@ -39,4 +43,10 @@ test('K12: a text is cleaned before it is shortened', () => {
   assert.doesNotMatch(messageOf(new Error(long)), /s3cret/);
   assert.equal(describeGiven(`http://app:${'s3cret'.repeat(20)}@db`), '"http://…@db"');
   assert.equal(describeGiven('app:s3cret@db:2379'), '"…@db:2379"');
+  assert.equal(describeGiven('https://app:12/s3 cret@db'), '"https://…@db"');
+});
+
+test('K7: a URL of many megabytes is cleaned too', () => {
+  const long = 'x'.repeat(12_000_000);
+  assert.equal(withoutCredentials(`http://app:${long}@db?key=${long}`), 'http://…@db?key=…');
 });

@@ -5,22 +5,26 @@
  * it, because a part of a URL is no longer recognised.
  */
 
-/** From `://` to the end of the URL, or to the next one in a list. */
-const afterScheme = /:\/\/(?:(?!:\/\/)\S)*/g;
-/**
- * People do not escape their passwords, so one may hold `/` or `@`. But after a port or without a colon, `/` begins a
- * path such as `/node_modules/@grpc`.
- */
-const userAndPassword = /^:\/\/(?:[^/:@[]*:(?!\d*\/[^@]*\/@|\d+[/?#])[^@]*(?=@))?[^/]*@/;
+/** From `://`, which JSON may escape, to the end of a URL or of a list of them. */
+const afterScheme = /:\\?\/\\?\/[^\s"]*/g;
+/** The start of a URL with a user or a password. After a port or without a colon, `/` begins a path such as `/node_modules/@grpc`. */
+const withUser = /^(?:[^/]*@|[^/:@[]*:(?!\d+\\?[/?#]))/;
 const secretParameter =
-  /([?&;#][\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|auth|authorization|credentials?|jwt|code)=)[^&;]*?(?=["')\]},.:]{0,4}(?:[&;]|$))/gi;
+  /([?&;#][\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|auth|authorization|credentials?|jwt|code)=)[^&;]*?(?=[\\')\]},.:]{0,4}(?:[&;]|$))/gi;
 const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END [^-]*-----|$)/g;
 
 /** Hides the user, the password and secret parameters of each URL, and each private key in PEM. */
 export function withoutCredentials(text: string): string {
-  return text
-    .replace(privateKey, '$1…')
-    .replace(afterScheme, (url) =>
-      url.replace(userAndPassword, '://…@').replace(secretParameter, '$1…'),
-    );
+  return text.replace(privateKey, '$1…').replace(afterScheme, (urls) =>
+    urls
+      .split(/(:\\?\/\\?\/)/)
+      .map(cleanUrl)
+      .join(''),
+  );
+}
+
+/** People do not escape their passwords, so one ends only at the last `@`. */
+function cleanUrl(rest: string): string {
+  const at = withUser.test(rest) ? rest.lastIndexOf('@') : -1;
+  return (at === -1 ? rest : `…${rest.slice(at)}`).replace(secretParameter, '$1…');
 }

@@ -4,7 +4,7 @@ export const lists = [
     file: 'credentials.ts',
     tests: ['./credentials'],
     edits: [
-      ['K12', 'a URL keeps its password', ".replace(userAndPassword, '://…@')", ''],
+      ['K12', 'a URL keeps its password', 'withUser.test(rest)', 'false'],
       ['K12', 'a URL keeps its token', ".replace(secretParameter, '$1…')", ''],
       ['K12', 'a private key stays', ".replace(privateKey, '$1…')", ''],
     ],

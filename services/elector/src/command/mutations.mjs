@@ -5,12 +5,12 @@ export const lists = [
     tests: ['./once-origin'],
     edits: [
       [
-        'P11',
+        'P11.10',
         "another installation's run counts",
         '!ours.some((key) => its.includes(key))',
         'false',
       ],
-      ['P11', "another line's run counts", 'machine !== itsMachine', 'true'],
+      ['P11.10', "another line's run counts", 'machine !== itsMachine', 'true'],
     ],
   },
   {

@@ -1,6 +1,7 @@
 /**
- * Tells apart crontab lines that share a job's name by mistake, so that only one of them runs. Each run records its
- * origin as digests. These have only 16 bits, so that they cannot confirm a guess at a password in the command.
+ * Rule P11.10: `herald once` skips in silence only if the run that has begun was the same job.
+ *
+ * Each run records its origin as digests. These have only 16 bits, so that they cannot confirm a guess at a password in the command.
  */
 import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';

@@ -2,7 +2,9 @@
  * Relates the moment at which cron starts `herald once` to its schedule. The two can disagree: cron has its own five fields and
  * time zone, and other schedulers start some seconds early.
  */
-import { formatTime, type Run, type Schedule } from '../jobs/index.ts';
+import { realpathSync } from 'node:fs';
+import { tryRead } from '@herald/core';
+import { formatTime, timezoneProblem, type Run, type Schedule } from '../jobs/index.ts';
 
 /** Half of the shortest interval, so a start always belongs to the nearer of two due times that are a minute apart. */
 const earlyMsMax = 30_000;
@@ -12,7 +14,13 @@ const sameStartMs = 5 * 60_000;
 /** The machine's time zone, which cron uses. If it has no name, its present offset serves for this one start. */
 export function machineTimezone(nowMs: number): string {
   const { timeZone } = new Intl.DateTimeFormat().resolvedOptions() as { timeZone?: string };
-  if (timeZone !== undefined && timeZone !== 'Etc/Unknown') return timeZone;
+  // `TZ` may also name a zone's file, or a link to one.
+  const file = tryRead(() =>
+    realpathSync(process.env['TZ']?.replace(/^:/, '') ?? '/etc/localtime'),
+  );
+  const names = [timeZone, file?.split(/\/zoneinfo[^/]*\/(?:posix\/)?/)[1]];
+  const name = names.find((each) => each !== undefined && timezoneProblem(each) === undefined);
+  if (name !== undefined) return name;
   const hours = new Date(nowMs).getTimezoneOffset() / 60;
   return hours === 0 ? 'UTC' : `Etc/GMT${hours > 0 ? '+' : ''}${hours}`;
 }

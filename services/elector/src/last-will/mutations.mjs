@@ -90,6 +90,7 @@ export const lists = [
         'pids.has(parent) && !isPassedOver',
         'false',
       ],
+      ['P12.10', 'a clean-up gets the signal', ' || !earlier.has(pid)', ''],
       ['P12.10', 'a server behind a trap never gets the signal', ' && !isPassedOver', ''],
     ],
   },

@@ -111,17 +111,13 @@ export class ProcessSession {
     return groups.length > 0;
   }
 
-  /**
-   * The session's processes that can run and be signalled, or else its daemons. The oldest is first. Empty where there is
-   * no `/proc`.
-   */
+  /** The processes that can run and be signalled. Daemons are last, and otherwise the oldest is first. Empty where there is no `/proc`. */
   members(): readonly ProcessStat[] {
     if (this.#findGroups().length === 0) return [];
-    const all = this.#members.filter((each) => canRun(each) && maySignal(each.pid));
-    const own = all.filter(({ session }) => session === this.identity.id);
-    return (own.length > 0 ? own : all).sort(
-      (a, b) => a.startTicks - b.startTicks || a.pid - b.pid,
-    );
+    const rankOf = ({ session }: ProcessStat): number => Number(session !== this.identity.id);
+    return this.#members
+      .filter((each) => canRun(each) && maySignal(each.pid))
+      .sort((a, b) => rankOf(a) - rankOf(b) || a.startTicks - b.startTicks || a.pid - b.pid);
   }
 
   #findGroups(): readonly number[] {
@@ -171,12 +167,12 @@ function maySignal(pid: number): boolean {
   }
 }
 
-function hasMark(pid: number, mark: number): boolean | undefined {
+function hasMark(pid: number, mark: number): boolean {
   try {
     const limits = readFileSync(`/proc/${pid}/limits`, 'latin1');
-    return limits === '' ? undefined : /^Max file locks +(\d+)/m.exec(limits)?.[1] === String(mark);
+    return /^Max file locks +(\d+)/m.exec(limits)?.[1] === String(mark);
   } catch {
-    return undefined;
+    return false;
   }
 }
 
@@ -188,13 +184,16 @@ function hasMark(pid: number, mark: number): boolean | undefined {
  * sessions.
  */
 function search({ id, mark, startTicks = 0 }: SessionIdentity): readonly ProcessStat[] {
-  // One process answers for its session. A daemon of another user cannot be ended, so nothing waits for it.
-  const isMarked = new Map<number, boolean | undefined>();
+  // Most processes belong to sessions that are older than the command, or to the kernel.
+  const isOlder = new Map([[0, true]]);
   const isOwn = (stat: ProcessStat | undefined): stat is ProcessStat => {
     if (stat?.session === id) return true;
     if (stat === undefined || mark === undefined || stat.startTicks < startTicks) return false;
-    isMarked.set(stat.session, isMarked.get(stat.session) ?? hasMark(stat.pid, mark));
-    return isMarked.get(stat.session) === true && maySignal(stat.pid);
+    const { pid, session } = stat;
+    if (!isOlder.has(session))
+      isOlder.set(session, (readStat(session)?.startTicks ?? Infinity) < startTicks);
+    // A daemon of another user cannot be ended, so nothing waits for it.
+    return isOlder.get(session) === false && hasMark(pid, mark) && maySignal(pid);
   };
   const seen = new Set<string>();
   for (let round = 0; round < roundsMax; round++) {

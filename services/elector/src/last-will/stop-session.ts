@@ -49,19 +49,21 @@ export async function stopSession(
 
   const signalled = new Set<number>();
   let members = session.members();
-  // What a trap starts is its clean-up.
+  // What starts later is the program's clean-up.
   const earlier = new Set(members.map(({ pid }) => pid));
   while (members.length > 0) {
     const isLate = leftMs() < lateMs;
-    const pids = new Set(members.map(({ pid }) => pid));
-    for (const { parent, pid, session: id } of members) {
-      if (signalled.has(pid)) continue;
-      const isPassedOver = isLate && earlier.has(pid) && signalled.has(parent) && isShell(parent);
+    const own = members.filter((each) => each.session === session.identity.id);
+    const inTurn = own.length > 0 ? own : members;
+    const pids = new Set(inTurn.map(({ pid }) => pid));
+    for (const { parent, pid } of inTurn) {
+      if (signalled.has(pid) || !earlier.has(pid)) continue;
+      const isPassedOver = isLate && signalled.has(parent) && isShell(parent);
       if (pids.has(parent) && !isPassedOver) continue;
       signalled.add(pid);
-      if (isTree || id !== session.identity.id) send(pid, signal);
+      if (isTree || own.length === 0) send(pid, signal);
     }
-    const awaited = members.filter(({ pid }) => signalled.has(pid));
+    const awaited = inTurn.filter(({ parent, pid }) => signalled.has(pid) || !pids.has(parent));
     await pause(pollMs);
     await waitWhile(() => awaited.every(stillRuns) && isLate === leftMs() < lateMs);
     members = leftMs() > 0 ? session.members() : [];

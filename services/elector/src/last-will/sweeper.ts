@@ -38,7 +38,8 @@ export class Sweeper implements Disposable {
     if (this.#input !== undefined || this.#isClosed) return this.#input;
     const ignore = (): void => undefined;
     try {
-      const shell = spawn('/bin/sh', ['-c', script, 'herald-sweeper'], {
+      // Its arguments lack the words that `pkill -f` is given to end Herald or Node.
+      const shell = spawn('/bin/sh', ['-c', script, 'lease-sweeper'], {
         cwd: '/',
         detached: true, // out of the reach of Ctrl-C
         stdio: ['pipe', 'ignore', 'ignore'],

@@ -154,7 +154,7 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
         );
       // A sweeper that is killed is replaced, together with the guardian.
       const first = childWith('last-will/guardian');
-      process.kill(childWith('herald-sweeper')!, 'SIGKILL');
+      process.kill(childWith('lease-sweeper')!, 'SIGKILL');
       const guardian = await eventually('a new guardian', () => {
         const pid = childWith('last-will/guardian');
         return pid !== first && pid;

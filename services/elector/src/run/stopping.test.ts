@@ -11,6 +11,7 @@ const files = {
   /** Notes each signal, and after the first ends when it is released. */
   server: `trap 'asked=1; sh note "server asked"' TERM QUIT; echo $$ >pid
     until [ -n "$asked" ] && [ -e released ] || ! [ -e note ]; do sleep 0.02; done; sh note 'server ends'`,
+  upload: `echo $$ >pid; until [ -e released ] || ! [ -e note ]; do sleep 0.02; done; sleep 0.1; sh note 'upload ends'`,
   /** Its task dies at a signal, like that of Celery's worker. */
   pool: `(echo $$ >pid; until [ -e released ] || ! [ -e note ]; do sleep 0.02; done; sh note 'task ends') &
     trap 'sh note "pool asked"' TERM; : >trapped; until wait; do :; done`,
@@ -64,6 +65,17 @@ describe(
       });
     }
 
+    test('a clean-up that outlives its program gets no signal', async (t) => {
+      const cleanUp = `(sh upload & until [ -s pid ]; do sleep 0.02; done)`;
+      const script = `trap 'rm pid; ${cleanUp}; exit' TERM; echo $$ >pid; while :; do sleep 0.02; done`;
+      const { events, group, release } = await start(t, script);
+      const stopped = group.stop();
+      await eventually('the program to exit', () => group.exited.aborted);
+      release();
+      await stopped;
+      assert.deepEqual(events(), ['upload ends']);
+    });
+
     test('a server that a trap waits for gets the signal after half of the time', async (t) => {
       const { events, group, release } = await start(t, 'trap : TERM; sh server; :', {
         stopTimeoutMs: 6_000,
@@ -99,6 +111,15 @@ describe('P1.10: a daemon', { concurrency: 4, skip: needsLinux('/proc') }, () =>
       assert.deepEqual([events(), group.wasDaemon], [['program ends', ...served], false]);
     });
   }
+
+  test('is ended even if a younger process of its session has dropped the mark', async (t) => {
+    const helper = `prlimit --locks=unlimited sh -c ": >exempt; exec sleep 600" &`;
+    const script = `setsid -f sh -c '${helper} until [ -e exempt ]; do sleep 0.02; done; echo $$ >pid; wait'; sleep 600`;
+    const { group, pid } = await start(t, script);
+    group.kill();
+    await group.ended;
+    assert.equal(await processRuns(pid), false);
+  });
 
   test('is killed with its program', async (t) => {
     const { group, pid } = await start(t, `${daemon}; sleep 600`);

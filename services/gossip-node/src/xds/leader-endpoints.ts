@@ -1,7 +1,7 @@
 /**
  * Addresses of leaders for xDS. The node resolves host names, because most clients take only IP addresses.
  *
- * Each answer replaces the endpoint that a client has, which may be right. So a node that has just started sends none
+ * Rule P9.10: Each answer replaces the endpoint that a client has, which may be right. So a node that has just started sends none
  * until it knows better.
  */
 import { isIP } from 'node:net';

@@ -4,7 +4,7 @@ export const lists = [
     file: 'leader-endpoints.ts',
     tests: ['./discovery-service'],
     edits: [
-      ['P9', 'a node that knows nothing takes the leader away', 'joinedAnswers < 2', 'false'],
+      ['P9.10', 'a node that knows nothing takes the leader away', 'joinedAnswers < 2', 'false'],
     ],
   },
 ];
