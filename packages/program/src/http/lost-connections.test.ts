@@ -23,8 +23,20 @@ test("only this port's unacknowledged sockets are lost, wherever the table is cu
   ].join('');
   for (let cut = 0; cut < table.length; cut++) {
     const slices = Readable.from([table.slice(0, cut), table.slice(cut)]);
-    assert.deepEqual([...(await findLostSockets(slices, 80))], ['socket:[11]', 'socket:[15]']);
+    assert.deepEqual(
+      [...(await findLostSockets(slices, 80))],
+      ['127.0.0.2 49152', '127.0.0.2 49156'],
+    );
   }
+});
+
+test('an IPv6 peer is named as Node names it', async () => {
+  const rows = ['0000000000000000FFFF00000200007F', 'B80D0120000000000000000001000000'].map(
+    (peer) =>
+      `  0: ${'0'.repeat(32)}:0050 ${peer}:C000 01 00000003:00000000 01:00000014 00000006 0 0 1\n`,
+  );
+  const lost = await findLostSockets(Readable.from(rows), 80);
+  assert.deepEqual([...lost], ['::ffff:127.0.0.2 49152', '2001:db8::1 49152']);
 });
 
 test('the table is read for an answer that lasts, and not for an idle connection', async (t) => {

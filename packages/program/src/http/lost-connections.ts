@@ -9,9 +9,8 @@
  * left, which are sent on idle connections only.
  */
 import { createReadStream } from 'node:fs';
-import { readlink } from 'node:fs/promises';
 import type { Server, ServerResponse } from 'node:http';
-import type { AddressInfo, Socket } from 'node:net';
+import { SocketAddress, type AddressInfo, type Socket } from 'node:net';
 
 /**
  * How often the table is read. Also the idle time before TCP sends its ten keep-alive probes, one
@@ -60,13 +59,13 @@ async function endLost(sockets: readonly Socket[], own: AddressInfo | null): Pro
     'latin1',
   );
   const lost = await findLostSockets(table, own.port).catch(() => new Set());
-  if (lost.size === 0) return;
   for (const socket of sockets) {
-    if (lost.has(await socketName(socket))) socket.destroy();
+    if (lost.has(`${socket.remoteAddress?.replace(/%.*/, '')} ${socket.remotePort}`))
+      socket.destroy();
   }
 }
 
-/** Names of the sockets of this local port whose bytes are not acknowledged. */
+/** The peers of this local port that do not acknowledge its bytes, as `ADDRESS PORT`. */
 export async function findLostSockets(
   table: AsyncIterable<string>,
   port: number,
@@ -80,19 +79,26 @@ export async function findLostSockets(
     const end = text.lastIndexOf('\n') + 1;
     rest = text.slice(end);
     for (const [row] of text.slice(0, end).matchAll(ownRows)) {
-      const [, , , , queues = '', , resent = '', , probes = '', inode = ''] = row.split(/\s+/);
+      const [, , peer = '', , queues = '', , resent = '', , probes = ''] = row.split(/\s+/);
       const isWaiting = parseInt(queues, 16) > 0;
       // Linux counts the attempts either as retransmissions or as probes, depending on whether the
       // first attempt reached the network. So both columns are added.
       const tries = parseInt(resent, 16) + Number(probes);
-      if (isWaiting && tries >= triesMax) lost.add(`socket:[${inode}]`);
+      if (isWaiting && tries >= triesMax) lost.add(peerIn(peer));
     }
   }
   return lost;
 }
 
-/** The name of the socket in `/proc`; empty if it is closed. */
-async function socketName(socket: Socket): Promise<string> {
-  const { _handle: handle } = socket as { _handle?: { readonly fd?: number } | null };
-  return readlink(`/proc/self/fd/${handle?.fd}`).catch(() => '');
+/** The table has an address as hexadecimal words of 32 bits, in the machine's byte order. */
+function peerIn(column: string): string {
+  const [hex = '', port = ''] = column.split(':');
+  const words = Uint32Array.from(hex.match(/.{8}/g) ?? [], (word) => parseInt(word, 16));
+  const bytes = Buffer.from(words.buffer);
+  const groups = bytes.toString('hex').replace(/.{4}\B/g, '$&:');
+  const address =
+    words.length === 1
+      ? bytes.join('.')
+      : new SocketAddress({ address: groups, family: 'ipv6' }).address;
+  return `${address} ${parseInt(port, 16)}`;
 }
