@@ -14,8 +14,10 @@ BEGIN
       -- A former leader is stuck. End the sessions that are in a transaction with a lower token.
       PERFORM pg_stat_clear_snapshot();
       PERFORM pg_terminate_backend(pid) FROM pg_stat_activity
-      WHERE datname = current_database() AND ARRAY[$2, $3] >
-        regexp_match(application_name, '^fence ([0-9]+) ([0-9]+) ' || $1 || '$')::bigint[];
+      WHERE datname = current_database()
+        AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'fence'::regclass)
+        AND ARRAY[$2, $3] >
+          regexp_match(application_name, '^fence ([0-9]+) ([0-9]+) ' || $1 || '$')::bigint[];
     END;
   END LOOP;
 END $$;

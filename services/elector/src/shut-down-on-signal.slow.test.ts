@@ -86,6 +86,20 @@ describe('P12: shutDownOnSignal', { concurrency: true }, () => {
     }
   }
 
+  test('outlives a repeated signal, and cuts connections after a close that returns at once', async () => {
+    const source = programOf(servers.http, 600_000).replace(
+      'await shutDownOnSignal(elector, server)',
+      `await shutDownOnSignal(elector, server, () => (server.close(), process.kill(process.pid), undefined))`,
+    );
+    await using program = startProgram([process.execPath, '--input-type=module', '-e', source]);
+    const port = await eventually('the port', () => Number.parseInt(program.stdout) || undefined);
+    beginUpload('http', port).body.end();
+    await eventually('the request', () => program.stdout.includes('reading'));
+    await once(connect(port, '127.0.0.1').on('error', String).resume(), 'connect');
+    program.signal('SIGTERM');
+    assert.equal(await program.ended(), 0, program.describeEnd());
+  });
+
   test('names the argument that is wrong', async () => {
     await using tested = createTestElector({ elections: ['payments'] });
     const server = { on: String, close: String };

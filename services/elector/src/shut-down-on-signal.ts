@@ -5,6 +5,7 @@ import type { ServerResponse } from 'node:http';
 import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { ifAny, takeFunction } from '@herald/core';
+import { processLimits } from '@herald/program/embedding';
 import type { Elector } from './elector.ts';
 import { checked, invalidArgument } from './errors.ts';
 
@@ -40,9 +41,10 @@ export function shutDownOnSignal(
 async function shutDown(elector: Elector, open: Connections, close: () => unknown): Promise<void> {
   using connections = open;
   await new Promise<void>((resolve) => {
-    // A second signal then has its usual effect.
+    const stopListening = (): void => void process.off('SIGTERM', onSignal).off('SIGINT', onSignal);
     const onSignal = (): void => {
-      process.off('SIGTERM', onSignal).off('SIGINT', onSignal);
+      // A second signal has its usual effect, unless it only repeats the first.
+      setTimeout(stopListening, processLimits.repeatedSignalWindowMs).unref();
       resolve();
     };
     process.on('SIGTERM', onSignal).on('SIGINT', onSignal);
@@ -62,6 +64,7 @@ class Connections implements Disposable {
   /** For each connection of HTTP/1 and each stream of HTTP/2, whether its request is arriving and has no answer. */
   readonly #uploads = new Map<EventEmitter, () => boolean>();
   #timer: NodeJS.Timeout | undefined;
+  #isDisposed = false;
 
   constructor(server: Server) {
     this.#server = server;
@@ -86,11 +89,14 @@ class Connections implements Disposable {
       if ([...this.#uploads.values()].some((isArriving) => isArriving()))
         cutAtMs = Math.max(cutAtMs, Math.min(nowMs + lingerMs, deadlineMs));
       if (nowMs >= cutAtMs) this.#cut();
+      if (this.#isDisposed && nowMs >= cutAtMs) clearInterval(this.#timer);
     }, checkEveryMs);
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer);
+    // The program's `close` may return before the server's connections have ended.
+    this.#isDisposed = true;
+    this.#timer?.unref();
     unsubscribe('http.server.request.start', this.#onRequest);
   }
 

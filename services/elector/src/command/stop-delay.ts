@@ -17,13 +17,13 @@ export const stopTimeoutMsFor = (delayMs: number): number => delayMs + marginMs;
 
 /**
  * Holds each leadership for another `delayMs` after it has stopped admitting new work, unless the
- * leadership is lost first. Resolves when the elector has closed.
+ * leadership is lost first, or the service has failed its check. Resolves when the elector has closed.
  */
 export async function delayHandOvers(candidacy: Candidacy, delayMs: number): Promise<void> {
   for await (const term of candidacy.terms()) {
     const work = term.begin('delay');
     await aborted(term.open.signal);
-    await processClock.sleep(delayMs, term.held.signal);
+    if (!term.isEndingBy('unhealthy')) await processClock.sleep(delayMs, term.held.signal);
     work.end();
   }
 }

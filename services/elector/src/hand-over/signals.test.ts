@@ -12,6 +12,7 @@ import {
   startEtcd,
   startHerald,
   startProgram,
+  temporaryFolder,
   type EtcdServer,
   type Program,
 } from '@herald/testbed';
@@ -92,6 +93,16 @@ describe('P12: SIGTERM waits for the work', { concurrency: 3 }, () => {
     await leader.logged('elector ready');
     leader.signal('SIGTERM');
     await leader.logged('waiting before the hand-over');
+  });
+
+  test('of "herald elector --stop-delay", but not if the service has failed its check', async () => {
+    await using folder = await temporaryFolder('herald-delay');
+    const own = ['--prefix', 'failed', '--ttl', '10m', '--check-command', `test -d ${folder.path}`];
+    await using leader = herald('elector', ...own, '--stop-delay', '5m');
+    await leader.logged('leadership started');
+    await leader.logged('elector ready');
+    await folder[Symbol.asyncDispose]();
+    assert.match(String((await leader.logged('leadership ended'))['cause']), /^failed check/);
   });
 
   test('of "herald elector" only if its service has asked /leader, and no --stop-delay is set', async () => {

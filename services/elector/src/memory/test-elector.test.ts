@@ -252,3 +252,12 @@ test('a schedule that may mean something else is named in a warning', async (t) 
   assert.match(texts.join('\n'), /^timezone: EST is an abbreviation/);
   await elector.close();
 });
+
+test('a kit is disposed of under fake timers, although a body never returns', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const kit = createTestElector({ elections: ['a'] });
+  void kit.elector.election('a').leadership()[Symbol.asyncIterator]().next();
+  const { signal } = await kit.grant();
+  await kit[Symbol.asyncDispose]();
+  assert.ok(signal.aborted);
+});

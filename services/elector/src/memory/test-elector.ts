@@ -162,7 +162,8 @@ export class TestElector implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.elector.close();
+    // Under fake timers, neither the work nor the stop timeout would end.
+    return this.elector.close({ graceful: false });
   }
 
   #election(name: string | undefined): TestElection {

@@ -266,7 +266,7 @@ export class Term {
     const text = 'handing over although work is still in progress';
     const waitingFor = this.#work.describe(isAwaited);
     const hint =
-      'if this work awaits close(), or a call with graceful: true, it waits for itself: make that call after the work';
+      'let this work end when its signal aborts. If it awaits close(), or a call with graceful: true, it waits for itself: make that call after the work';
     this.#log('warn', text, { waitingFor, limitMs, ...(mayWaitForItself && { hint }) });
     // Report `WORK_OVERRUNS` only for a graceful hand-over. Other hand-overs wait only for a job result to be stored,
     // which an etcd outage can delay.
