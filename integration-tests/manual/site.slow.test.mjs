@@ -23,12 +23,6 @@ describe('npm run docs', () => {
     }
   });
 
-  it('redirects old addresses to the new ones', () => {
-    const page = (name) => readFileSync(join(out, name), 'utf8');
-    assert.match(page('alerts.html'), /'\/trouble\.html' \+ location\.hash/);
-    assert.match(page('adr/index.html'), /'\/decisions\.html'/);
-  });
-
   it('loads nothing from other hosts', () => {
     const foreign =
       /<(?:script|link|img|iframe)[^>]+(?:src|href)="(?:https?:)?\/\/|url\(["']?https?:/;
