@@ -286,7 +286,9 @@ test('P11: once runs on one host with its exit code, and the others exit silentl
   await writeFile(file, '3');
   await one.ended();
   assert.deepEqual(outcomeOf(one), [3, `due ${new Date().getUTCFullYear()}-01-01T00:00:00Z`, '']);
-  assert.deepEqual(outcomeOf(await run(behind, ...words)), [0, '', '']);
+  // On the host of the run, the variables of faketime would make this look like another crontab line.
+  const later = apps[all.indexOf(one)] === behind ? ahead : behind;
+  assert.deepEqual(outcomeOf(await run(later, ...words)), [0, '', '']);
   assert.deepEqual((await ask('runs', 'nightly')).match(/(?<=^20.* )(ok|failed.*)$/gm), [
     'failed: exit code 3',
   ]);

@@ -13,6 +13,7 @@ test('K12: credentials are removed from URLs, and the rest stays', () => {
     ['postgres://me@srv:a@b/s3cret@db/x', 'postgres://…@db/x'],
     [String.raw`"https:\/\/app:s3cret@db\/x"`, String.raw`"https:\/\/…@db\/x"`],
     ['{"u":"https://h/?key=s3cret","error":"boom"}', '{"u":"https://h/?key=…","error":"boom"}'],
+    ['postgres://app:s3"cret@db/x', 'postgres://…@db/x'],
     ['amqp://a:s3cret@one,amqp://a:s3cret@two', 'amqp://…@one,amqp://…@two'],
     ['"http://h/p?deep=1&access_token=s3cret".', '"http://h/p?deep=1&access_token=…".'],
     ['http://h?X-Amz-Signature=s3cret&a=1', 'http://h?X-Amz-Signature=…&a=1'],

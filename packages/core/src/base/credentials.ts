@@ -5,8 +5,8 @@
  * it, because a part of a URL is no longer recognised.
  */
 
-/** From `://`, which JSON may escape, to the end of a URL or of a list of them. */
-const afterScheme = /:\\?\/\\?\/[^\s"]*/g;
+/** From `://`, which JSON may escape, to the end of a URL or of a list of them. A quote within a password is no end. */
+const afterScheme = /:\\?\/\\?\/[^\s"]*(?:"[^\s",:}\]]*@[^\s"]*)?/g;
 /** The start of a URL with a user or a password. After a port or without a colon, `/` begins a path such as `/node_modules/@grpc`. */
 const withUser = /^(?:[^/]*@|[^/:@[]*:(?!\d+\\?[/?#]))/;
 const secretParameter =
