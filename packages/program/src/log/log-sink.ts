@@ -50,7 +50,10 @@ export function openLogDestination(fd: number): OpenLog {
     writer.write('');
   });
   writer.on('drain', () => {
-    if (droppedLines === 0) return endWriting();
+    if (droppedLines === 0) {
+      endWriting();
+      return;
+    }
     const msg = 'log lines dropped, because they could not be written in time';
     const line = { level: 'warn', time: new Date(), pid: process.pid, droppedLines, msg };
     droppedLines = 0;

@@ -5,7 +5,7 @@
 import { systemClock, type LeaseClock } from '@herald/member';
 import { startProcessTimer, timeLimit, type Timeout } from '@herald/program/clock';
 import { firstOf } from '@herald/wire/wait';
-import { type Changes } from './wait.ts';
+import type { Changes } from './wait.ts';
 
 /** How long `inSlices` may block the event loop at a time. */
 const sliceMs = { min: 5, max: 50 } as const;
