@@ -82,7 +82,8 @@ export type ClusterKind = (typeof clusterKinds)[number];
 
 /** The host name that resolves to all nodes. */
 const commonName = 'nodes.herald.test';
-const etcdName = 'etcd.herald.test';
+/** The only name at which electors with keys accept plain text. It is looked up like any other. */
+const etcdName = 'localhost';
 
 export interface Recovery {
   /** Since when time is counted, on CLOCK_MONOTONIC; default: now. */
