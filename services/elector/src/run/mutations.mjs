@@ -9,6 +9,7 @@ export const lists = [
         'a failed check gives the key up before the command has ended',
         'this.#failureCount++;',
         'this.#failureCount++; candidacy.reportHealth(problem);',
+        'a reported failure begins a hand-over too, which waits for the command (P12.4)',
       ],
       [
         'P9.9',
