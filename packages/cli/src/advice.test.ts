@@ -48,15 +48,15 @@ test('each command that a message or the troubleshooting page names has the flag
 });
 
 for (const [file, commands] of [
-  ['status/election-problems.ts', ['doctor', 'status', 'top']],
-  ['status/member-problems.ts', ['doctor', 'status', 'top']],
-  ['status/notes.ts', ['doctor', 'status', 'top']],
-  ['ask/command-io.ts', ['leader', 'step-down', 'watch']],
+  ['program/src/verdict/election-problems.ts', ['doctor', 'status', 'top']],
+  ['program/src/verdict/member-problems.ts', ['doctor', 'status', 'top']],
+  ['program/src/verdict/notes.ts', ['doctor', 'status', 'top']],
+  ['cli/src/ask/command-io.ts', ['leader', 'step-down', 'watch']],
 ] as const) {
   test(`${commands.join(', ')} share remedies, so a flag that only some have is named with its command`, () => {
     const has = (command: string, flag: string): boolean =>
       flagsByCommand.get(command)?.includes(flag) === true;
-    const text = read(join('packages/cli/src', file));
+    const text = read(join('packages', file));
     // Only messages and the table of flags count, and not the definitions of options.
     const remedies = text.split('\n').filter((line) => !/^\s*(\/?\*|\/\/|flag:|if )/.test(line));
     const bare = remedies.flatMap(

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters, styleText } from 'node:util';
+import { listNames } from '@herald/core/wording';
 import { fc } from '@herald/testbed/properties';
-import { formatTable, listNames, toLine, type Screen } from './output.ts';
+import { formatTable, toLine, type Screen } from './output.ts';
 
 const screenOf = (columns: number): Screen => ({
   size: { columns, rows: 24 },

@@ -40,16 +40,6 @@ export function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace('.000Z', 'Z');
 }
 
-/** The most names that a message lists. Further names are only counted. */
-const namesMax = 8;
-
-/** `a, b, c and 12 more`. */
-export function listNames(names: readonly string[]): string {
-  const more = names.length - namesMax;
-  if (more <= 1) return names.join(', ');
-  return `${names.slice(0, namesMax).join(', ')} and ${more} more`;
-}
-
 /** Formats names and values as indented, aligned lines. Line breaks in a value are escaped. */
 export function formatFacts(lines: readonly (readonly [string, string])[]): string {
   const width = Math.max(...lines.map(([name]) => name.length));

@@ -5,10 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError, type Operator } from '@herald/client';
 import { hostOf } from '@herald/core';
-import { formatSpan } from '@herald/core/wording';
-import type { ElectionStatus, HandOver } from '@herald/wire';
+import { describeWaits } from '@herald/program/verdict';
 import { withSlowName } from '@herald/wire/look-up-host';
-import { listNames } from '../output.ts';
 
 const askEveryMs = 250;
 /**
@@ -86,32 +84,4 @@ async function* waitsOf(
     const waits = describeWaits(status?.elections ?? []);
     if (waits.size > 0) yield waits;
   }
-}
-
-/**
- * Describes what each hand-over is waiting for. Elections that wait for the same work share one
- * line. The map's keys omit the time left, because that keeps changing.
- */
-export function describeWaits(
-  elections: readonly Pick<ElectionStatus, 'election' | 'handOver'>[],
-): ReadonlyMap<string, string> {
-  const alike = new Map<string, { readonly names: string[]; readonly handOver: HandOver }>();
-  for (const { election, handOver } of elections) {
-    if (handOver === undefined) continue;
-    const key = `${handOver.step} ${handOver.waitingFor}`;
-    const known = alike.get(key);
-    if (known === undefined) alike.set(key, { names: [election], handOver });
-    else known.names.push(election);
-  }
-  return new Map(
-    Array.from(alike, ([key, { names, handOver }]) => {
-      const { leftMs, step, waitingFor } = handOver;
-      const meanwhile = step === 'finishing' ? 'leads as usual' : 'begins nothing new';
-      const waits =
-        leftMs < Number.MAX_SAFE_INTEGER
-          ? `waits up to ${formatSpan(leftMs, 'up')} for ${waitingFor}`
-          : `waits without a limit for ${waitingFor}; to stop waiting: herald step-down ${names[0]} --force`;
-      return [key, `the leader of ${listNames(names)} ${meanwhile}, and ${waits}`];
-    }),
-  );
 }

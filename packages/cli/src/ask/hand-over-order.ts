@@ -1,9 +1,9 @@
 /** What `herald step-down` and `herald pause` share: both order a leader to hand over. */
 import { HeraldClientError } from '@herald/client';
 import { ProcessError } from '@herald/program';
+import { unreachableLeaderAdvice } from '@herald/program/verdict';
 import type { StatusResponse } from '@herald/wire';
 import { describeClientError, timeout } from './command-io.ts';
-import { unreachableLeaderAdvice } from './unreachable-leader.ts';
 
 export const handOverTimeout = (defaultMs: number) =>
   ({

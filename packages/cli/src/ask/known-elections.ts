@@ -3,9 +3,8 @@ import { HeraldClientError, type Client } from '@herald/client';
 import { parseElectionName, type ElectionName } from '@herald/core';
 import { ProcessError } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import { listNames } from '../output.ts';
+import { adviseOnUnheard, describeKnown, unjoined, standingOf } from '@herald/program/verdict';
 import { openClient, type CommandIo, type ClientChoice, type Connection } from './command-io.ts';
-import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 
 /** The names are only a hint, so they delay the end of a command by no more than this. */
@@ -78,25 +77,10 @@ export function formatKnown(election: string, known: readonly string[]): string 
   return `note: check the name ${election}. ${describeKnown(known)}\n`;
 }
 
-/** Electors find each other only within an election, so a second service can be out of sight. */
-const unjoined =
-  'If it runs, its electors may not have joined these members: ask at one of its electors, or start them with --join';
-
-/** The remedy for an election that the members have never heard of. */
-export function adviseOnUnheard(known: readonly string[]): string {
-  return known.length === 0
-    ? `check the name, and that an elector campaigns in it. ${unjoined}`
-    : `check the name. ${unjoined}. ${describeKnown(known)}`;
-}
-
 /** Like `formatKnown`, for an answer that comes from gossip. etcd holds the elections of all groups. */
 export function formatUnheard(election: string, known: readonly string[]): string {
   const hint = formatKnown(election, known);
   return hint === '' ? '' : `${hint}note: ${unjoined}\n`;
-}
-
-function describeKnown(known: readonly string[]): string {
-  return `The known elections are: ${listNames([...new Set(known)].sort())}`;
 }
 
 /**

@@ -2,6 +2,7 @@
  * `herald members` lists the members of a cluster, and `herald links` lists one member's gossip
  * connections, called links.
  */
+import { byId, membersState, type MembersState } from '@herald/program/verdict';
 import type { MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { counted } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
@@ -109,11 +110,6 @@ const unheardOf: { readonly [Fact in keyof MemberStanding]: undefined } = {
   metadata: undefined,
 };
 
-/** `node-2` before `node-10`. */
-function byId(a: MemberInfo, b: MemberInfo): number {
-  return a.contact.nodeId.localeCompare(b.contact.nodeId, 'en', { numeric: true });
-}
-
 export function formatMembers(list: MemberList, screen: Screen): string {
   const rows = [...list.members]
     .sort(byId)
@@ -154,59 +150,6 @@ function formatStanding(facts: MemberStanding | undefined, { tone }: Screen): st
   if (status === 'left') return 'left';
   if (reachability === 'unreachable') return tone('unreachable', 'bad');
   return suspected ? `${status}, suspected` : status;
-}
-
-/** The categories in which members are counted. */
-export type Standing = 'live' | 'unreachable' | 'left' | 'heard of';
-
-export function standingOf({ facts }: MemberInfo): Standing {
-  if (facts === undefined) return 'heard of';
-  if (facts.status === 'left') return 'left';
-  return facts.reachability === 'reachable' ? 'live' : 'unreachable';
-}
-
-/** The number of members in each category, and the ids of those that need attention. */
-export interface MembersState {
-  readonly total: number;
-  readonly live: number;
-  readonly left: number;
-  /** Members that others have named, but whose own state has not arrived yet. */
-  readonly heardOf: number;
-  readonly unreachable: readonly string[];
-  /** Live members that another member could not reach, and that have not refuted the suspicion yet. */
-  readonly suspected: readonly string[];
-  /** Addresses that several live members advertise. Only one of these members can be reached there. */
-  readonly sharedAddresses: readonly { readonly address: string; readonly members: string[] }[];
-}
-
-export function membersState(members: readonly MemberInfo[]): MembersState {
-  const idsOf = (standing: Standing, isSuspected = false): readonly string[] =>
-    members
-      .filter((member) => standingOf(member) === standing)
-      .filter(({ facts }) => !isSuspected || facts?.suspected === true)
-      .sort(byId)
-      .map(({ contact }) => contact.nodeId);
-  return {
-    total: members.length,
-    live: idsOf('live').length,
-    left: idsOf('left').length,
-    heardOf: idsOf('heard of').length,
-    unreachable: idsOf('unreachable'),
-    suspected: idsOf('live', true),
-    sharedAddresses: sharedAddresses(members.filter((member) => standingOf(member) === 'live')),
-  };
-}
-
-function sharedAddresses(members: readonly MemberInfo[]): MembersState['sharedAddresses'] {
-  const idsByAddress = new Map<string, string[]>();
-  for (const { contact } of [...members].sort(byId)) {
-    const ids = idsByAddress.get(contact.address);
-    if (ids === undefined) idsByAddress.set(contact.address, [contact.nodeId]);
-    else ids.push(contact.nodeId);
-  }
-  return [...idsByAddress]
-    .filter(([, ids]) => ids.length > 1)
-    .map(([address, ids]) => ({ address, members: ids }));
 }
 
 /** For example `12 members: 10 live, 1 unreachable, 1 left`. Counts of zero are left out. */

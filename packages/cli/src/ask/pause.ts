@@ -1,11 +1,10 @@
 /** `herald pause` and `herald resume`: an operator takes an elector out of all elections, and lets it back in. */
 import type { Client } from '@herald/client';
 import { exitCodes, ProcessError } from '@herald/program';
+import { ownIdRemedy, electionState, electorState } from '@herald/program/verdict';
 import type { StatusResponse } from '@herald/wire';
 import { jobJson } from '../json-fields.ts';
 import { toLine } from '../output.ts';
-import { ownIdRemedy } from '../own-id.ts';
-import { electionState, electorState } from '../status/cluster-state.ts';
 import { electorJson, leaderText } from '../status/status.ts';
 import {
   askCommand,

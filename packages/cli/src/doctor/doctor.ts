@@ -16,6 +16,7 @@ import {
   type ParsedOptions,
 } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
+import { countWarnings, verdictOn } from '@herald/program/verdict';
 import { KeyFiles, WireError } from '@herald/wire';
 import {
   askCommand,
@@ -35,7 +36,6 @@ import {
 import { toLine, type Screen } from '../output.ts';
 import { lookAtCluster } from '../status/cluster-state.ts';
 import { pasteable } from '../status/pasteable.ts';
-import { countWarnings, verdictOn } from '../status/verdict.ts';
 import { checkFiles, checkPeerCertificate } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd } from './etcd.ts';
 import { finding, skipped, type Finding } from './finding.ts';

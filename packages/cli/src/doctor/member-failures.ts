@@ -1,8 +1,8 @@
 /** For each way in which the check of a member can fail: how far it came, and what to do. */
+import { keyRemedies } from '@herald/program/verdict';
 import type { ConnectionFailure } from '@herald/wire';
 import { slowLookUpAdvice } from '@herald/wire/look-up-host';
 import type { StalledStage } from '../ask/stalled-stage.ts';
-import { keyRemedies } from '../key-remedies.ts';
 import { finding, type Finding } from './finding.ts';
 
 type MemberFailure = ConnectionFailure | StalledStage | 'slow-name' | 'no-client-auth';

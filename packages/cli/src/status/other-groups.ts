@@ -7,27 +7,16 @@
 import { setMaxListeners } from 'node:events';
 import type { Client } from '@herald/client';
 import type { Address } from '@herald/core';
-import { visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
+import { standingOf, type OtherGroup, type Report } from '@herald/program/verdict';
 import type { MemberInfo, MemberList, StatusResponse } from '@herald/wire';
 import type { Connection } from '../ask/command-io.ts';
-import { standingOf } from '../ask/members.ts';
 import { mapped, seedsOf } from '../ask/reach.ts';
-import { listNames } from '../output.ts';
-import type { Report } from './leaderships.ts';
 
 /** A silent address must not delay the command by more than a second, closing included. */
 const searchMsMax = 900;
 /** The sample also has up to 16 electors, whatever the size of the fleet. */
 const sample = { sampleSize: 16 };
-
-export interface OtherGroup {
-  /** As it was given to the command. */
-  readonly address: string;
-  readonly cluster: string;
-  /** The elections of those of its electors that answered in time. */
-  readonly elections: readonly string[];
-}
 
 interface Search {
   readonly client: Client;
@@ -114,23 +103,4 @@ async function reportOf(
   };
   const status = await ask(self ? signal : searching);
   return { address: contact.address, status, askAgain: () => ask(signal) };
-}
-
-/** Addresses that report the same share one note. */
-export function otherGroupNotes(state: {
-  readonly cluster: string;
-  readonly otherGroups?: readonly OtherGroup[];
-}): readonly string[] {
-  const alike = new Map<string, string[]>();
-  for (const { address, cluster, elections } of state.otherGroups ?? []) {
-    const running = elections.length === 0 ? '' : `, with ${listNames(elections)},`;
-    const text =
-      cluster === state.cluster
-        ? `another group of members${running} is not shown here; to connect the groups, ` +
-          'start its members with a --join that names a member of this one, ' +
-          'but only if all electors of an election have the same --etcd and --prefix'
-        : `another cluster, ${cluster}${running || ','} is not shown here`;
-    alike.set(text, [...(alike.get(text) ?? []), address]);
-  }
-  return Array.from(alike, ([text, addresses]) => visibleText(`${listNames(addresses)}: ${text}`));
 }

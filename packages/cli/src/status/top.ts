@@ -3,6 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import { exitCodes } from '@herald/program';
 import {
+  type ClusterState,
+  otherGroupNotes,
+  countWarnings,
+  verdictOn,
+  type Verdict,
+} from '@herald/program/verdict';
+import {
   askCommand,
   connect,
   describeClientError,
@@ -10,11 +17,9 @@ import {
   type CommandIo,
 } from '../ask/command-io.ts';
 import { widthOf, type Screen } from '../output.ts';
-import { lookAtCluster, type ClusterState } from './cluster-state.ts';
-import { otherGroupNotes } from './other-groups.ts';
+import { lookAtCluster } from './cluster-state.ts';
 import { formatStatus, leaderText, statusLine, statusOptions } from './status.ts';
 import { pasteable } from './pasteable.ts';
-import { countWarnings, verdictOn, type Verdict } from './verdict.ts';
 
 const everyMs = 1_000;
 

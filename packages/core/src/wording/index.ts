@@ -1,4 +1,5 @@
 /** Text formatting that the CLI and the web UI share, so that their output is consistent. */
 export { historyRows, historyTitles } from './history.ts';
 export type { HistoryRow } from './history.ts';
+export { listNames } from './names.ts';
 export { formatMoment, formatSpan } from './time.ts';

@@ -3,12 +3,12 @@
  * they are connected, one side refuses its etcd. That may be the correct side, so only the operator can tell which is wrong.
  */
 import { shellWord } from '@herald/core';
+import { listNames } from '@herald/core/wording';
 import type { MemberCondition } from '@herald/wire';
-import { adviseOnStateFolder } from '../ask/state-folder.ts';
-import { listNames } from '../output.ts';
 import type { ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import { rivalsByElection } from './leaderships.ts';
 import type { Problem } from './problem.ts';
+import { adviseOnStateFolder } from './remedies.ts';
 
 type Named = Pick<ElectorState, 'electorId' | 'address'>;
 

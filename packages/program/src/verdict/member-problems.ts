@@ -1,11 +1,9 @@
 /** Checks that the members are connected, that they answer, and that each has an id and an address of its own. */
 import { counted, shellWord } from '@herald/core';
-import { unreachableLeaderAdvice } from '../ask/unreachable-leader.ts';
-import { keyRemedies } from '../key-remedies.ts';
-import { listNames } from '../output.ts';
-import { ownIdRemedy } from '../own-id.ts';
+import { listNames } from '@herald/core/wording';
 import type { ClusterState, ElectorState } from './cluster-state.ts';
 import type { Problem } from './problem.ts';
+import { unreachableLeaderAdvice, keyRemedies, ownIdRemedy } from './remedies.ts';
 
 export function alone({ electors, members, toldBy }: ClusterState): readonly Problem[] {
   // An elector that is alone is left out here, because `withoutSuccessor` reports it.

@@ -3,7 +3,7 @@
  * the leader, but callers cannot verify it.
  */
 import { shellWord } from '@herald/core';
-import { listNames } from '../output.ts';
+import { listNames } from '@herald/core/wording';
 import type { ClusterState } from './cluster-state.ts';
 import type { Problem } from './problem.ts';
 

@@ -1,12 +1,11 @@
 /** What `herald status` sees, but cannot call a problem. A service may have been retired, and a job may fail for its own reasons. */
-import { visibleText } from '@herald/program';
-import { describeWaits } from '../ask/await-hand-over.ts';
-import { listNames } from '../output.ts';
+import { visibleText } from '@herald/core';
+import { listNames, formatSpan } from '@herald/core/wording';
+import type { ElectionStatus, HandOver } from '@herald/wire';
 import { expiringCertificates } from './certificate-problems.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { conditionNotes } from './conditions.ts';
 import { loopbackLeaders } from './loopback-leaders.ts';
-import { otherGroupNotes } from './other-groups.ts';
 import type { Note } from './problem.ts';
 
 export function notesOf(state: ClusterState, nowMs: number): readonly Note[] {
@@ -118,4 +117,48 @@ function handOversOf({ electors }: ClusterState): readonly string[] {
       (wait) => `${electorId} is handing over: ${wait}`,
     ),
   );
+}
+
+/**
+ * Describes what each hand-over is waiting for. Elections that wait for the same work share one
+ * line. The map's keys omit the time left, because that keeps changing.
+ */
+export function describeWaits(
+  elections: readonly Pick<ElectionStatus, 'election' | 'handOver'>[],
+): ReadonlyMap<string, string> {
+  const alike = new Map<string, { readonly names: string[]; readonly handOver: HandOver }>();
+  for (const { election, handOver } of elections) {
+    if (handOver === undefined) continue;
+    const key = `${handOver.step} ${handOver.waitingFor}`;
+    const known = alike.get(key);
+    if (known === undefined) alike.set(key, { names: [election], handOver });
+    else known.names.push(election);
+  }
+  return new Map(
+    Array.from(alike, ([key, { names, handOver }]) => {
+      const { leftMs, step, waitingFor } = handOver;
+      const meanwhile = step === 'finishing' ? 'leads as usual' : 'begins nothing new';
+      const waits =
+        leftMs < Number.MAX_SAFE_INTEGER
+          ? `waits up to ${formatSpan(leftMs, 'up')} for ${waitingFor}`
+          : `waits without a limit for ${waitingFor}; to stop waiting: herald step-down ${names[0]} --force`;
+      return [key, `the leader of ${listNames(names)} ${meanwhile}, and ${waits}`];
+    }),
+  );
+}
+
+/** Addresses that report the same share one note. */
+export function otherGroupNotes(state: ClusterState): readonly string[] {
+  const alike = new Map<string, string[]>();
+  for (const { address, cluster, elections } of state.otherGroups ?? []) {
+    const running = elections.length === 0 ? '' : `, with ${listNames(elections)},`;
+    const text =
+      cluster === state.cluster
+        ? `another group of members${running} is not shown here; to connect the groups, ` +
+          'start its members with a --join that names a member of this one, ' +
+          'but only if all electors of an election have the same --etcd and --prefix'
+        : `another cluster, ${cluster}${running || ','} is not shown here`;
+    alike.set(text, [...(alike.get(text) ?? []), address]);
+  }
+  return Array.from(alike, ([text, addresses]) => visibleText(`${listNames(addresses)}: ${text}`));
 }

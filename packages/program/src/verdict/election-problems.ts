@@ -1,11 +1,10 @@
 /** Checks that each election has one leader and a standby, that its job runs, and that the members know the leader. */
 import { counted, limits } from '@herald/core';
-import { formatSpan } from '@herald/core/wording';
-import { isOverdue } from '../ask/job-result.ts';
-import { adviseOnUnheard } from '../ask/known-elections.ts';
-import { listNames } from '../output.ts';
+import { formatSpan, listNames } from '@herald/core/wording';
+import type { JobInfo } from '@herald/wire';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import type { Problem } from './problem.ts';
+import { adviseOnUnheard } from './remedies.ts';
 
 interface ElectorCandidacy extends CandidacyState {
   readonly elector: ElectorState;
@@ -187,6 +186,17 @@ export function tooManyElections({ overflow }: ClusterState): readonly Problem[]
         'stop the electors of elections that are not needed, or move some to another --cluster',
     },
   ];
+}
+
+/**
+ * A job counts as overdue after this long, as in the alert `HeraldJobOverdue`. A failover takes
+ * only seconds, so it does not make a job overdue.
+ */
+const overdueMs = 300_000;
+
+/** A job that an operator has put on hold has no next due time, so it is never overdue. */
+export function isOverdue({ nextDueMs = Infinity }: JobInfo, nowMs: number): boolean {
+  return nowMs - nextDueMs >= overdueMs;
 }
 
 export function overdueJobs({ elections }: ClusterState, nowMs: number): readonly Problem[] {

@@ -3,8 +3,8 @@
  * That is no problem by itself, because callers may have a local proxy at that address.
  */
 import { hostOf } from '@herald/core';
-import { isLoopback } from '@herald/program';
-import { listNames } from '../output.ts';
+import { listNames } from '@herald/core/wording';
+import { isLoopback } from '../listen-address.ts';
 import type { ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 
 export function loopbackLeaders({ elections, electors }: ClusterState): readonly string[] {

@@ -1,4 +1,5 @@
 /** Reports the certificates of a cluster that have expired, or soon will. */
+import { listNames } from '@herald/core/wording';
 import {
   describeExpiry,
   endsSoon,
@@ -6,9 +7,7 @@ import {
   renewalRemedy,
   type MemberCondition,
 } from '@herald/wire';
-import { listNames } from '../output.ts';
-import type { HeldExpiry } from './certificates.ts';
-import type { ClusterState } from './cluster-state.ts';
+import type { ClusterState, HeldExpiry } from './cluster-state.ts';
 import type { Note, Problem } from './problem.ts';
 
 export function expiredCertificates(

@@ -2,7 +2,7 @@
 export const lists = [
   {
     file: 'verdict.ts',
-    tests: ['./gate'],
+    tests: ['packages/cli/src/status/gate'],
     edits: [
       ['K9', 'the gate ignores shutsGate', 'kindOf(code)?.shutsGate', 'false'],
       ['K9', 'the gate shuts for every warning', 'kindOf(code)?.shutsGate', 'true'],
@@ -11,7 +11,7 @@ export const lists = [
   },
   {
     file: 'election-problems.ts',
-    tests: ['./unlinkable'],
+    tests: ['packages/cli/src/status/unlinkable'],
     edits: [
       [
         'K9',

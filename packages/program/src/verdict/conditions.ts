@@ -1,5 +1,6 @@
 /** Turns the conditions that members report into problems and notes. A code needs no entry here to be shown. */
-import { visibleText } from '@herald/program';
+import { visibleText } from '@herald/core';
+import { listNames } from '@herald/core/wording';
 import {
   groupConditions,
   kindOf,
@@ -8,7 +9,6 @@ import {
   type ConditionGroup,
   type Severity,
 } from '@herald/wire';
-import { listNames } from '../output.ts';
 import { isReportedAsCertificate } from './certificate-problems.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { Note, Problem } from './problem.ts';
