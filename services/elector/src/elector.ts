@@ -93,6 +93,11 @@ export class Elector implements AsyncDisposable {
     return this.#runtime.lastWill?.include(group) === true;
   }
 
+  /** @internal Reads the recent leaderships of an election from etcd. */
+  leaderships(election: ElectionName): ReturnType<ElectorRuntime['leaderships']> {
+    return this.#runtime.leaderships(election);
+  }
+
   /** @internal */
   get stopTimeoutMs(): number {
     return this.#runtime.stopTimeoutMs;

@@ -113,7 +113,7 @@ for (const [ours, theirs, cause, why] of [
     assert.equal(one.member.acceptance.strangers.size + two.member.acceptance.strangers.size, 0);
 
     await start('three', ours);
-    await untilStatus(gate, ok, note, /1 note needs attention/);
+    await untilStatus(gate, unwell, note, /1 note needs attention/);
     await two.close();
     await untilStatus(gate, ok, well);
   });

@@ -110,7 +110,10 @@ export type CandidacyState = Pick<
   | 'handOver'
   | 'awaitsCheck'
   | 'unlinkableCandidates'
->;
+> & {
+  /** Its command failed at its last start, so it does not count as a standby. */
+  readonly hasFailedStart?: true;
+};
 
 export interface CertificatesState {
   readonly askedAtMs: number;
@@ -135,9 +138,10 @@ export interface OtherGroup {
 
 export function electorState(
   address: string,
-  { electorId, elections, unlinkable }: StatusResponse,
+  { conditions = [], electorId, elections, unlinkable }: StatusResponse,
   only?: string,
 ): ElectorState {
+  const failed = conditions.flatMap((each) => (each.code === 'FAILED_START' ? each.elections : []));
   const chosen = elections.filter(({ election }) => only === undefined || election === only);
   return {
     electorId,
@@ -164,6 +168,7 @@ export function electorState(
         handOver,
         awaitsCheck,
         ...(unlinkableCandidates && { unlinkableCandidates }),
+        ...(failed.includes(election) && { hasFailedStart: true }),
       }),
     ),
   };

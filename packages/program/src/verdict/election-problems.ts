@@ -142,19 +142,23 @@ export function ledTwice(state: ClusterState): readonly Problem[] {
 }
 
 /**
- * Whether this elector is a standby, or leads and has one. Any other candidate in etcd counts, even
- * one that is not a Herald elector or that this command cannot reach, unless the leader can never be linked with it.
+ * Any other candidate in etcd counts as a standby, even one that is not a Herald elector or that cannot be reached from
+ * here, unless the leader can never be linked with it, or its command failed at its last start.
  */
-function showsStandby(candidacy: CandidacyState): boolean {
-  const { candidates = 0, state, unlinkableCandidates = 0 } = candidacy;
-  return state === 'waiting' || (state === 'leading' && candidates - unlinkableCandidates > 1);
+function hasStandby(standings: readonly CandidacyState[]): boolean {
+  const failed = standings.filter(({ hasFailedStart }) => hasFailedStart).length;
+  return standings.some(({ candidates = 0, hasFailedStart, state, unlinkableCandidates = 0 }) =>
+    state === 'leading'
+      ? candidates - unlinkableCandidates - failed > 1
+      : state === 'waiting' && !hasFailedStart,
+  );
 }
 
 export function withoutSuccessor(state: ClusterState): readonly Problem[] {
   const lonely = state.elections
     .filter(({ status }) => status === 'current')
     .map(({ election }) => election)
-    .filter((name) => standingsIn(state, name).every((each) => !showsStandby(each)));
+    .filter((name) => !hasStandby(standingsIn(state, name)));
   const [first] = lonely;
   if (first === undefined) return [];
   const others = standingsIn(state).filter(
@@ -166,11 +170,13 @@ export function withoutSuccessor(state: ClusterState): readonly Problem[] {
     state.electors.some(({ silence }) => silence !== undefined);
   const remedy = standingsIn(state, first).some((each) => each.unlinkableCandidates)
     ? 'correct the candidate that can never be linked, as its note describes'
-    : paused !== undefined
-      ? `end the pause when the work is done: herald resume ${paused.elector.electorId}`
-      : isMendable
-        ? 'bring back the electors that are in trouble or do not answer'
-        : `start another elector for ${first} beside another replica, with the leader's options and its own addresses`;
+    : others.some(({ hasFailedStart }) => hasFailedStart)
+      ? 'repair the standby whose command failed to start, as its note describes'
+      : paused !== undefined
+        ? `end the pause when the work is done: herald resume ${paused.elector.electorId}`
+        : isMendable
+          ? 'bring back the electors that are in trouble or do not answer'
+          : `start another elector for ${first} beside another replica, with the leader's options and its own addresses`;
   const problem = `nobody would take over from the leader of ${listNames(lonely)}: no elector is on standby`;
   return [{ problem, remedy }];
 }

@@ -10,6 +10,21 @@ export const lists = [
     ],
   },
   {
+    file: 'verdict.ts',
+    tests: ['packages/cli/src/status/unlinkable'],
+    edits: [
+      ['K9', 'the gate ignores an unlinkable candidate', 'unlinkable !== undefined', 'false'],
+    ],
+  },
+  {
+    file: 'election-problems.ts',
+    tests: ['./problems'],
+    edits: [
+      ['K14', "a failed standby counts by the leader's list", ' - failed > 1', ' > 1'],
+      ['K14', 'a failed standby counts by its own report', ' && !hasFailedStart', ''],
+    ],
+  },
+  {
     file: 'election-problems.ts',
     tests: ['packages/cli/src/status/unlinkable'],
     edits: [

@@ -537,3 +537,12 @@ test('electors with one condition share a line', () => {
     'b, c, d, e in payments: the health check failed',
   ]);
 });
+
+test('K14: a standby whose command failed at its last start does not count, but another does', () => {
+  const failed = elector('b', { hasFailedStart: true });
+  const [problem] = problemsOf(withElectors(a, failed), nowMs);
+  assert.match(`${problem?.problem} ${problem?.remedy}`, /nobody would take over.*failed to start/);
+  const leader = elector('a', { state: 'leading', place: 1, candidates: 3 });
+  assert.deepEqual(problemsOf(withElectors(leader, failed), nowMs), []);
+  assert.deepEqual(problemsOf(withElectors(a, failed, elector('c', {})), nowMs), []);
+});

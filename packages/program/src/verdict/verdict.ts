@@ -35,13 +35,15 @@ export function verdictOn(state: ClusterState, nowMs = new Date().getTime()): Ve
  * would not help, and the deployment may be the cure.
  *
  * Rule K9: `herald status --gate` fails for a problem, for a warning with which the next takeover or restart would fail,
- * and while a leader's command has yet to pass its check. `LEADER_IDLE` does not tell that, because a leader that serves
- * can have it too: one whose check cannot be started, or a Node program that has left its loop.
+ * for a candidate that can never be linked, which would lead sooner or later, and while a leader's command has yet to pass its
+ * check. `LEADER_IDLE` does not tell that, because a leader that serves can have it too: one whose check cannot be started,
+ * or a Node program that has left its loop.
  */
 export function isGateOpen({ electors }: ClusterState, { problems, warnings }: Verdict): boolean {
   return (
     problems.length === 0 &&
     !warnings.some(({ code = '' }) => kindOf(code)?.shutsGate) &&
+    !electors.some(({ unlinkable }) => unlinkable !== undefined) &&
     !electors.some(({ elections }) => elections.some((each) => each.awaitsCheck))
   );
 }

@@ -11,9 +11,13 @@ import {
 import { channelOptions, clientOf, readableReason } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
 import { bareHost, joinAddress } from '@herald/core';
+import { isLoopback } from '@herald/program';
 import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
 import { NoAnswer, type HealthCheck } from '../campaign/health.ts';
+import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
+import type { Accepted } from '../run/index.ts';
+import { processClock } from '../time/clock.ts';
 
 /**
  * `tcp` connects to the address of each election. A URL checks that one service for all elections.
@@ -47,7 +51,7 @@ export function createHealthCheck(
     };
   }
   if (check.protocol === 'http:') return ({ signal }) => isGoodOverHttp(check, signal);
-  return async ({ signal }) => isServing(check, await connectTo(check, signal), signal);
+  return async ({ signal }) => isServing(check, (await connectTo(check, signal)).ip, signal);
 }
 
 /**
@@ -56,14 +60,23 @@ export function createHealthCheck(
  */
 const addressing = { autoSelectFamily: true, lookup: socketLookup(lookUpIPv4First) };
 
-/** @returns the IP address that accepted the connection */
-function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<string> {
+export async function tryAddress(address: string): Promise<Accepted | 'refused' | 'unknown'> {
+  using limit = processClock.timeout(pace.health.timeoutMs);
+  try {
+    return await connectTo(new URL(`tcp://${address}`), limit.signal);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ECONNREFUSED' ? 'refused' : 'unknown';
+  }
+}
+
+function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<Accepted> {
   return new Promise((resolve, reject) => {
     const host = bareHost(hostname);
     const socket = connect({ ...addressing, host, port: Number(port), signal }, () => {
-      const { remoteAddress = host } = socket;
+      const { localAddress, remoteAddress: ip = host } = socket;
       socket.destroy();
-      resolve(remoteAddress);
+      const isOnThisMachine = ip === localAddress || isLoopback(joinAddress({ host: ip, port: 1 }));
+      resolve({ ip, isOnThisMachine });
     });
     socket.once('error', (error) => {
       reject(failureOf(error));

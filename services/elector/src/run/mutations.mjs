@@ -1,6 +1,36 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'watch-address.ts',
+    tests: ['./watch-address'],
+    edits: [
+      [
+        'K13',
+        'silence counts as a refusal',
+        "answer === 'refused' ?",
+        "typeof answer === 'string' ?",
+      ],
+      ['K13', 'a command that drains is reported', ' || term.isHandingOver', ''],
+      ['K13', 'a start has no end', ' && clock.nowMs() < startedByMs', ''],
+      ['K13', "the leader's server under another name is a copy", 'there.ip === here.ip', 'false'],
+      ['K13', "a leader's server on all addresses is a copy", '!there.isOnThisMachine', 'true'],
+    ],
+  },
+  {
+    file: 'failed-start.ts',
+    tests: ['./failed-start'],
+    edits: [
+      ['K14', 'a late crash is a failed start', ' && ledMs < startsWithinMs', ''],
+      ['K14', 'a restart forgets a failed start', 'void keepRecalling();\n  for', 'for'],
+      [
+        'K14',
+        'leading does not end the report',
+        "conditions.clear('FAILED_START', election)",
+        'continue',
+      ],
+    ],
+  },
+  {
     file: 'command-check.ts',
     tests: ['./runner'],
     edits: [

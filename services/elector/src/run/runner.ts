@@ -20,7 +20,7 @@ import type { Logger } from '@herald/program/log';
 import { aborted, untilAborted } from '@herald/wire/wait';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
-import { signalOf } from '../term/cause.ts';
+import { signalOf, type Cause } from '../term/cause.ts';
 import { ownMode } from '../term/hand-over-mode.ts';
 import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
@@ -31,6 +31,7 @@ import { removeNotice, writeNotice } from '../last-will/index.ts';
 import type { CommandCheck } from './command-check.ts';
 import { CommandGroup, type StopOptions } from './command-group.ts';
 import { CrashLoop } from './crash-loop.ts';
+import { beforeItServed, startsWithinMs } from './failed-start.ts';
 import { NextRun } from './next-run.ts';
 import { hasHandler, hasOwnHandler } from './signal-handlers.ts';
 import { noticeOf, prepareStandby, type Standby } from './standby.ts';
@@ -168,7 +169,15 @@ export class Runner {
       if (isStopping()) return exitCode;
       const pauseMs = crashLoop.pauseAfter({ begunMs, exitCode, hasEndedItself });
       if (hasEndedItself) {
-        const cause = { code: 'program-exited', exitCode } as const;
+        const isStarting =
+          candidacy.isStarting ||
+          candidacy.conditions.find('PORT_NOT_OPEN_YET', candidacy.election);
+        const isLate = isStarting && candidacy.ledForMs() >= startsWithinMs;
+        const cause: Cause = {
+          code: 'program-exited',
+          exitCode,
+          ...(isLate && { detail: beforeItServed }),
+        };
         // After a leadership, a command on standby starts while its elector waits to rejoin.
         const waits = restart && (pauseMs > 0 || term === undefined);
         // The pause begins during the hand-over, so that this elector cannot rejoin in between.
