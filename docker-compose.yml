@@ -110,10 +110,12 @@ x-elector: &elector
   command: elector
   # An elector waits for etcd only for a limited time, so it is started when etcd has a quorum.
   depends_on: &elector-dependencies
-    certs: { condition: service_completed_successfully }
-    etcd-1: { condition: service_healthy }
-    etcd-2: { condition: service_healthy }
-    etcd-3: { condition: service_healthy }
+    <<: &etcd-dependencies
+      certs: { condition: service_completed_successfully }
+      etcd-1: { condition: service_healthy }
+      etcd-2: { condition: service_healthy }
+      etcd-3: { condition: service_healthy }
+    init: { condition: service_completed_successfully }
   mem_limit: 256m
 
 x-elector-environment: &elector-environment
@@ -193,6 +195,17 @@ services:
       - node:/certs/node
       - client:/certs/client
       - operator:/certs/operator
+    mem_limit: 256m
+
+  # Founds the cluster in etcd. The file `.founded` keeps it from doing that again, if etcd has lost its data.
+  init:
+    <<: *herald
+    restart: 'no'
+    entrypoint:
+      [sh, -c, 'test -e /keys/.founded || { herald init --new-only && touch /keys/.founded; }']
+    environment: *elector-environment
+    volumes: ['elector-1:/keys']
+    depends_on: *etcd-dependencies
     mem_limit: 256m
 
   etcd-1:

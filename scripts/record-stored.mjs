@@ -41,6 +41,7 @@ function start(line, id, listen, ...more) {
 }
 
 await run('certs --cluster prod');
+await run(`init --keys keys/elector --etcd ${etcd.endpoint}`);
 const payments = '--election payments=10.0.0.1:8080 --metadata zone=a --priority 2 --ttl 5s';
 const programs = [start(`elector ${payments} --check off`, 'one', addresses[0])];
 await untilStored('payments/', '"one"');

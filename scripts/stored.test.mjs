@@ -13,19 +13,21 @@ import { formatEntries, readEntries } from '../services/elector/dist/history/ent
 import { formatOrders, readOrders } from '../services/elector/dist/jobs/orders.js';
 import { formatJob, readJob } from '../services/elector/dist/jobs/record.js';
 import { formatMark, readMark } from '../services/elector/dist/lineage/judge.js';
+import { stampIn } from '../services/elector/dist/lineage/stamp.js';
 import { StateFile } from '../services/elector/dist/lineage/state-file.js';
 import { processClock } from '../services/elector/dist/time/clock.js';
 
 /** For each kind of key, reads a value as this build does, and writes back what it has understood. */
 const roundTrips = {
+  '.lineage.stamp': (value) => String(stampIn({ stampKey: { value } }, 0)),
   '.lineage': (value) => formatMark(readMark(value)),
   '.jobs/nightly': (value) => formatJob({ ...readJob(value), laterFields: {} }),
   '.jobs/.orders/nightly': (value) => formatOrders({ ...readOrders(value), laterFields: {} }),
   '.history/': (value) =>
     formatEntries(readEntries(value).map((each) => ({ ...each, stored: undefined }))),
   'payments/': (value) => {
-    const { leader, priority, ttlSeconds } = readProposal(value, 1n);
-    const written = JSON.parse(formatProposal({ ...leader, priority, ttlSeconds }));
+    const { leader, lineage, priority, ttlSeconds } = readProposal(value, 1n);
+    const written = JSON.parse(formatProposal({ ...leader, priority, ttlSeconds }, false, lineage));
     // Each build sets this flag for itself.
     return JSON.stringify({ ...written, takesOrders: JSON.parse(value).takesOrders });
   },

@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { parseElectionName } from '@herald/core';
 import { readKeys } from '@herald/lab';
 import {
+  foundCluster,
   putEtcdOnPath,
   startEtcd,
   startHerald,
@@ -52,6 +53,7 @@ export const start = defineBenchmark({
     await execute(process.execPath, ['scripts/pack.mjs', '--folder'], { cwd: checkout });
     await putEtcdOnPath();
     await using etcd = await startEtcd({ signal });
+    await foundCluster(etcd, 'bench');
     await using folder = await temporaryFolder('herald-bench');
     const keys = await makeKeys(folder.path);
     const listen = ['--listen', '127.0.0.1:0'];

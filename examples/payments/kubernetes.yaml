@@ -55,7 +55,6 @@ spec:
             - { name: HOST, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: HERALD_JOIN, value: 'payments:7400' }
             - { name: HERALD_KEYS, value: /keys }
-            - { name: STATE_FOLDER, value: /state }
             # A pod that starts while etcd is down waits for an hour. If it exited, Kubernetes would delay its restart
             # by up to five minutes.
             - { name: ETCD_WAIT_MS, value: '3600000' }
@@ -88,15 +87,8 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: keys, mountPath: /keys, readOnly: true } # no subPath, so renewed keys need no restart
-            - { name: state, mountPath: /state }
       volumes:
         - { name: keys, secret: { secretName: payments-keys, defaultMode: 0440 } }
-        # This folder outlasts a crash, but not the pod. So nobody may notice if etcd loses its data while all three
-        # pods are gone. To cover that too, replace this line with the claim below, before you first apply the file.
-        - { name: state, emptyDir: {} }
-  # volumeClaimTemplates:
-  #   - metadata: { name: state }
-  #     spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
 ---
 # A drain takes one replica at a time.
 apiVersion: policy/v1

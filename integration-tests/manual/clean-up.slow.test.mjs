@@ -40,7 +40,7 @@ test("the README's handler cleans up after the work, and code after the loop is 
   assert.deepEqual(cut, ['leads', 'worked']);
 });
 
-test('a fence that outlives its etcd refuses the next run, until it is set to 0 as TESTING.md says', async (t) => {
+test('a fence that outlives its etcd admits the next run', async (t) => {
   const tokenAfter = async (stepDowns) => {
     const etcd = await startTestEtcd();
     const elector = await createElector({ ...options, etcd: etcd.endpoint });
@@ -50,8 +50,10 @@ test('a fence that outlives its etcd refuses the next run, until it is set to 0 
       await elector.election('a').stepDown();
     }
   };
-  const [stored, next] = [await tokenAfter(3), await tokenAfter(0)];
-  assert.throws(() => fence(stored).admit(next));
-  assert.match(read('docs/TESTING.md'), /`lineage`\s+and\s+`epoch` to 0/);
-  fence({ lineage: 0, epoch: 0n }).admit(next);
+  const stored = await tokenAfter(3);
+  const second = Math.floor(Date.now() / 1_000);
+  await eventually('the next second', () => Math.floor(Date.now() / 1_000) > second);
+  const next = await tokenAfter(0);
+  assert.ok(next.epoch < stored.epoch);
+  fence(stored).admit(next);
 });

@@ -55,6 +55,7 @@ async function openSite(t) {
       assert.equal(exit, 0, stdout + stderr);
       return stdout;
     },
+    found: (etcd) => site.succeed(`herald init --keys keys/elector --etcd ${etcd.endpoint}`),
     untilStatus: (addresses, pattern) =>
       runUntil(
         String(pattern),
@@ -63,6 +64,7 @@ async function openSite(t) {
       ),
   };
   await site.succeed('herald certs --cluster prod');
+  await site.found(ours);
   return site;
 }
 
@@ -90,7 +92,7 @@ async function tryMistakes(site, { variables, lines, address, mistakes = [] }) {
   for (const mistake of [`HERALD_ETCD=${site.theirs.endpoint}`, ...mistakes]) {
     const line = `${mistake} ${lines[2]}`;
     const stray = start(line);
-    await untilLogged(stray, refuses, leads);
+    await untilLogged(stray, refuses, 'the cluster is not founded', leads);
     assert.ok(!hasLogged(stray, leads), `${line} has led`);
     await site.untilStatus(address, /leads \w+, while etcd is refused by [^\s,]+(:|$)/m);
     await stray.stop();
@@ -142,10 +144,11 @@ test('TROUBLE.md: two installations that have merged are separated', async (t) =
   const page = readFileSync('docs/TROUBLE.md', 'utf8');
   const [section] = /^### Separate two installations$.*?^## /ms.exec(page);
   const blocks = Array.from(section.matchAll(/```sh\n(.*?)```/gs), ([, text]) => local(text));
-  const [raise, makeKeys, raiseStaging, check, ...unknown] = blocks;
+  const [raise, makeKeys, foundStaging, check, ...unknown] = blocks;
   assert.deepEqual(unknown, []);
 
   const site = await openSite(t);
+  await site.found(site.theirs);
   // The side with the lower revision refuses.
   await site.theirs.advance(50);
   const startStaging = (keys) =>
@@ -162,12 +165,12 @@ test('TROUBLE.md: two installations that have merged are separated', async (t) =
   await site.untilStatus('127.0.0.1:7400', /app-3\d at .* by app-1, app-2: .* etcd or prefix\n/);
 
   await Promise.all([bridge, ...staging].map((each) => each.stop()));
-  assert.match(await site.succeed(raise), /raised to lineage 1:/);
+  assert.match(await site.succeed(raise), /raised to lineage \d{8}/);
   await site.succeed(makeKeys);
   startNode('127.0.0.1:7400');
   const renamed = startStaging('--keys staging-keys/elector');
   await Promise.all(renamed.map((each) => untilLogged(each, 'elector ready')));
-  assert.match(await site.succeed(raiseStaging), /raised to lineage \d{8}:/);
+  await site.succeed(foundStaging.replace(/https:\S+/, site.theirs.endpoint));
   const apart =
     /^cluster prod(?:(?!app-3).)*All is well\.\ncluster staging(?:(?!app-[12]).)*All is well/s;
   await runUntil(
@@ -179,6 +182,7 @@ test('TROUBLE.md: two installations that have merged are separated', async (t) =
 
 test('TROUBLE.md: a corrected elector rejoins once its state folder is empty', async (t) => {
   const site = await openSite(t);
+  await site.found(site.theirs);
   const leader = startElector(site, 1, site.ours, '--keys keys/elector --ttl 30s');
   const stray = startElector(site, 2, site.theirs);
   await Promise.all([leader, stray].map((each) => untilLogged(each, leads)));

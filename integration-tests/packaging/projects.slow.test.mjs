@@ -20,6 +20,7 @@ import {
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import {
+  foundCluster,
   eventually,
   startEtcd,
   startProgram,
@@ -353,6 +354,7 @@ describe('Herald leads in a project', () => {
       const variables = { ...env, HERALD_CONFIG: at('cluster.env') };
       const herald = (...words) => run(cwd, [...yarn, 'herald', ...words], { env: variables });
       await herald('certs', '--cluster', 'prod', '--out', 'keys');
+      await foundCluster(etcd, 'prod');
       writeFileSync(at('password'), 'first');
       const [port] = await takeFreePorts(1);
       const address = `127.0.0.1:${port}`;

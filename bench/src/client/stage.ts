@@ -1,5 +1,6 @@
 /** Starts the callers and servers of one comparison, and ends them together. */
 import {
+  foundCluster,
   eventually,
   heraldProgram,
   startEtcd,
@@ -84,6 +85,7 @@ export class Stage implements AsyncDisposable {
     const server = this.#worker<ServerWorker>('server', isGuarded ? 'guarded' : 'unguarded');
     const etcd = await startEtcd();
     this.#etcds.push(etcd);
+    await foundCluster(etcd, 'bench');
     const [address = '', seed = ''] = await freeAddresses(2);
     const target = { address, seed, keys: this.#keys };
     await server.call('lead', target, etcd.endpoints.join(), protocol, isGuarded);

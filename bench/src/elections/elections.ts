@@ -7,6 +7,7 @@ import { formatMs } from '@herald/lab';
 import { oneOf } from '@herald/program';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
+  foundCluster,
   eventually,
   startEtcd,
   startProgram,
@@ -153,6 +154,7 @@ async function measureHerald(
   cores?: number,
 ): Promise<Measured> {
   await using etcd = await startEtcd({ signal: bench.signal });
+  if (keys !== undefined) await foundCluster(etcd, 'bench');
   const leaseSeconds = cores === undefined ? ttlSeconds : limitedTtlSeconds;
   await using fleet = new ElectionsCluster(etcd.endpoint, keys, leaseSeconds);
   const elections = electionNames(bench.options.elections);

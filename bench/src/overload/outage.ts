@@ -11,7 +11,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs, labNames } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
-import { startEtcd, temporaryFolder } from '@herald/testbed';
+import { foundCluster, startEtcd, temporaryFolder } from '@herald/testbed';
 import type { BenchContext } from '../benchmark.ts';
 import { grouped, timeWithin, type Table } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
@@ -75,6 +75,7 @@ async function play(bench: BenchContext<OutageOptions>, nodes: number): Promise<
   const { log, options, signal } = bench;
   const wait = (ms: number): Promise<void> => delay(ms, undefined, { signal });
   await using etcd = await startEtcd({ signal });
+  await foundCluster(etcd, 'bench');
   await using folder = await temporaryFolder('herald-bench');
   const keys = await makeKeys(folder.path);
   await using cluster = new Cluster();

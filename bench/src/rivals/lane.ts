@@ -1,5 +1,6 @@
 /** A lane is one system in a network of its own: a store of three members, three replicas and a caller. */
 import { fileURLToPath } from 'node:url';
+import { initCluster } from '@herald/elector/init-cluster';
 import { eventually, type Machine, type OwnNetwork, type Program } from '@herald/testbed';
 import { cache } from './install.ts';
 import type { PartyMessage, PartyOptions } from './party-main.ts';
@@ -52,6 +53,12 @@ export class Lane {
       machines.map((each) => new Service(each, command(each.address, addressesOf(members))));
     this.services.member.push(...run(members, store.member));
     await this.storeLeader();
+    if (usage.recipe === 'herald') {
+      const etcd = addressesOf(members).map((each) => `http://${each}:2379`);
+      await eventually('the cluster to be founded', (note) =>
+        initCluster({ etcd, keys: `${keys}/elector` }).then(() => true, note),
+      );
+    }
     if (store.front) this.services.front.push(...run(fronts, store.front));
     if (store.agent) this.services.agent.push(...run([...replicas, ...callers], store.agent));
 

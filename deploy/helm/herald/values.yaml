@@ -14,6 +14,9 @@ etcd:
   # A Secret with etcd-ca.pem, and with etcd.pem and etcd.key if etcd asks for a certificate. Not needed if these files are
   # in the electors' Secrets, as `herald certs --etcd` puts them.
   secret: ''
+  # The first installation runs `herald init`, unless `join` is set. If a tool renders the chart anew for each change, as
+  # Argo CD does, switch this off afterwards.
+  init: true
 
 certificates:
   # true: all electors use the Secret NAME-elector, where NAME is the release's. false: each has its own, NAME-elector-0, …,

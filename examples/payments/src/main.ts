@@ -71,8 +71,6 @@ const elector = await createElector({
   health: async () => (await healthPool.query('SELECT 1 FROM fence')).rowCount === 1,
   // A crashed leader is replaced at once. This is safe because its work ends with this process.
   lastWill: true,
-  // With a folder that outlasts it, a restarted replica notices that etcd has lost data.
-  state: process.env['STATE_FOLDER'],
   // The log explains each change of leader.
   logger,
   // Herald's alerts read these from /metrics.

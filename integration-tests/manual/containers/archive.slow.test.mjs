@@ -91,6 +91,9 @@ describe('the archive', { skip: !hasDocker && 'NOT RUN, since no Docker engine a
         `--trusted-ca-file=${keys}/ca.pem`,
       ],
     );
+    await eventually('the cluster to be founded', (note) =>
+      asUser(`herald init --keys keys/elector --etcd ${url}`).catch(note),
+    );
   });
 
   after(async () => {

@@ -35,7 +35,11 @@ test('docker-compose.yml', async (t) => {
 
   await t.test('is healthy when `up --wait` returns', async () => {
     const others = (await inspect()).filter(({ State }) => State.Health?.Status !== 'healthy');
-    assert.deepEqual(others.map(serviceOf), ['certs'], 'no tool has started, such as `follow`');
+    assert.deepEqual(
+      others.map(serviceOf).sort(),
+      ['certs', 'init'],
+      'no tool has started, such as `follow`',
+    );
   });
 
   await page.runUntil('More nodes');
@@ -220,7 +224,9 @@ test('docker-compose.yml', async (t) => {
   });
 
   // The first health checks take half a minute, so the page goes on meanwhile.
-  const restarted = (await inspect()).filter((container) => serviceOf(container) !== 'certs');
+  const restarted = (await inspect()).filter(
+    (container) => !['certs', 'init'].includes(serviceOf(container) ?? ''),
+  );
   await page.runUntil('Clean up');
 
   await t.test('reports every restarted container as healthy', async () => {

@@ -2,6 +2,7 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import {
+  foundCluster,
   runProgram,
   startEtcd,
   temporaryFolder,
@@ -84,6 +85,7 @@ export async function plainGround(
     },
     flags: hasPassword ? passwordFlags : [],
   });
+  await foundCluster(etcd, 'day');
   if (hasPassword) await etcd.admitOnly(etcdUser, 'herald/');
 
   return {

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import {
+  foundCluster,
   eventually,
   ownNetwork,
   runHerald,
@@ -31,6 +32,7 @@ const certs = await runHerald(
   secure,
 );
 assert.equal(certs.exit, 0, certs.stderr);
+await foundCluster(etcd, 'prod');
 
 const advertise = ['--advertise', network.address];
 const access = ['--keys', join(keys.path, 'a'), '--etcd', etcd.endpoint, '--ttl', '60s'];

@@ -1,7 +1,7 @@
 /**
  * A cluster whose members are replaced one by one with those of another build, while callers of both builds make calls.
- * Halfway through, the commands of each build judge the cluster, let each elector lead, and hold a job. At the end the
- * upgrade is rolled back. One more elector leads several elections, so its records travel in batches.
+ * Halfway through, the commands of each build judge the cluster, let each elector lead, and hold a job. Then the
+ * upgrade is rolled back, repeated, and ended with `herald init`. One more elector leads several elections, so its records travel in batches.
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -82,6 +82,9 @@ export async function upgradeWhileCalled(
     await eventually('a call', () => countCalls() > calls, soon);
   };
 
+  const init = ['init', '--keys', join(keys, 'elector-1'), '--etcd', etcd.endpoint];
+  // Only 0.12.0 rejects this command, and its electors found the cluster themselves.
+  await runHerald(init, withKeys, { program: programOf(before) });
   await replace(all, before);
   const reports: CallerReport[] = [];
   for (const build of [before, after]) fleet.use(startCallers(build, keys, nodes, reports));
@@ -131,6 +134,19 @@ export async function upgradeWhileCalled(
   await replace(all, before);
   await untilCalled();
   say('all are back');
+  await replace([...electors, ...sharded, ...jobs], after);
+  const { exit, stderr } = await runHerald(init, withKeys, { program: programOf(after) });
+  if (exit !== 0) throw new Error(`herald init failed: ${stderr}`);
+  // The nodes and half of the callers are still of the earlier build when the first stamps arrive.
+  await replace(electors, after);
+  await untilCalled();
+  const [{ url }] = nodes as [Slot];
+  const isStamped = async (): Promise<boolean> => {
+    const answer = await fetch(`${url}/v1/elections/payments/leader`);
+    return /"lineage":[1-9]/.test(await answer.text());
+  };
+  await eventually('a node to know a leader with a stamp', isStamped, soon);
+  say('"herald init" has ended the upgrade');
   return { ...judge(fleet, reports), calls: countCalls() };
 }
 

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { createClient } from '@herald/client';
 import {
+  foundCluster,
   eventually,
   listenOnLoopback,
   portOf,
@@ -82,6 +83,7 @@ export async function withFleet(
   const certs = await runHerald(['certs', '--cluster', 'payments', '--out', keys]);
   if (certs.exit !== 0) throw new Error(`herald certs failed: ${certs.stderr}`);
   await using etcd = await startEtcd();
+  await foundCluster(etcd, 'payments');
 
   await withPostgres(postgres, async (url) => {
     const database = new pg.Pool({ connectionString: url });

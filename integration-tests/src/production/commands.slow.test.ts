@@ -117,6 +117,10 @@ test('completion completes a command in bash', async () => {
   assert.equal(await laptop.output(['bash', '-c', script]), 'step-down');
 });
 
+test("init needs no more than an elector's rights, and can be repeated", async () => {
+  assert.match(await output(ahead, 'init'), /^cluster shop .* exists already/);
+});
+
 test('elector and node form a cluster, which status shows after use', async () => {
   for (const host of apps) {
     const election = ['--election', `payments=${host.name}:8080`, '--check', 'off'];
@@ -310,10 +314,10 @@ test('lineage raise lets the electors continue after a restore', async () => {
   await untilAnswer(['status'], 5, /herald lineage raise/);
   const raise = await run(laptop, 'lineage', 'raise', '--yes');
   assert.equal(raise.exit, 0, raise.describeEnd());
-  assert.match(raise.stdout, /raised to lineage 1/);
+  assert.match(raise.stdout, /raised to lineage \d{8}/);
   assert.match(raise.stderr, /^note: a member is left out: .*retired:7400/);
   await untilAnswer(['status', 'payments'], 0, /All is well/);
-  assert.match(await ask('leader', 'payments', '--verify'), /version 1\.\d+/);
+  assert.match(await ask('leader', 'payments', '--verify'), /version \d{8}\.\d+/);
 });
 
 test('dev --once shows the main job, writes the report, and leaves no other file', async () => {

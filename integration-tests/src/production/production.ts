@@ -5,7 +5,7 @@
  * TLS, client certificates and authentication, and lets the electors use only their own keys. The cluster name and the
  * prefix are not the defaults. Clocks differ, and each list of addresses starts with a machine that does not answer.
  */
-import type { OwnNetwork } from '@herald/testbed';
+import { foundCluster, type OwnNetwork } from '@herald/testbed';
 import { openHosts, type Host, type Hosts } from '@herald/testbed/hosts';
 import { clientUrl, etcdPort, ProductionEtcd } from './etcd.ts';
 import { ProductionKeys } from './keys.ts';
@@ -57,6 +57,7 @@ export async function startProduction(
   for (const host of members) await keys.give(host.name, host);
   const etcd = new ProductionEtcd(members, etcdFlags);
   await etcd.start();
+  await foundCluster(etcd, cluster, prefix);
   await etcd.admitOnly(electors.length > 0 ? electors : ['elector'], `${prefix}/${cluster}/`);
   return new Production(hosts, keys, etcd);
 }

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import {
+  foundCluster,
   eventually,
   runHerald,
   startEtcd,
@@ -18,6 +19,7 @@ const secured = { HERALD_INSECURE: 'false' };
 test('the remedy for a copied key folder makes the cluster well', async () => {
   await using keys = await temporaryFolder('herald-copied');
   await using etcd = await startEtcd();
+  await foundCluster(etcd, 'prod');
   const certs = async (...words: string[]): Promise<void> => {
     const made = await runHerald([...words, '--cluster', 'prod', '--out', keys.path]);
     assert.equal(made.exit, 0, made.stderr);

@@ -7,7 +7,7 @@ import { createClient } from '@herald/client';
 import { createElector } from '@herald/elector';
 import { CertificateAuthority } from '@herald/certs';
 import { createLogger } from '@herald/program/log';
-import { eventually, patienceMs, startEtcd, temporaryFolder } from '@herald/testbed';
+import { foundCluster, eventually, patienceMs, startEtcd, temporaryFolder } from '@herald/testbed';
 import {
   generateKeyPair,
   keyFileNames,
@@ -47,6 +47,7 @@ describe('P10: a folder of keys', () => {
     const elector = await materialOf(authority, 'herald://prod/elector/a');
     const client = await materialOf(authority, 'herald://prod/client');
     const etcd = await startEtcd();
+    await foundCluster(etcd, 'prod');
     try {
       await using a = await createElector({
         keys: await write('a', { ...elector, signingKey, trustedKeys }),
@@ -91,6 +92,7 @@ describe('P10: a folder of keys', () => {
     const lines: string[] = [];
     const destination = { write: (line: string) => lines.push(line) };
     await using etcd = await startEtcd();
+    await foundCluster(etcd, 'prod');
     await using elector = await createElector({
       keys: await write('c', { ...material, signingKey, trustedKeys }),
       elections: ['payments'],

@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { createClient } from '@herald/client';
 import { createElector, leaderGuard } from '@herald/elector';
 import {
+  foundCluster,
   eventually,
   heraldProgram,
   listenOnLoopback,
@@ -46,6 +47,7 @@ test('the recipe for a lost folder fails no call, and shuts that folder out', as
   const ofEtcd = (name: string): string => at('machines', 'etcd-1', name);
   const server = { ca: ofEtcd('ca.pem'), cert: ofEtcd('cert.pem'), key: ofEtcd('cert.key') };
   await using etcd = await startEtcd({ tls: { server, client: etcdFiles('machines') } });
+  await foundCluster(etcd, 'prod');
 
   // As in `herald elector`, whose metric `herald_reloads_total` shows `reloads`.
   const open = (holder: string): KeyFiles => {

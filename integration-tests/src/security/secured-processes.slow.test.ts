@@ -35,7 +35,7 @@ const claim: LeaderRecord = {
   kind: 'leader',
   election: parseElectionName(election),
   issuer: parseNodeId('thief'),
-  version: { lineage: 0, epoch: epochMax, sequence: epochMax, renewal: 0 },
+  version: { lineage: 4e9, epoch: epochMax, sequence: epochMax, renewal: 0 },
   validityMs: 5_000,
   leader: { id: parseNodeId('thief'), address: '127.0.0.1:1', metadata: {} },
 };
@@ -222,7 +222,7 @@ describe('P7, P10: real processes with certificates and keys', () => {
     const { exit, stderr } = await cluster.herald('operator', ...raise);
     assert.equal(exit, 0, stderr);
     const now = await leader();
-    assert.deepEqual([now.leaderId, now.version.lineage], ['elector', 1]);
+    assert.deepEqual([now.leaderId, now.version.lineage], ['elector', 4e9 + 1]);
   });
 
   it('P7: logs hold no secret, even after invalid files and at shutdown', async () => {

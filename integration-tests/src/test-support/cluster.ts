@@ -12,6 +12,7 @@ import { createClient, createOperator, HeraldClientError, type Operator } from '
 import { compareTokens } from '@herald/elector';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
+  foundCluster,
   eventually,
   startEtcd,
   startEtcdProxy,
@@ -169,6 +170,7 @@ export class Cluster implements AsyncDisposable {
     const cluster = new Cluster(etcd, keys, name, kind, tls?.client.material);
     try {
       if (options.isBehindProxy) await cluster.#startProxies();
+      await foundCluster(etcd, name, cluster.#prefix);
       if (cluster.#etcdUser !== undefined) await etcd.admitOnly(etcdUser);
       await cluster.#layOut(electors, nodes);
       await cluster.#writeKeys();

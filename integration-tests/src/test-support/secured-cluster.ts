@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { createOperator } from '@herald/client';
 import { parseClusterName, parseNodeId } from '@herald/core';
 import {
+  foundCluster,
   eventually,
   patienceMs,
   runHerald,
@@ -41,6 +42,7 @@ export class SecuredCluster implements AsyncDisposable {
     const cluster = new SecuredCluster(certificates, await startGuardedEtcd(certificates));
     try {
       await cluster.writeKeys(key);
+      await foundCluster(cluster.#guarded.etcd, cluster.name);
       await cluster.replace('password', `${etcdUser.password}\n`);
       await cluster.#start(await cluster.electorWords('elector', 'password'));
       const join = ['--join', cluster.addressOf('elector')];

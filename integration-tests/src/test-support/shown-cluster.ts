@@ -5,7 +5,7 @@ import { runCommand } from '@herald/elector/command';
 import { nodeCommand } from '@herald/gossip-node/command';
 import { writeClusterKeys } from '@herald/certs';
 import { heraldWith, ProgramHere } from '@herald/program/test-support';
-import { eventually, startEtcd, temporaryFolder } from '@herald/testbed';
+import { foundCluster, eventually, startEtcd, temporaryFolder } from '@herald/testbed';
 
 const anywhere = ['--listen', '--http-listen', '--dns-listen'].flatMap((flag) => [
   flag,
@@ -33,6 +33,7 @@ export async function showCluster<T>(look: (cluster: ShownCluster) => Promise<T>
     validForMs: 600_000,
   });
   await using etcd = await startEtcd();
+  await foundCluster(etcd, 'metrics');
   await using elector = new ProgramHere(heraldWith(runCommand), [
     ...['run', '--keys', join(folder.path, 'a'), ...anywhere, '--log-level', 'info'],
     ...['--election', 'payments', '--etcd', etcd.endpoint],

@@ -12,7 +12,14 @@ import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { CertificateAuthority, writeClusterKeys } from '@herald/certs';
 import { parseClusterName, parseNodeId } from '@herald/core';
-import { bundled, patienceMs, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
+import {
+  foundCluster,
+  bundled,
+  patienceMs,
+  startEtcd,
+  startProgram,
+  temporaryFolder,
+} from '@herald/testbed';
 import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
 
 const dayMs = 24 * 3_600_000;
@@ -26,6 +33,7 @@ test('P6.10: at rest, an embedded elector parses and spawns nothing, and reads i
   });
   const client = await certificates.write('client', { commonName: 'client' });
   await using etcd = await startEtcd({ tls: { server: server.files, client: client.files } });
+  await foundCluster(etcd, 'shop');
   await using folder = await temporaryFolder('herald-rest');
   const nowMs = new Date().getTime();
   await writeClusterKeys({

@@ -13,6 +13,7 @@ import {
   type ElectorOptions,
 } from '@herald/elector';
 import {
+  foundCluster,
   eventually,
   listenOnLoopback,
   patienceMs,
@@ -46,6 +47,7 @@ describe('a real elector with keys', () => {
     });
     forEtcd = await certificates.write('for-etcd', { commonName: 'for-etcd' });
     etcd = await startEtcd({ tls: { server: server.files, client: forEtcd.files } });
+    await foundCluster(etcd, tlsCluster);
   });
 
   after(async () => {
@@ -151,13 +153,14 @@ describe('a real elector with keys', () => {
     await eventually('b to know of c', () => slow.election(election).line.includes(last.id));
     const prefix = `herald/${tlsCluster}/${election}/`;
     const keys = await etcd.ctl('get', '--prefix', prefix, '--sort-by=CREATE', '--write-out=json');
-    const { kvs } = JSON.parse(keys) as { kvs: { create_revision: number }[] };
+    const { kvs } = JSON.parse(keys) as { kvs: { create_revision: number; value: string }[] };
     const epoch = BigInt(kvs[1]!.create_revision);
 
     way.set({ kind: 'hold' });
     await leader.election(election).stepDown();
     // Electors vouch only for a lease that they have seen for a whole lease time, so the test does it for them.
-    const version = { lineage: 0, epoch, sequence: epoch, renewal: 0 };
+    const { lineage } = JSON.parse(atob(kvs[1]!.value)) as { lineage: number };
+    const version = { lineage, epoch, sequence: epoch, renewal: 0 };
     const record = { ...leaderRecord(election, 'b'), version, issuer: leader.id };
     leader.member.publish(record);
     await eventually(

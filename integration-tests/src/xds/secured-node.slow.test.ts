@@ -5,7 +5,14 @@ import { test } from 'node:test';
 import { createElector } from '@herald/elector';
 import { parseClusterName, parseNodeId } from '@herald/core';
 import { writeClusterKeys } from '@herald/certs';
-import { eventually, patienceMs, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
+import {
+  foundCluster,
+  eventually,
+  patienceMs,
+  startEtcd,
+  startHerald,
+  temporaryFolder,
+} from '@herald/testbed';
 import { whyMissing } from '../deploy/tools.ts';
 import { Replica } from './replica.ts';
 import { python, startClient } from './stock-clients.ts';
@@ -30,6 +37,7 @@ test('P10: a client follows with its certificate, or in plain text on the same m
   });
   const etcd = await startEtcd();
   try {
+    await foundCluster(etcd, 'prod');
     using first = await Replica.start();
     using second = await Replica.start();
     const elect = (id: string, { address }: Replica, seeds: readonly string[] = []) =>

@@ -117,6 +117,11 @@ export function listCommands(given?: CommandIo): readonly ListedCommand[] {
     ]),
     ...inGroup('Keys and setup', [
       {
+        name: 'init',
+        summary: 'found a cluster in etcd',
+        load: async () => (await import('./ask/init.ts')).initCommand(),
+      },
+      {
         name: 'certs',
         summary: 'make certificates and keys for a cluster',
         load: async () => (await import('@herald/certs')).certsCommand,

@@ -365,7 +365,7 @@ export class FollowedElection implements Election {
     const requirement = parseRequirement(options);
     const { allowExpired, lineage, maxAgeMs, minEpoch } = requirement;
     if (minEpoch === 0n || lineage !== undefined) return requirement;
-    return { allowExpired, maxAgeMs, minEpoch, lineage: this.#followed.cache.lineageOf(minEpoch) };
+    return { allowExpired, maxAgeMs, minEpoch, askedIn: this.#followed.cache.lineageOf(minEpoch) };
   }
 
   /** The known record, if it meets the requirement and a node has confirmed it within `cacheMs`. */

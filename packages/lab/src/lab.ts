@@ -20,6 +20,7 @@ import {
   type EtcdKey,
 } from '@herald/testbed';
 import { writeClusterKeys } from '@herald/certs';
+import { initCluster } from '@herald/elector/init-cluster';
 import { Electors, type PublishedChange } from './electors.ts';
 import { labNames } from './names.ts';
 import { Nodes } from './nodes.ts';
@@ -197,6 +198,8 @@ async function startParts(options: LabOptions, own: Own): Promise<LabParts> {
   await nodes.start((state, isDone) => progress?.('nodes', state, isDone), signal);
 
   const prefix = `herald-lab/${randomBytes(6).toString('hex')}`;
+  if (keys !== undefined)
+    await initCluster({ etcd: etcd.endpoints, keys: `${keys}/${ids[0]}`, prefix });
   const seeds = nodes.live.slice(0, seedsMax).flatMap(({ address }) => ['--join', address]);
   const ttl = `${options.ttlSeconds ?? labDefaults.ttlSeconds}s`;
   const services = new Map<string, LabService>();

@@ -40,6 +40,7 @@ export type { EtcdServer } from './etcd/etcd-server.ts';
 export { etcdctl } from './etcd/etcdctl.ts';
 export { findEtcd, findImage, putEtcdOnPath } from './etcd/find-etcd.ts';
 export { openEtcd } from './etcd/open-etcd.ts';
+export { foundCluster } from './etcd/found-cluster.ts';
 export { startTestEtcd } from './etcd/test-etcd.ts';
 export type { TestEtcd } from './etcd/test-etcd.ts';
 

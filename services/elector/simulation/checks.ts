@@ -29,7 +29,7 @@ export const driftMax = 0.03;
 const roundingMs = 1;
 
 export class Checks {
-  readonly figures = { leaderships: 0, calls: 0, busiestCalls: 0 };
+  readonly figures = { leaderships: 0, coveredLosses: 0, calls: 0, busiestCalls: 0 };
   readonly #around: Pick<Surroundings, 'etcd' | 'pledges' | 'report' | 'time'>;
   readonly #lines: Lines;
   readonly #ttlMs: number;
@@ -37,6 +37,7 @@ export class Checks {
   /** All leaderships so far, by election and token. */
   readonly #leaderships = new Map<string, AbortSignal>();
   readonly #highest = new Map<ElectionName, FencingToken>();
+  #isUncovered = false;
   readonly #contents = new Map<string, string>();
   readonly #calls = new Map<NodeId, { readonly sinceMs: number; count: number }>();
 
@@ -58,7 +59,7 @@ export class Checks {
       // Skip a paused process, because querying it would wake it.
       if (runtime === undefined || !machine.life.process.isRunning) continue;
       const { refusedLineage } = runtime.lineageTracker;
-      if (refusedLineage !== undefined && refusedLineage >= this.#lines.leastLineage) {
+      if (refusedLineage !== undefined && !this.#mayRefuse(refusedLineage)) {
         this.#break(
           'P2',
           `${machine.id} refuses a healthy etcd: ${runtime.lineageTracker.refusal ?? ''}`,
@@ -70,6 +71,26 @@ export class Checks {
         if (leadership !== undefined) this.#checkLeader(machine, candidacy, leadership);
       }
     }
+  }
+
+  /**
+   * Called after a loss of etcd's history.
+   *
+   * @param isCovered Whether every clock is now ahead of all earlier readings, as P2.4 assumes. Otherwise tokens are
+   *   compared only within the new history.
+   */
+  lost(isCovered: boolean): void {
+    this.#isUncovered = !isCovered;
+    if (isCovered) this.figures.coveredLosses++;
+    else for (const known of [this.#highest, this.#leaderships, this.#contents]) known.clear();
+  }
+
+  /** A raise by a slow clock can stay below a lost stamp that another elector knows, and is then needed again. */
+  #mayRefuse(lineage: number): boolean {
+    const { loss } = this.#lines;
+    return (
+      loss !== undefined && (lineage < (loss.raisedTo ?? Infinity) || lineage <= loss.lostLineage)
+    );
   }
 
   /** Checks P4.3, and that records of equal version have equal content. */
@@ -175,10 +196,13 @@ export class Checks {
     this.figures.leaderships++;
     const highest = this.#highest.get(election);
     const isHighest = highest === undefined || compareTokens(token, highest) > 0;
-    if (isHighest) this.#highest.set(election, token);
+    if (!this.#lines.has(election, token)) fail('INVENTED', 'with a token that no key had');
+    if (isHighest && !(isTaken && this.#isUncovered)) this.#highest.set(election, token);
     if (isTaken) return;
     if (!isHighest) fail('P2', 'after a leader with a higher token');
-    if (token.lineage < this.#lines.leastLineage) fail('P2', 'on an etcd that was restored');
+    const { loss } = this.#lines;
+    if (loss?.isPlain === true && loss.raisedTo === undefined)
+      fail('P2', 'on an etcd that was restored');
   }
 
   #break(code: PromiseCode, message: string): void {

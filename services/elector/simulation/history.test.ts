@@ -365,7 +365,10 @@ describe('the write of the history', () => {
     await untilLeads(world, a);
     await world.run(15_000);
     const [first, last] = await historyAt(world, a);
-    assert.deepEqual([first?.end?.cause, last?.lineage], ['etcd-restored', 1]);
+    assert.deepEqual(
+      [first?.end?.cause, last?.lineage],
+      ['etcd-restored', candidacyOf(a).version?.lineage],
+    );
   });
 
   test('P16.1: leaves a value alone that it cannot read', async () => {

@@ -66,7 +66,7 @@ export class JobChecks {
     this.#read = () => ({ orders: readOrders(valueOf(orders)), record: readJob(valueOf(records)) });
     etcd.model.onChange(({ key, value }) => {
       const mark = key.toString() === markKey(clusterPath) ? readMark(String(value)) : undefined;
-      if (mark !== undefined && mark.lineage > 0 && !this.#raisedAtMs.has(mark.lineage)) {
+      if (mark?.sinceMs !== undefined && !this.#raisedAtMs.has(mark.lineage)) {
         const daysMs = machines.map(({ life }) => life.process.dayMs());
         this.#raisedAtMs.set(mark.lineage, Math.min(...daysMs));
       }
@@ -103,12 +103,12 @@ export class JobChecks {
     return order;
   }
 
-  /**
-   * The exception of P11.7: a process of `herald once` that first reaches etcd after a raise, and
-   * finds no record of that lineage, cannot know when the lineage was raised.
-   */
-  onceStarted(lineage: number): void {
-    if ((this.#read().record?.lineage ?? -1) < lineage) this.#raisedAtMs.set(lineage, -Infinity);
+  /** If nobody notices a loss, a run that etcd has forgotten can begin again. */
+  setBack(): void {
+    for (const name of [...this.#claims.keys()].filter((each) => !this.#isInEtcd(each))) {
+      this.#runs.delete(name);
+      this.#claims.delete(name);
+    }
   }
 
   /** The operator has deleted the record of the runs, so their due times may come again. */
@@ -119,7 +119,11 @@ export class JobChecks {
 
   began({ id, life: { process } }: Machine, run: DueRun, attemptsMax: number): CheckedRun {
     const { attempt, due, token } = run;
-    const name = nameOf({ attempt, dueMs: due.getTime() }, token.lineage);
+    const marked = Math.max(
+      0,
+      ...[...this.#raisedAtMs.keys()].filter((each) => each <= token.lineage),
+    );
+    const name = nameOf({ attempt, dueMs: due.getTime() }, marked);
     if (this.#runs.has(name)) this.#break(`${id} began ${name} a second time`);
     if (this.#claims.get(name) !== token.epoch) this.#break(`${id} began ${name} without a claim`);
     const isManual = this.#orderedRuns.has(name);
@@ -128,7 +132,7 @@ export class JobChecks {
     if (!run.isLeader()) this.#break(`${id} began ${name}, and does not lead`);
     if (attempt === 1 && !isManual && due.getTime() > process.latestDayMs)
       this.#break(`${id} began ${name} before its time`);
-    if (!isManual && due.getTime() < (this.#raisedAtMs.get(token.lineage) ?? -Infinity))
+    if (!isManual && due.getTime() < (this.#raisedAtMs.get(marked) ?? -Infinity))
       this.#break(`${id} began ${name}, which was due before the raise and may have run then`);
     this.#runs.set(name, 'begun');
     return {

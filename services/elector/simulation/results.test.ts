@@ -16,10 +16,11 @@ test('P8: a token can be logged, and fence and guard accept its JSON and its tex
   const { epoch, token } = leadership;
   const logged: unknown = token;
   const text = String(logged);
-  assert.equal(text, `0:${epoch}`);
-  assert.deepEqual(token, { lineage: 0, epoch });
+  const { lineage } = token;
+  assert.equal(text, `${lineage}:${epoch}`);
+  assert.deepEqual(token, { lineage, epoch });
   assert.deepEqual(structuredClone(token), token);
-  assert.deepEqual(throughJson({ ...leadership }).token, { lineage: 0, epoch: String(epoch) });
+  assert.deepEqual(throughJson({ ...leadership }).token, { lineage, epoch: String(epoch) });
 
   const guardAt = (machine: typeof a) => {
     const elector = { election: () => candidacyOf(machine), member: machine.life.gossip };
@@ -30,12 +31,12 @@ test('P8: a token can be logged, and fence and guard accept its JSON and its tex
     const store = fence(form);
     store.admit(form);
     assert.equal(JSON.stringify(store.highest), JSON.stringify(token));
-    assert.throws(() => store.admit(`0:${epoch - 1n}`), { code: 'STALE_EPOCH' });
+    assert.throws(() => store.admit(`${token.lineage}:${epoch - 1n}`), { code: 'STALE_EPOCH' });
     assert.equal(guardAt(a).check(form), undefined);
     const refusal = throughJson(guardAt(b).check(form));
     assert.equal(refusal?.known?.sealed.record.version.epoch, String(epoch));
   }
-  assert.notEqual(guardAt(a).check('1:1'), undefined);
+  assert.notEqual(guardAt(a).check(`${token.lineage + 1}:1`), undefined);
   for (const bad of ['17', '0.17', '0:', '0:1:2', '[object Object]']) {
     assert.throws(() => fence(bad), { code: 'INVALID_ARGUMENT' });
   }

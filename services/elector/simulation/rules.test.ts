@@ -109,7 +109,8 @@ test('P1.4: no renewal counts at another etcd, although that has the lease and t
   a.network.disturb(({ method }) => (method === 'watch' ? lost : undefined));
   world.lines.endLineage(() => model.restore(model.snapshot(), { clusterId: '42' }));
   await world.until('a ends', () => !leads(a), world.ttlMs / 3);
-  assert.ok(refuses(a));
+  // The renewal and its read are sent together, and either can show the other cluster first.
+  await world.until('a refuses', () => refuses(a), 50);
 });
 
 test('P2.4: an elector that refuses etcd publishes nothing', async () => {
@@ -130,7 +131,10 @@ test('P2.4: a stale read from before a raise does not count as a loss for an ele
   await world.until('a refuses', () => refuses(a));
   await world.run(2 * world.ttlMs);
   a.call((runtime) => runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }));
-  await world.until('b knows the next lineage', () => recordAt(b)?.version.lineage === 1);
+  await world.until(
+    'b knows the next lineage',
+    () => (recordAt(b)?.version.lineage ?? 0) >= (world.lines.loss?.raisedTo ?? Infinity),
+  );
   mend();
   // A hedged read ignores another cluster, so all reads are stale until one goes through the log.
   const end = b.network.disturb((call) => {
@@ -138,7 +142,10 @@ test('P2.4: a stale read from before a raise does not count as a loss for an ele
     else if (call.method === 'txn') end();
     return undefined;
   });
-  await world.until('b accepts etcd', () => b.runtime?.lineageTracker.lineage === 1);
+  await world.until(
+    'b accepts etcd',
+    () => b.runtime?.lineageTracker.lineage === world.lines.loss?.raisedTo,
+  );
   assert.ok(b.network.staleReadAtMs > 0);
 });
 

@@ -68,6 +68,10 @@ export class VirtualProcess extends Clock {
     );
   }
 
+  get dayErrorMs(): number {
+    return this.#errors.dayErrorMs + this.#dayStepMs;
+  }
+
   /** The latest time of day that this clock has shown. */
   get latestDayMs(): number {
     return Math.max(this.#beforeStepMs, this.dayMs());

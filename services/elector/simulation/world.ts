@@ -55,6 +55,8 @@ export class World implements Surroundings {
   readonly machines: Machine[] = [];
   /** The password that electors send to etcd. */
   password: string | undefined;
+  /** By how much two times of day can differ, steps included. */
+  clockSpreadMs = 0;
   #broken: { readonly error: unknown } | undefined;
 
   constructor(options: WorldOptions = {}) {

@@ -221,7 +221,7 @@ describe('with etcd', () => {
     const marks = await etcdctl(etcd.endpoint, 'get', '--keys-only', '--prefix', 'herald/dev/.');
     // Ignore the `.history` keys, which are written shortly after the election and may not exist yet.
     const others = marks.split(/\s+/).filter((key) => key !== '' && !key.includes('/.history'));
-    assert.deepEqual(others, ['herald/dev/.lineage']);
+    assert.deepEqual(others, ['herald/dev/.lineage', 'herald/dev/.lineage.stamp']);
   });
 
   test('on SIGTERM, a leader hands over before its process exits', async (context) => {

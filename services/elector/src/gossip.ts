@@ -11,6 +11,8 @@ export interface Gossip extends Pick<
   standing: Member['standing'];
   /** @internal Batches the records that are published in this event loop iteration. */
   expectRecords?(): void;
+  /** @internal See `Member.setInstallation`. */
+  setInstallation?(installation: number): void;
   /** Why the cluster refuses to let this member join. See `Member.refusal`. */
   readonly refusal?: string | undefined;
   readonly acceptance?: Pick<Acceptance, 'isAccepted' | 'onChange' | 'strangers'>;

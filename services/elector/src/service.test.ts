@@ -128,7 +128,7 @@ test("administrative calls are logged with the caller's identity", async () => {
   await stepDown(a.address, 'deploy');
   for (const paused of [true, false])
     await ask(a.address, (client, done) => client.setPaused({ paused }, done));
-  const raise = { dryRun: false, knownLineage: 0, atLeast: 3 };
+  const raise = { dryRun: false, knownLineage: 0, atLeast: 4e9 };
   await ask(a.address, (client, done) => client.raiseLineage(raise, done));
   await ask(a.address, (client, done) => client.forgetRuns({ election }, done)).catch(
     () => undefined,
@@ -137,7 +137,7 @@ test("administrative calls are logged with the caller's identity", async () => {
     ['stepped down for an operator', { election, reason: 'deploy' }],
     ['paused by an operator', {}],
     ['resumed by an operator', {}],
-    ['lineage raised by an operator', { raisedTo: 3 }],
+    ['lineage raised by an operator', { raisedTo: 4e9 }],
   ] as const) {
     const line = lines.find((each) => each['msg'] === msg);
     assert.match(String(line?.['by']), /^127\.0\.0\.1:\d+$/, msg);
@@ -342,7 +342,7 @@ test('P8: leaderGuard admits calls while its elector leads, and names the succes
   await eventually('a leads', () => guard.check() === undefined);
   const first = guard.leadership();
   assert.ok(first !== undefined);
-  assert.equal(first.token.lineage, 0);
+  const { lineage } = first.token;
   await using b = await start('b', prefix, { join: [a.address] });
   await eventually('b waits', () => b.election(election).state === 'waiting');
   assert.equal(leaderGuard(b, 'payments').leadership(), undefined);
@@ -353,7 +353,7 @@ test('P8: leaderGuard admits calls while its elector leads, and names the succes
   const next = await eventually('b leads', () => leaderGuard(b, 'payments').leadership());
   assert.ok(compareTokens(next.token, first.token) > 0);
   const refusal = await eventually('a names b', () => {
-    const now = guard.check({ election, lineage: 0, epoch: first.epoch });
+    const now = guard.check({ election, lineage, epoch: first.epoch });
     return now?.retryAfterMs === undefined && now;
   });
   const record = refusal.known?.sealed.record;

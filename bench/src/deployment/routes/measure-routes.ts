@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
+  foundCluster,
   eventually,
   startEtcd,
   startHerald,
@@ -42,6 +43,7 @@ export async function measureRoutes(
   repeats: number,
 ): Promise<Table> {
   await using etcd = await startEtcd();
+  await foundCluster(etcd, 'bench');
   await using folder = await temporaryFolder('herald-routes');
   await using copies = new Copies();
   const keys = await makeKeys(`${folder.path}/keys`);

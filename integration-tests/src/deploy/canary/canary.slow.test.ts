@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import {
+  foundCluster,
   eventually,
   ownNetwork,
   startEtcd,
@@ -43,6 +44,7 @@ test('the deployment of docs/ROLLOUT.md tries a release on a canary', { skip }, 
     await runTool('ip', ['addr', 'add', host, 'dev', 'lo']);
   await using folder = await temporaryFolder('herald-canary');
   await using etcd = await startEtcd();
+  await foundCluster(etcd, 'prod');
   const replicas = new Map<string, Program>();
   /** The calls of `replace.sh` in the last deployment. */
   let replaced: { readonly host: string; readonly release: string }[] = [];

@@ -119,5 +119,8 @@ export async function startFleet(
     ]),
   );
   own(startProgram(['haproxy', '-f', join(deployFolder, 'haproxy/haproxy-http.cfg')]));
-  return { hosts: [await boot(1), await boot(2), await boot(3)], home, makeKeys };
+  const hosts = [await boot(1), await boot(2), await boot(3)] as const;
+  const init = ['init', '--keys', join(keys, 'elector-1'), '--etcd', url];
+  await runTool(process.execPath, [heraldProgram(), ...init]);
+  return { hosts, home, makeKeys };
 }

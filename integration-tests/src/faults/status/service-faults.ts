@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { cp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { initCluster } from '@herald/elector/init-cluster';
 import { writeClusterKeys } from '@herald/certs';
 import { parseClusterName, parseNodeId } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -117,6 +118,7 @@ export const serviceFaults: readonly SceneRow[] = [
       await giveCertificate(30 * dayMs);
       await cp(issued, held, { recursive: true });
       scene.keys = join(held, 'operator');
+      await initCluster({ etcd: scene.etcd.endpoint, keys: join(held, 'leader') });
       await start('leader');
       const standby = await start('standby');
       await scene.observer.expectWell();

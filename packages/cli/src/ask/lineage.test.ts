@@ -6,6 +6,8 @@ import { parseAddress, parseElectionName } from '@herald/core';
 import { exitCodes } from '@herald/program';
 import { cluster, leader, raiseAnswer, run, type Cluster } from '../test-support/memory-cluster.ts';
 
+const claim = (validityMs: number) => ({ ...leader(9), validityMs });
+
 test('lineage raise: explains the problem, and raises the lineage only with --yes', async () => {
   const c = cluster();
   c.network.at('elector-a:7400').members = [parseAddress('b:1')];
@@ -38,7 +40,7 @@ test('lineage raise: explains the problem, and raises the lineage only with --ye
 test("lineage raise: the new lineage is above any that members hold for this elector's elections", async () => {
   const c = cluster();
   const { version } = leader(9);
-  c.network.at('b:1').hold({ ...leader(9), version: { ...version, lineage: 5 } });
+  c.network.at('b:1').hold({ ...claim(0), version: { ...version, lineage: 5 } });
   const other = parseElectionName('of-others');
   c.network.at('b:1').hold({ ...leader(9), election: other, version: { ...version, lineage: 6 } });
   const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--join', 'b:1', '--yes'];
@@ -90,7 +92,7 @@ test('lineage raise waits for the last leader, and gives up on one that is renew
 test('lineage raise leaves out a dead entry of --join, unless only that member could know more', async () => {
   const c = cluster();
   const { version } = leader(9);
-  c.network.at('b:1').hold({ ...leader(9), version: { ...version, lineage: 5 } });
+  c.network.at('b:1').hold({ ...claim(0), version: { ...version, lineage: 5 } });
   c.network.at('dead:1').behaviour = 'refuses';
   const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--yes', '--join'];
   const alone = await run(c, [...argv, 'dead:1,b:1']);
@@ -126,4 +128,14 @@ test('lineage raise reports the failure of each member of --join if none answers
   const { code, stderr } = await run(c, argv);
   assert.equal(code, exitCodes.unavailable);
   for (const each of ['dead:1', 'busy:1']) assert.ok(stderr.includes(`(asked ${each})`), stderr);
+});
+
+test('P2.4: a witness is another member, and a living leader that it knows stops the raise', async () => {
+  const c = cluster();
+  const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--yes', '--join'];
+  assert.match((await run(c, [...argv, 'elector-a:7400'])).stderr, /knows of no other live member/);
+  c.network.at('b:1').hold(claim(60_000));
+  const { code, stdout } = await run(c, [...argv, 'b:1', '--timeout', '2s']);
+  assert.equal(code, exitCodes.failed);
+  assert.match(stdout, /may lead payments[^]*nothing was changed/);
 });

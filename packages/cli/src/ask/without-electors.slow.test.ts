@@ -61,10 +61,7 @@ describe('with crontabs alone', { concurrency: 2 }, () => {
     assert.match((await herald('lineage', 'raise', ...there)).stdout, /from a backup.*With --yes/s);
     const refused = await once(...there, '--wait', '1h');
     assert.deepEqual([refused.exit, refused.stdout], [1, '']);
-    assert.match(
-      refused.stderr,
-      /^herald once: nightly was not run \(.* only once.* from a backup/,
-    );
+    assert.match(refused.stderr, /^herald once: nightly was not run: .* from a backup/);
     assert.match(await etcd.ctl('get', 'teams/shop/.lineage'), /"lost":/);
     const logged = await once(...there, '--log-level', 'debug');
     assert.doesNotMatch(logged.stderr, /\.invalid|--elector/);

@@ -9,6 +9,7 @@ import { parseClusterName } from '@herald/core';
 import { createElector, type Elector, type ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
 import {
+  foundCluster,
   eventually,
   patienceMs,
   startEtcd,
@@ -60,6 +61,7 @@ const through = ({ address }: Elector, keys: string) => [
 
 test('P1.13: a leader with foreign keys is reported while callers fail, and yields to two electors', async () => {
   await using etcd = await startEtcd();
+  await foundCluster(etcd, 'prod');
   await using stranger = await start('stranger', 'other', etcd);
   await eventually('the stranger to lead', () => stranger.election('payments').isLeader());
   await using a = await start('a', 'ours', etcd);
@@ -93,6 +95,7 @@ test("a node's CA that expires soon is a note and a metric, and an expired certi
     client: files('elector', 'etcd-ca.pem', 'etcd'),
   };
   await using etcd = await startEtcd({ tls });
+  await foundCluster(etcd, 'prod');
   await using a = await start('a', 'aging', etcd);
   await using b = await start('b', 'aging', etcd);
   const expiresAtMs = 1_000 * Math.floor((Date.now() + 5 * dayMs) / 1_000);

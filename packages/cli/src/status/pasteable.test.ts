@@ -26,7 +26,7 @@ test('the flags follow each command that asks this cluster from here', () => {
   for (const marked of [
     'to see each cause: herald history a.b+',
     'to find it: herald convergence --election a.b+. If that names none, ask again',
-    'continue: herald lineage raise --elector [::1]:7400 --yes~; if not, correct --etcd',
+    'continue: herald lineage raise --elector [::1]:7400 --yes+; if not, correct --etcd',
     "ask that group alone: herald status --join 'a b:1'~",
     'else: herald runs a --forget+; check: herald runs a+',
     'repair their network ("herald members+" has the addresses). Or: herald status --lost-for 1s+',

@@ -10,6 +10,7 @@ import { createElector, type Elector, type ElectorOptions } from '@herald/electo
 import { exitCodes } from '@herald/program';
 import { runHere } from '@herald/program/test-support';
 import {
+  foundCluster,
   eventually,
   listenOnLoopback,
   patienceMs,
@@ -39,6 +40,7 @@ after(() => Promise.all([etcd[Symbol.asyncDispose](), root[Symbol.asyncDispose](
 /** Starts the leader `one` under a prefix of its own. */
 async function clusterOf(t: TestContext, ours: Security) {
   const prefix = `test-${++tests}`;
+  await foundCluster(etcd, 'prod', prefix);
   const start = async (id: string, security: Security, more: Partial<ElectorOptions> = {}) => {
     const elector = await createElector({
       id,

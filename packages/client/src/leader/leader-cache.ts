@@ -39,6 +39,8 @@ export interface KnownRecord extends HeldRecord {
   readonly source: Source;
   /** Where this client reaches the leader's service, after `addressMap`. */
   readonly address?: string | undefined;
+  /** The lineage in which this client last saw epochs restart. */
+  readonly restartedIn?: number | undefined;
 }
 
 /** A record that arrived. */
@@ -81,7 +83,7 @@ export class LeaderCache {
   #confirmedAtMs = -Infinity;
   #reportedAgeMs = 0;
   /**
-   * The last known version of the previous lineage. A new lineage begins when epochs restart, as after an etcd restore.
+   * The last known version before epochs restarted, as they can after an etcd restore.
    */
   #previousLineageVersion: Version | undefined;
 
@@ -205,13 +207,22 @@ export class LeaderCache {
       return 'same';
     }
     const version = withJson(sealed.record.version);
-    if (known !== undefined && known.lineage !== version.lineage)
-      this.#previousLineageVersion = known;
+    const hasRestarted = known !== undefined && version.epoch < known.epoch;
+    if (hasRestarted) this.#previousLineageVersion = known;
+    const restartedIn = hasRestarted ? version.lineage : this.#known?.restartedIn;
     const ageAtApplyMs = carried.ageMs + transitMs;
     const { record } = sealed;
     const address =
       record.kind === 'leader' ? this.#parts.targets.mapped(record.leader.address) : undefined;
-    this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source, address };
+    this.#known = {
+      sealed,
+      appliedAtMs: receivedAtMs,
+      ageAtApplyMs,
+      hops,
+      source,
+      address,
+      restartedIn,
+    };
     this.#reportedAgeMs = carried.ageMs;
     this.#refusal = undefined;
     const isSameLeadership = known?.epoch === version.epoch && known.lineage === version.lineage;
@@ -271,6 +282,8 @@ export interface Requirement {
   readonly minEpoch: bigint;
   /** The lineage of `minEpoch`. Any leader of a later lineage is accepted. Default: the record's lineage. */
   readonly lineage?: number | undefined;
+  /** The lineage that a bare `minEpoch` belongs to. A later lineage is accepted only if epochs have restarted since. */
+  readonly askedIn?: number | undefined;
   /** The maximum age of the record. */
   readonly maxAgeMs: number;
   /** Whether the call accepts a leader whose record has expired. */
@@ -293,7 +306,9 @@ export function unmetRequirement(
   if (record.kind === 'vacancy') return 'vacant';
   const { epoch, lineage } = record.version;
   const wanted = requirement.lineage ?? lineage;
-  if (lineage === wanted ? epoch < requirement.minEpoch : lineage < wanted) return 'epoch-too-low';
+  const isLow = lineage === wanted ? epoch < requirement.minEpoch : lineage < wanted;
+  if (isLow && (known.restartedIn ?? 0) <= (requirement.askedIn ?? Infinity))
+    return 'epoch-too-low';
   const age = ageMs(known, nowMs);
   if (age >= record.validityMs && !requirement.allowExpired) return 'expired';
   return age > requirement.maxAgeMs ? 'too-old' : undefined;

@@ -37,8 +37,8 @@ test("after epochs restart in a new lineage, minEpoch set to the old leader's ep
   await f.clock.advance(1);
   assert.equal(await ask(f, { minEpoch: 500n }), 'l3');
   assert.equal(await ask(f, { minEpoch: 501n }), 'l3');
-  assert.match(await ask(f, { minEpoch: 4n }), /epoch 4 of lineage 1 or newer/);
-  assert.match(await ask(f, { minEpoch: 9n }), /epoch 9 of lineage 1 or newer/);
+  assert.match(await ask(f, { minEpoch: 4n }), /epoch 4 or newer/);
+  assert.match(await ask(f, { minEpoch: 9n }), /epoch 9 or newer/);
 });
 
 test('if minEpoch is a fencing token, its lineage takes precedence over its epoch', async () => {
@@ -49,4 +49,13 @@ test('if minEpoch is a fencing token, its lineage takes precedence over its epoc
   assert.match(await ask(f, { minEpoch: '1:4' }), /^no leader/);
   assert.match(await ask(f, { minEpoch: { lineage: 2, epoch: '1' } }), /^no leader/);
   assert.match(await ask(f, { minEpoch: '1:' }), /^minEpoch: must be lineage:epoch/);
+});
+
+test('a new stamp does not satisfy a bare minEpoch', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  elect(f, 10, 500);
+  assert.equal(await ask(f), 'l500');
+  const waiting = ask(f, { minEpoch: 600n });
+  elect(f, 20, 550);
+  assert.match(await waiting, /with epoch 600 or newer .* the newest is epoch 550$/);
 });

@@ -1,6 +1,6 @@
 /**
  * Decides which of two records is newer. This order alone resolves all conflicts in Herald. It
- * compares the lineage first, which an operator raises after etcd lost its history, then the epoch,
+ * compares the lineage first, which grows even if etcd loses its history, then the epoch,
  * the sequence and the renewal.
  *
  * Rule P2.1: The order is total, and merging two records takes the newer one.
@@ -8,7 +8,7 @@
 
 /** Version of a leader record. All parts are ≥ 0 and only grow. */
 export interface Version {
-  /** Raised by an operator after etcd has lost its data and restarted its revisions. */
+  /** Follows the clock, so it grows even if etcd loses its data and restarts its revisions. */
   readonly lineage: number;
   /** etcd create revision of the leader's key. The fencing token is (lineage, epoch). */
   readonly epoch: bigint;

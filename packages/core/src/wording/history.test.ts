@@ -29,7 +29,25 @@ test('an end time is rounded up for "before" and down for "after"', () => {
 test('the gap after the last leadership is marked "so far"', () => {
   const end = { summary: 'vanished', earliestMs: 0, latestMs: 1, gap: { minMs: 0, maxMs: 9_600 } };
   const [row] = historyRows([{ lineage: 1, epoch: '4', end }], 'now');
-  assert.deepEqual([row?.epoch, row?.gap], ['1:4', 'up to 9.6 s so far']);
+  assert.deepEqual([row?.epoch, row?.gap], ['4', 'up to 9.6 s so far']);
+});
+
+test('lineages are shown only if the epochs have begun again', () => {
+  const epochsWith = (epoch: bigint) =>
+    historyRows(
+      [
+        { lineage: 7, epoch: 4n },
+        { lineage: 9, epoch },
+      ],
+      'now',
+    ).map((row) => row.epoch);
+  assert.deepEqual(
+    [epochsWith(5n), epochsWith(3n)],
+    [
+      ['4', '5'],
+      ['7:4', '9:3'],
+    ],
+  );
 });
 
 test('a stored end reason is shown with its main cause first and without repetition', () => {

@@ -38,7 +38,10 @@ export function historyRows(
   leaderships: readonly HistoryEntry[],
   openEnd: string,
 ): readonly HistoryRow[] {
-  const hasLineages = leaderships.some(({ lineage }) => lineage > 0);
+  // The epochs alone show the order, unless they have begun again.
+  const hasLineages = leaderships.some(
+    ({ epoch }, index) => BigInt(epoch) <= BigInt(leaderships[index - 1]?.epoch ?? -1),
+  );
   return leaderships.map(({ beganMs, end, epoch, leaderId, lineage }, index) => ({
     epoch: hasLineages ? `${lineage}:${epoch}` : String(epoch),
     leader: leaderId ?? 'unknown',

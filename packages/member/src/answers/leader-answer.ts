@@ -21,7 +21,10 @@ export function leaderAnswer(
   nowMs: number,
 ): LeaderAnswer {
   const held = engine.held(election);
-  const behind = isBehind(held?.sealed.record.version, minVersion);
+  const version = held?.sealed.record.version;
+  // A client that knows no record yet sends a bare `minEpoch` with the lineage 0, and without a sequence.
+  const isBare = minVersion?.lineage === 0 && minVersion.sequence === 0n;
+  const behind = isBehind(isBare && version ? { ...version, lineage: 0 } : version, minVersion);
   const ask = behind ? suggestedAddresses(engine.links()) : [];
   // The fields are listed one by one, because an object spread took 3 % of the CPU of an overloaded
   // member on Node 20.

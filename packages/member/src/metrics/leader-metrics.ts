@@ -86,7 +86,7 @@ export class LeaderMeter {
     addGauge('epoch', 'Epoch of the newest leadership known', ({ sealed }) => {
       return Number(sealed.record.version.epoch);
     });
-    addGauge('lineage', "Lineage of that epoch: how often etcd's history was replaced", (held) => {
+    addGauge('lineage', 'Lineage of that epoch: the first part of the fencing token', (held) => {
       return held.sealed.record.version.lineage;
     });
     addGauge(

@@ -75,10 +75,13 @@ export const memberFacts = {
   metadata: memberMetadata,
 };
 
+const installation = optional(uint32, 0);
+
 const state = converted(
-  message({ contact, version: counter, status: memberStatus, ...memberFacts }),
-  ({ facts, ...rest }: MemberState) => ({ ...rest, ...facts }),
-  ({ contact, version, status, ...facts }) => memberState({ contact, version, status, facts }),
+  message({ contact, version: counter, status: memberStatus, ...memberFacts, installation }),
+  ({ facts, ...rest }: MemberState) => ({ installation: undefined, ...rest, ...facts }),
+  ({ contact, installation, version, status, ...facts }) =>
+    memberState({ contact, installation, version, status, facts }),
 );
 
 const stateCodec = codecOf('MemberState', state, limits.frameBytesMax);
@@ -251,21 +254,24 @@ const frames: {
     ProtoFrames[Name]
   >;
 } = {
-  hello: message(
-    {
-      kind: kind('hello'),
-      cluster: clusterName,
-      protocolMin: uint32,
-      protocolMax: uint32,
-      member: contact,
-      probe: bool,
-      sentAtMs: word,
-    },
-    ({ protocolMin, protocolMax }) => {
-      if (protocolMin <= protocolMax) return;
-      const rule = `must not be above protocol_max, got ${protocolMin} and ${protocolMax}`;
-      throw invalid(rule, 'protocol_min');
-    },
+  hello: sparse(
+    message(
+      {
+        kind: kind('hello'),
+        cluster: clusterName,
+        protocolMin: uint32,
+        protocolMax: uint32,
+        member: contact,
+        probe: bool,
+        sentAtMs: word,
+        installation,
+      },
+      ({ protocolMin, protocolMax }) => {
+        if (protocolMin <= protocolMax) return;
+        const rule = `must not be above protocol_max, got ${protocolMin} and ${protocolMax}`;
+        throw invalid(rule, 'protocol_min');
+      },
+    ),
   ),
   welcome: message({
     kind: kind('welcome'),

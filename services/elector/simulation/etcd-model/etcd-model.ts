@@ -269,13 +269,17 @@ export class EtcdModel {
     return { store: this.#store.copy(), leases: this.#leases.all().map((each) => ({ ...each })) };
   }
 
-  /** As `etcdctl snapshot restore` and a restart. The cluster keeps its id unless another is given. Listeners are not called. */
-  restore({ store, leases }: EtcdSnapshot, options: { readonly clusterId?: string } = {}): void {
+  /** As `etcdctl snapshot restore` and a restart. The cluster keeps its id unless another is given. With `keepsLog`, Raft's
+   * log shows nothing, as after a disk was set back or a cluster was forced. Listeners are not called. */
+  restore(
+    { store, leases }: EtcdSnapshot,
+    options: { readonly clusterId?: string; readonly keepsLog?: boolean } = {},
+  ): void {
     this.#store = store.copy();
     this.#leases.replaceAll(leases);
     this.restart();
     // Newer versions take the cluster's version from the snapshot, which saves one entry.
-    this.#log = { ...newLog, index: newLog.index - 1 };
+    if (options.keepsLog !== true) this.#log = { ...newLog, index: newLog.index - 1 };
     this.#clusterId = options.clusterId ?? this.#clusterId;
   }
 

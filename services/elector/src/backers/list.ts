@@ -26,10 +26,12 @@ export interface Holder {
 export type Backers = ReadonlyMap<string, Address>;
 
 /** The first living standbys with the option, in the elections that this elector leads. So a mere standby has none. */
-export function chooseBackers({ campaigns, peers, process }: Holder): Backers {
+export function chooseBackers({ campaigns, context, peers, process }: Holder): Backers {
   const chosen = new Map<string, Address>();
   for (const { candidates, term } of campaigns) {
-    for (const { leaseId, proposal } of term === undefined ? [] : candidates) {
+    for (const key of term === undefined ? [] : candidates) {
+      const { leaseId, proposal } = key;
+      if (context.lineageTracker.isFromBackup(key, proposal.lineage)) continue;
       const [peer, address] = [peers.get(leaseId), proposal.leader.electorAddress];
       if (peer?.hasPulse && peer.process !== process && address) chosen.set(peer.process, address);
       if (chosen.size === backersMax) return chosen;

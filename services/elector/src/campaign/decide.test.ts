@@ -53,6 +53,7 @@ interface Case {
   readonly revision: bigint;
   readonly queue?: Queue;
   readonly lineage?: number;
+  readonly stamp?: number;
   /** The gossiped record before the read. It is also the current record, unless `now` is given. */
   readonly before?: HeldRecord | undefined;
   readonly now?: HeldRecord | undefined;
@@ -71,14 +72,30 @@ const keyOf = (createRevision: bigint, modRevision: bigint, value: string) => ({
   value,
 });
 
-function viewOf({ revision, queue = [], lineage = 0, before, deletedAt = 0n, strays = [] }: Case) {
+function viewOf({
+  revision,
+  queue = [],
+  lineage = 0,
+  stamp,
+  before,
+  deletedAt = 0n,
+  strays = [],
+}: Case) {
   const candidates = queue.map(([id, createRevision, modRevision = createRevision]) => {
     const value = id === 'foreign' ? 'somewhere:1' : candidateOf(id);
     const key = keyOf(createRevision, modRevision, value);
     return { ...key, proposal: readProposal(value, createRevision) };
   });
   const stray = strays.map((each) => ({ ...keyOf(each, each, candidateOf('dead')), leaseId: 0n }));
-  return { lineage, revision, candidates, strays: stray, deletedAt, gossipBefore: before };
+  return {
+    lineage,
+    stamp: stamp ?? lineage,
+    revision,
+    candidates,
+    strays: stray,
+    deletedAt,
+    gossipBefore: before,
+  };
 }
 
 const ownKey = (epoch: bigint, lineage = 0): OwnKey => ({ lineage, epoch });
@@ -262,6 +279,24 @@ describe('the records that an elector publishes', () => {
     assert.equal(decisionFor({ revision: 9n, queue }), '');
     for (const other of [{ id: parseNodeId('b') }, { electorAddress: parseAddress('b:7400') }])
       assert.equal(decisionFor({ revision: 9n, queue, self: other }), 'vouch 5');
+  });
+
+  test('P2.7: a foreign key gets the stamp, keeps it when that rises, and stays below a successor', () => {
+    const lineageOf = (given: Partial<Case>): number => {
+      const view = viewOf({ revision: 9n, queue: [['foreign', 5n]], stamp: 30, ...given });
+      return versionOf(view, view.candidates[0]!).lineage;
+    };
+    assert.equal(lineageOf({}), 30);
+    assert.equal(lineageOf({ before: held('leader', { epoch: 5n, lineage: 20 }) }), 20);
+    assert.equal(
+      lineageOf({
+        queue: [
+          ['foreign', 5n],
+          ['a', 6n],
+        ],
+      }),
+      0,
+    );
   });
 
   test('ignores a gossiped record from a lower lineage', () => {

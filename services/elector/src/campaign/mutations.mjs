@@ -197,7 +197,7 @@ export const lists = [
         '',
       ],
       ['P1.12', 'a candidate leads past a key without a lease', 'view.strays.length > 0', 'false'],
-      ['P2.4', 'a key of an earlier lineage counts', 'view.lineage !== own.lineage', 'false'],
+      ['P2.4', 'a key of an earlier lineage counts', 'view.lineage > own.lineage', 'false'],
       [
         'P2.4',
         'an election that went back is accepted',
@@ -422,6 +422,23 @@ export const lists = [
         'health.isHealthy && health.hasStarted && isTolerated',
       ],
       ['K1', 'an extra pass ends the start', "health.hasStarted || result.kind === 'pass'", 'true'],
+    ],
+  },
+  {
+    file: 'lease-keeper.ts',
+    tests: ['../../simulation/stamps'],
+    edits: [['P2.7', 'a key is created although the stamp has risen', '[guard]', '[]']],
+  },
+  {
+    file: 'decide.ts',
+    tests: ['./decide'],
+    edits: [
+      [
+        'P2.7',
+        'a foreign key outranks its successor',
+        'next === undefined ? stamp : (next.lineage ?? 0)',
+        'stamp',
+      ],
     ],
   },
 ];

@@ -85,4 +85,13 @@ export const lists = [
     tests: ['../run/runner'],
     edits: [['P1.10', 'herald run has no guardian', 'lastWill: true', 'lastWill: false']],
   },
+  {
+    file: 'init-cluster.ts',
+    tests: ['./init-cluster'],
+    edits: [
+      ['P2.4', 'init accepts a loss', "verdict.kind === 'lost'", 'false'],
+      ['P2.4', 'init shuts out a running elector of 0.12.0', 'if (mark) await', 'if (false) await'],
+      ['P2.4', 'an installer ends the upgrade', '|| !mayUpgrade', ''],
+    ],
+  },
 ];

@@ -1,35 +1,33 @@
 /**
- * Raises the lineage in etcd itself, for a cluster that has only crontabs. Unlike an elector, this
- * knows neither the members' records nor an earlier state of etcd, so it goes by the mark alone.
+ * Writes the mark in etcd itself, for `herald init`, and for a raise in a cluster that has only crontabs. Unlike an
+ * elector, this knows neither the members' records nor an earlier state of etcd, so it goes by the mark alone.
  */
 import type { ClusterName } from '@herald/core';
 import { ProcessError } from '@herald/program';
 import { formatClusterPath } from '../campaign/candidate.ts';
-import { isElectorError } from '../errors.ts';
-import type { Etcd, KeysRead } from '../etcd/etcd.ts';
+import type { KeysRead } from '../etcd/etcd.ts';
 import { historyPrefix } from '../history/index.ts';
 import {
+  installationAfter,
   judgeLineage,
+  lineageAfter,
+  stampIn,
   lineageMax,
   markKey,
   readMark,
   replaceMark,
   type RaiseAnswer,
 } from '../lineage/index.ts';
+import { processClock } from '../time/clock.ts';
 import { withEtcd, type AskedEtcdOptions } from './ask-etcd.ts';
+import { writeFounding, type InitResult } from './init-cluster.ts';
+import { reachOneEtcd } from './reach-one-etcd.ts';
 
 interface RaiseInEtcdRequest {
   readonly atLeast: number | undefined;
   /** Whether the operator has confirmed that no elector runs. */
   readonly alone: boolean;
   readonly yes: boolean;
-}
-
-interface Reached {
-  readonly endpoint: string;
-  readonly etcd: Etcd;
-  /** Its keys are the histories of the elections, which only electors write. */
-  readonly read: KeysRead;
 }
 
 /** @throws ProcessError */
@@ -45,11 +43,12 @@ export function raiseInEtcd(
       return { endpoint, etcd, read: await etcd.readKeys(key, [historyPrefix(clusterPath)]) };
     });
     if (read.markKey === undefined && atLeast === 0) {
-      const fix = 'check --prefix and --cluster, or give --at-least if etcd was wiped';
+      const fix = 'check --prefix and --cluster, or run "herald init" if etcd is new or was wiped';
       throw new ProcessError('FAILED', `etcd has no key ${key}: ${fix}`);
     }
     const found = describe(read, atLeast);
     if (!yes || found.outcome === 'not-needed') return { cluster, endpoint, found };
+    // Only electors write the histories of elections.
     if (read.count > 0 && !alone) {
       throw new ProcessError(
         'FAILED',
@@ -57,41 +56,32 @@ export function raiseInEtcd(
           'name one with --elector in place of --etcd, or give --alone if none runs',
       );
     }
-    if (!(await replaceMark(etcd, key, read, found.raisedTo))) {
+    const installation = installationAfter(read, undefined, Math.random);
+    const origin = { lineage: found.raisedTo, installation, sinceMs: processClock.dayMs() };
+    if (!(await replaceMark(etcd, key, read, origin))) {
       throw new ProcessError('FAILED', 'the lineage was changed at the same time; try again');
     }
     return { cluster, endpoint, found: { ...found, outcome: 'raised' } };
   });
 }
 
-/**
- * Asks all endpoints, and returns the first one that answers. If one of them were a restored copy
- * of the others, a raise there would let both etcds have a leader.
- */
-async function reachOneEtcd(
-  endpoints: readonly string[],
-  reach: (endpoint: string) => Promise<Reached>,
-): Promise<Reached> {
-  const outcomes = await Promise.allSettled(endpoints.map(reach));
-  const [first, ...others] = outcomes.flatMap((each) =>
-    each.status === 'fulfilled' ? [each.value] : [],
-  );
-  if (first === undefined) {
-    const errors = outcomes.map((each): unknown => each.status === 'rejected' && each.reason);
-    // A refusal tells more than a dead entry.
-    throw errors.find((error) => isElectorError(error, 'ETCD_REFUSED')) ?? errors[0];
-  }
-  const stranger = others.find(({ read }) => read.clusterId !== first.read.clusterId);
-  if (stranger === undefined) return first;
-  const message = `--etcd: ${first.endpoint} and ${stranger.endpoint} belong to different clusters, so nothing was changed: name only members of one`;
-  throw new ProcessError('FAILED', message);
+/** See `writeFounding`. */
+export function initInEtcd(
+  options: AskedEtcdOptions,
+  mayUpgrade: boolean,
+): Promise<InitResult & { cluster: ClusterName }> {
+  return withEtcd(options, async (open, cluster) => {
+    const clusterPath = formatClusterPath(options.prefix, cluster);
+    return { cluster, ...(await writeFounding(open, options.etcd, clusterPath, mayUpgrade)) };
+  });
 }
 
 function describe(read: KeysRead, atLeast: number): RaiseAnswer {
-  const verdict = judgeLineage(read, { accepted: undefined, gossip: undefined });
+  const verdict = judgeLineage(read, { accepted: undefined, versions: [] });
   const lineageBefore = readMark(read.markKey?.value ?? '')?.lineage;
-  const isWanted = verdict.kind === 'lost' || atLeast > (lineageBefore ?? 0);
-  const raisedTo = isWanted ? Math.max(atLeast, (lineageBefore ?? 0) + 1) : 0;
+  const stamp = stampIn(read, lineageBefore ?? 0);
+  const isWanted = verdict.kind === 'lost' || atLeast > stamp;
+  const raisedTo = isWanted ? Math.max(atLeast, lineageAfter(stamp, processClock.dayMs())) : 0;
   if (raisedTo > lineageMax) {
     throw new ProcessError('FAILED', `there is no lineage above ${lineageMax}`);
   }

@@ -83,8 +83,8 @@ export const lists = [
       [
         'P2.4',
         'keys are created in an etcd with another mark',
-        "[revisionEquals(mark.key, 'Mod', mark.modRevision)],\n        toOperations",
-        '[],\n        toOperations',
+        '[mark, ...more].map(toCompare),\n        toOperations',
+        'more.map(toCompare),\n        toOperations',
       ],
       [
         'P1.12',

@@ -266,7 +266,11 @@ describe('P12: behind the middleware', () => {
 
   it('a caller that knows a later leader is refused', async () => {
     const { url } = await newHttpLeader();
-    const headers = { 'herald-election': election, 'herald-lineage': '9', 'herald-epoch': '1' };
+    const headers = {
+      'herald-election': election,
+      'herald-lineage': '4000000000',
+      'herald-epoch': '1',
+    };
     assert.equal((await fetch(url, { headers })).status, 421);
   });
 
@@ -277,7 +281,7 @@ describe('P12: behind the middleware', () => {
       fetch(url, {
         headers: {
           'herald-election': election,
-          'herald-lineage': '0',
+          'herald-lineage': String(term.ticket.lineage),
           'herald-epoch': String(epoch),
         },
       });
@@ -301,7 +305,7 @@ describe('P12: behind the middleware', () => {
       const { epoch } = term.held;
       const token = {
         'herald-election': election,
-        'herald-lineage': '0',
+        'herald-lineage': String(term.ticket.lineage),
         'herald-epoch': `${epoch}`,
       };
       const direct = { ...token, ...dialledHeader(address) };

@@ -4,7 +4,7 @@ import type { History } from '@herald/wire';
 import { candidatesPrefix, directlyBelow, readProposal } from '../campaign/candidate.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
-import { markKey, readMark } from '../lineage/index.ts';
+import { markKey, readMark, stampIn } from '../lineage/index.ts';
 import { historyKey, readEntries } from './entries.ts';
 import { listLeaderships, type Known } from './list.ts';
 
@@ -44,6 +44,7 @@ async function readLeader({
   // P1.12: a key without a lease never leads.
   if (first === undefined || first.leaseId === 0n) return undefined;
   const { lineage = 0 } = readMark(read.markKey?.value ?? '') ?? {};
-  const { id } = readProposal(first.value, first.leaseId).leader;
-  return { token: { lineage, epoch: first.createRevision }, id };
+  const { kind, leader, lineage: stamp = 0 } = readProposal(first.value, first.leaseId);
+  const own = kind === 'foreign' ? stampIn(read, lineage) : Math.max(lineage, stamp);
+  return { token: { lineage: own, epoch: first.createRevision }, id: leader.id };
 }

@@ -13,7 +13,7 @@ import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { LineageTracker } from '../lineage/index.ts';
-import { formatOrders, noOrders, ordersKey, readOrders, type Orders } from './orders.ts';
+import { formatOrders, noOrders, ordersIn, ordersKey, readOrders, type Orders } from './orders.ts';
 import { formatJob, jobKey, readJob, type JobRecord } from './record.ts';
 
 export interface JobRef {
@@ -82,16 +82,51 @@ export function toHeldJob(
   };
 }
 
+function isReleasedSince(known: Orders | undefined, { release }: Orders): boolean {
+  return (release?.atMs ?? 0) > (known?.release?.atMs ?? 0);
+}
+
 export class EtcdJobStore {
   readonly #options: EtcdJobStoreOptions;
+  /** The last orders that had a hold, with the lineage of the mark at that read. */
+  #lastHold: Orders | undefined;
 
   constructor(options: EtcdJobStoreOptions) {
     this.#options = options;
   }
 
-  read(): Promise<HeldJob> {
-    const { clusterPath, election, etcd } = this.#options;
-    return readHeldJob(etcd, clusterPath, election);
+  get knowsHold(): boolean {
+    return this.#lastHold !== undefined;
+  }
+
+  /** Rule P11.9: If a hold is missing after a raise, and etcd has no later release, an elector that knows it writes it again. */
+  async read(): Promise<HeldJob> {
+    const { clusterPath, election, etcd, lineageTracker } = this.#options;
+    const { accepted, markKey } = lineageTracker;
+    const held = await readHeldJob(etcd, clusterPath, election);
+    const { orders } = held;
+    const known = this.#lastHold;
+    if (accepted === undefined) return held;
+    if (orders.hold !== undefined) this.#lastHold = { ...orders, lineage: accepted.lineage };
+    else if (isReleasedSince(known, orders)) this.#lastHold = undefined;
+    else if (known !== undefined && known.lineage < accepted.lineage) {
+      const key = ordersKey(clusterPath, election);
+      const value = formatOrders({
+        ...ordersIn(accepted.lineage, orders),
+        hold: known.hold,
+        run: undefined,
+      });
+      const written = await etcd.putIf({ key, value }, [
+        { key, modRevision: held.ordersRevision },
+        { key: markKey, modRevision: accepted.markRevision },
+      ]);
+      if (written !== undefined) return this.read();
+      throw new ElectorError(
+        'FENCED',
+        `the hold was not written again, because ${key} has changed`,
+      );
+    }
+    return held;
   }
 
   /**
@@ -115,7 +150,7 @@ export class EtcdJobStore {
         : { key: orderKey, value: formatOrders(change.orders) };
     const leader = line().find(({ createRevision }) => createRevision === epoch);
     const { accepted, markKey } = lineageTracker;
-    if (leader !== undefined && accepted?.lineage === lineage) {
+    if (leader !== undefined && accepted !== undefined && accepted.lineage <= lineage) {
       const revision = await etcd.putIf(put, [
         { key: leader.key, createRevision: epoch },
         { key: recordKey, modRevision: held.revision },

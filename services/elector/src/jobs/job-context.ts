@@ -12,7 +12,8 @@ import type { JobCalls } from './job-calls.ts';
 
 /** The part of its elector that a job uses. */
 export interface JobDependencies extends Omit<EtcdJobStoreOptions, 'election' | 'line'> {
-  readonly lineageTracker: EtcdJobStoreOptions['lineageTracker'] & Pick<LineageTracker, 'lineage'>;
+  readonly lineageTracker: EtcdJobStoreOptions['lineageTracker'] &
+    Pick<LineageTracker, 'lineage' | 'onChange'>;
   readonly clock: Clock;
   readonly conditions: Conditions;
   readonly random: Random;

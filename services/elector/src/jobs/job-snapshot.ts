@@ -23,6 +23,10 @@ export class JobSnapshot {
   constructor(context: JobContext) {
     this.#context = context;
     this.#store = new EtcdJobStore(context);
+    // P11.9: a standby may be the only one that knows a hold. If this read fails, its next one makes up for that.
+    context.lineageTracker.onChange(() => {
+      if (this.#store.knowsHold) this.look().catch(() => undefined);
+    });
   }
 
   get held(): HeldJob {

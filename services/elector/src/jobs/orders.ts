@@ -69,7 +69,7 @@ export function withOrder(orders: Orders, kind: 'hold' | 'release' | 'run', orde
     case 'release': {
       if (hold === undefined) return orders;
       // The clocks of the machines that take orders can differ.
-      const atMs = Math.max(order.atMs, release?.atMs ?? 0);
+      const atMs = Math.max(order.atMs, (release?.atMs ?? 0) + 1);
       return { ...orders, hold: undefined, release: { ...order, atMs } };
     }
     case 'run':

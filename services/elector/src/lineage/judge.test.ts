@@ -39,7 +39,7 @@ const gossipAt = (lineage: number, epoch: bigint): Version => ({
   sequence: epoch,
   renewal: 0,
 });
-const starting = { accepted: undefined, gossip: undefined };
+const starting = { accepted: undefined, versions: [] };
 
 function assertLost(verdict: LineageVerdict, says: RegExp, lineage: number): void {
   assert.ok(verdict.kind === 'lost', `lost, not ${verdict.kind}`);
@@ -52,12 +52,12 @@ test('an etcd without a lineage key counts as new if the elector knows of no ear
 });
 
 test('P2: an etcd without a lineage key counts as wiped if gossip has any record', () => {
-  const verdict = judgeLineage(read(9_000n), { accepted: undefined, gossip: gossipAt(3, 2n) });
+  const verdict = judgeLineage(read(9_000n), { accepted: undefined, versions: [gossipAt(3, 2n)] });
   assertLost(verdict, /has no marker key, but the members know version 3\.2\.2\.0/, 3);
 });
 
 test('P2: data loss is detected if the lineage key disappears from etcd', () => {
-  const verdict = judgeLineage(read(9_000n), { accepted: accepted(2, 8n), gossip: undefined });
+  const verdict = judgeLineage(read(9_000n), { accepted: accepted(2, 8n), versions: [] });
   assertLost(verdict, /its marker key is gone/, 2);
 });
 
@@ -77,7 +77,7 @@ test('P2: a restore is detected from a restarted Raft log, even if the cluster i
   });
   assertLost(judgeLineage(at(90n, 4n), starting), /restored from a backup/, 1);
   // A running elector detects the restore too, even if the revision was bumped beyond the highest that it has seen.
-  const running = { accepted: accepted(1, 99n), gossip: undefined };
+  const running = { accepted: accepted(1, 99n), versions: [] };
   assertLost(judgeLineage(at(1_000_090n, 4n), running), /restored from a backup/, 1);
 
   const isAccepted = (read: LineageRead): boolean =>
@@ -112,7 +112,7 @@ test('the format of the lineage key is backward and forward compatible', () => {
 });
 
 test("P2: data loss is detected if etcd's lineage or revision decreases", () => {
-  const before = { accepted: accepted(2, 8n), gossip: undefined };
+  const before = { accepted: accepted(2, 8n), versions: [] };
   assertLost(judgeLineage(read(9n, marked(1)), before), /lineage went back from 2 to 1/, 2);
   assertLost(judgeLineage(read(7n, marked(2)), before), /revision went back from 8 to 7/, 2);
   assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
@@ -121,17 +121,17 @@ test("P2: data loss is detected if etcd's lineage or revision decreases", () => 
 test('P2.4: data loss is detected if gossip has a higher revision or lineage than etcd', () => {
   // A standby that was cut off from etcd has accepted a history, but has not read its last revisions.
   for (const known of [undefined, accepted(2, 6n)]) {
-    const before = { accepted: known, gossip: gossipAt(2, 5n), gossipRevision: 8n };
+    const before = { accepted: known, versions: [gossipAt(2, 5n), gossipAt(2, 8n)] };
     assertLost(judgeLineage(read(7n, marked(2)), before), /revision 8, .* only at revision 7/, 2);
     assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
     assert.equal(judgeLineage(read(7n, marked(3)), before).kind, 'accepted');
-    const raised = { accepted: known, gossip: gossipAt(3, 5n) };
+    const raised = { accepted: known, versions: [gossipAt(3, 5n)] };
     assertLost(judgeLineage(read(9n, marked(2)), raised), /members are at lineage 3, etcd at 2/, 3);
   }
 });
 
 test('a different etcd cluster is refused until its lineage key has a higher lineage', () => {
-  const before = { accepted: accepted(2, 8n), gossip: undefined };
+  const before = { accepted: accepted(2, 8n), versions: [] };
   const verdict = judgeLineage(read(3n, marked(2, '8'), '8'), before);
   assertLost(verdict, /belongs to cluster 8, and was cluster 7 before/, 2);
   assert.ok(verdict.kind === 'lost' && verdict.isElsewhere);
@@ -166,7 +166,10 @@ test('P2: the accepted (lineage, revision) never decreases, for any sequence of 
       const gossip = tierLineage === undefined ? undefined : gossipAt(tierLineage, 5n);
       let last: AcceptedLineage | undefined;
       for (const [revision, mark, clusterId] of sequence) {
-        const verdict = judgeLineage(read(revision, mark, clusterId), { accepted: last, gossip });
+        const verdict = judgeLineage(read(revision, mark, clusterId), {
+          accepted: last,
+          versions: gossip ? [gossip] : [],
+        });
         if (verdict.kind !== 'accepted') {
           const least = Math.max(last?.lineage ?? 0, gossip?.lineage ?? 0);
           if (verdict.kind === 'lost') assert.ok(verdict.lineage >= least);

@@ -19,7 +19,7 @@ export const lists = [
       [
         'P2.4',
         'a stale read from before a raise is refused at once',
-        'this.#refusal === undefined && verdict.lineage > this.lineage',
+        'this.#refusal === undefined && verdict.lineage > this.#stamp.lineage',
         'false',
       ],
       [
@@ -45,9 +45,49 @@ export const lists = [
       [
         'P2.4',
         'a known etcd is not compared with the members',
-        'acceptUnlessBehindGossip(mark.lineage, last',
-        'accept(read, mark.lineage, last',
+        'acceptUnlessBehindGossip(mark, last',
+        'accept(read, mark, last',
       ],
+    ],
+  },
+  {
+    file: 'tracker.ts',
+    tests: ['../../simulation/stamps', '../command/init-cluster'],
+    edits: [
+      [
+        'P2.4',
+        'the stamp does not follow the clock',
+        'const now = stampAt(clock.dayMs());',
+        'const now = 0;',
+      ],
+      ['P2.7', 'a slow clock lowers the stamp', 'now <= lineage ||', 'now === lineage ||'],
+      [
+        'P2.4',
+        'stamps begin before the upgrade has ended',
+        'this.#accepted?.installation === undefined',
+        'false',
+      ],
+      [
+        'P2.4',
+        'an elector with keys founds its cluster',
+        'mayFound && judgeLineage',
+        'judgeLineage',
+      ],
+      [
+        'P2.4',
+        'a raise ends the upgrade',
+        'isStamped ? newInstallation(random) : undefined',
+        'newInstallation(random)',
+      ],
+      ['P2.4', 'the addresses in a backup are dialled', 'return stamp < lineage;', 'return false;'],
+      ['P2.8', 'a rival is ignored', 'version.lineage < this.lineage) return;', 'true) return;'],
+    ],
+  },
+  {
+    file: 'stamp.ts',
+    tests: ['../../simulation/stamps'],
+    edits: [
+      ['P2.4', 'a raise does not follow the clock', 'Math.max(known, stampAt(dayMs))', 'known'],
     ],
   },
 ];

@@ -5,13 +5,15 @@
  * After a loss it is raised only when the last leader's record has expired, because the new etcd
  * does not know the old leases.
  */
-import { formatVersion, recordStatus, validForMs } from '@herald/core';
+import { formatVersion, recordStatus, validForMs, type Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
 import { ElectorError, isElectorError } from '../errors.ts';
 import type { Etcd, LineageRead } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
-import { replaceMark, type LineageTracker } from './tracker.ts';
+import type { Clock } from '../time/clock.ts';
+import { lineageAfter, stampIn } from './stamp.ts';
+import { installationAfter, replaceMark, type LineageTracker } from './tracker.ts';
 import { lineageMax, readMark } from './judge.ts';
 
 export interface RaiseContext {
@@ -21,6 +23,8 @@ export interface RaiseContext {
   /** Opens a new client for each of the elector's endpoints. */
   readonly openEach: () => readonly Etcd[];
   readonly gossip: Pick<Gossip, 'held' | 'nowMs'>;
+  readonly clock: Clock;
+  readonly random: Random;
   readonly logger: Logger;
 }
 
@@ -73,12 +77,14 @@ async function raiseAt(
   request: RaiseLineageRequest,
   by: string | undefined,
 ): Promise<RaiseAnswer> {
-  const { lineageTracker, logger } = context;
+  const { clock, lineageTracker, logger, random } = context;
   const found = describe(context, read, request);
   if (found.outcome !== 'would-raise' || request.dryRun) return found;
 
   const { lineageBefore, raisedTo, trouble } = found;
-  if (!(await replaceMark(etcd, lineageTracker.markKey, read, raisedTo))) {
+  const installation = installationAfter(read, lineageTracker.origin, random);
+  const origin = { lineage: raisedTo, installation, sinceMs: clock.dayMs() };
+  if (!(await replaceMark(etcd, lineageTracker.markKey, read, origin))) {
     const { markKey } = await lineageTracker.look(etcd);
     // Retry if the conflicting write was only an elector recording the data loss, rather than a concurrent raise.
     if (markKey !== undefined && readMark(markKey.value)?.lost !== undefined) {
@@ -93,14 +99,17 @@ async function raiseAt(
 
 function describe(
   context: RaiseContext,
-  { clusterId, markKey, revision }: LineageRead,
+  read: LineageRead,
   { knownLineage, atLeast }: RaiseLineageRequest,
 ): RaiseAnswer {
-  const { lineageTracker } = context;
+  const { clock, lineageTracker } = context;
+  const { clusterId, markKey, revision } = read;
   const { loss, refusal = '', refusedLineage = 0 } = lineageTracker;
   const lineageBefore = markKey === undefined ? undefined : readMark(markKey.value)?.lineage;
+  const stamp = stampIn(read, lineageBefore ?? 0);
   const tierLineage = Math.max(knownLineage, lineageTracker.newestInGossip()?.lineage ?? 0);
-  const raisedTo = Math.max(atLeast, 1 + Math.max(lineageBefore ?? 0, tierLineage, refusedLineage));
+  const known = Math.max(stamp, tierLineage, refusedLineage);
+  const raisedTo = Math.max(atLeast, lineageAfter(known, clock.dayMs()));
   const living = loss && lastLeader(context);
   const facts = {
     trouble: refusal,
@@ -116,7 +125,7 @@ function describe(
   if (raisedTo > lineageMax) {
     throw new ElectorError('LINEAGE_EXHAUSTED', `there is no lineage above ${lineageMax}`);
   }
-  const isWanted = atLeast > (lineageBefore ?? 0) || tierLineage > (lineageBefore ?? 0);
+  const isWanted = Math.max(atLeast, knownLineage) > stamp;
   if (!loss && !isWanted) return { outcome: 'not-needed', ...facts, raisedTo: 0 };
   return { outcome: living === undefined ? 'would-raise' : 'leader-lives', ...facts };
 }
@@ -131,13 +140,13 @@ function lastLeader({
 }: RaiseContext): { readonly waitMs: number; readonly waitFor: string } | undefined {
   const nowMs = gossip.nowMs();
   let last: { readonly waitMs: number; readonly waitFor: string } | undefined;
-  for (const election of lineageTracker.elections) {
-    const held = gossip.held(election);
+  const { elections, rivals } = lineageTracker;
+  for (const held of [...elections.map((each) => gossip.held(each)), ...rivals.values()]) {
     if (held === undefined || recordStatus(held, nowMs) !== 'current') continue;
     const { record } = held.sealed;
     const waitMs = validForMs(held, nowMs);
     if (record.kind !== 'leader' || waitMs <= (last?.waitMs ?? 0)) continue;
-    const { leader, version } = record;
+    const { election, leader, version } = record;
     const elector = leader.electorAddress === undefined ? '' : `, elector ${leader.electorAddress}`;
     const waitFor = `${leader.id} may lead ${election} (version ${formatVersion(version)}${elector})`;
     last = { waitMs, waitFor };

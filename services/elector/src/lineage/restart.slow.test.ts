@@ -8,7 +8,9 @@ import { before, describe, test } from 'node:test';
 import { eventually, temporaryFolder } from '@herald/testbed';
 import { compareTokens, type FencingToken } from '../guard/fence.ts';
 import type { Contestant } from '../test-support/contest.ts';
-import { order, Scene } from '../test-support/lineage-scene.ts';
+import { Scene } from '../test-support/lineage-scene.ts';
+import { processClock } from '../time/clock.ts';
+import { stampAt } from './stamp.ts';
 
 let folder: string;
 before(async () => {
@@ -30,12 +32,13 @@ async function rollBack(scene: Scene, ending?: Parameters<Scene['endAll']>[0]) {
   const last = tokenOf(await scene.leader());
   await scene.endAll(ending);
   await scene.etcd.setBackDisks(disk);
+  await eventually('the next second', () => stampAt(processClock.dayMs()) > last.lineage);
   return last;
 }
 
 /** Raises the lineage, and checks that the next leader's fencing token is higher than `last`. */
 async function raiseAndCheckToken(scene: Scene, by: Contestant, last: FencingToken): Promise<void> {
-  assert.equal((await scene.raise(by)).raisedTo, 1);
+  assert.ok((await scene.raise(by)).raisedTo > last.lineage);
   assert.ok(compareTokens(tokenOf(await scene.leader()), last) > 0);
 }
 
@@ -57,7 +60,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     // An elector that starts later accepts the raised lineage.
     await scene.endAll();
     await scene.join('c');
-    assert.equal(tokenOf(await scene.leader()).lineage, 1);
+    assert.ok(tokenOf(await scene.leader()).lineage > last.lineage);
   });
 
   test('an elector with a state folder detects a rolled-back etcd disk, and makes the other electors refuse etcd too', async () => {
@@ -83,18 +86,13 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await raiseAndCheckToken(scene, b, last);
   });
 
-  test('after an undetectable rollback, raising the lineage with atLeast makes fencing tokens increase again', async () => {
+  test('after an undetectable rollback, the next fencing token is higher all the same', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     const last = await rollBack(scene);
-    const b = await scene.join('b');
-    assert.ok(compareTokens(tokenOf(await scene.leader()), last) < 0, 'nobody can know');
-    await b.runtime.raiseLineage({ ...order, atLeast: last.lineage + 1 });
-    await eventually(
-      'a leader of that lineage',
-      () => b.candidacy.currentLeadership()?.token.lineage === 1,
-    );
-    assert.ok(compareTokens(tokenOf(b), last) > 0);
+    await scene.join('b');
+    const next = tokenOf(await scene.leader());
+    assert.ok(next.epoch < last.epoch && compareTokens(next, last) > 0);
   });
 
   test('a wiped etcd is still refused after all electors restart', async () => {

@@ -48,8 +48,12 @@ test('P2.4: a rolled-back etcd is refused even if its revision catches up before
   const disk = await scene.etcd.copyDisks();
   await scene.etcd.advance(20);
   await scene.stepDownPast(scene.version.epoch + 20n);
-  const { epoch } = scene.version;
-  betweenReads(t, () => scene.etcd.advance(100));
+  const { epoch, lineage } = scene.version;
+  betweenReads(t, async () => {
+    // The stamp catches up too, or it would show the loss.
+    await scene.etcd.ctl('put', 'herald/test/.lineage.stamp', String(lineage));
+    await scene.etcd.advance(100);
+  });
   await scene.etcd.setBackDisks(disk);
   await scene.untilAllRefuse(/the write of revision \d+ is missing/);
   assert.ok(scene.version.epoch < epoch + 50n, 'nobody has led on the etcd that caught up');
@@ -121,8 +125,8 @@ test('P15.9: a running elector with a password leads again after the documented 
   await scene.leader();
   await scene.etcd.restore(await scene.etcd.snapshot(), 'restored');
   await scene.untilAllRefuse(/it belongs to cluster|marked by/);
-  await scene.raise(a);
-  assert.equal((await leadingToken(scene)).lineage, 1);
+  const { raisedTo } = await scene.raise(a);
+  assert.ok((await leadingToken(scene)).lineage >= raisedTo);
 });
 
 test('P2.4: an elector warns once about the Status RPC, and only if etcd denies it', async () => {
@@ -157,13 +161,13 @@ test('P2: after the lineage is raised, a running elector discards the revisions 
   await scene.stepDownPast(100n);
   await scene.etcd.restore(snapshot);
   await scene.untilAllRefuse(/it belongs to cluster|marked by/);
-  await scene.raise(a);
+  const { raisedTo } = await scene.raise(a);
   await scene.leader();
   const { epoch } = a.candidacy;
   assert.ok(epoch < 100n, `it waited for etcd to reach its former epoch, and has ${epoch}`);
 
   await scene.stepDownPast(epoch);
-  const raised = scene.gossip.published.filter(({ version }) => version.lineage === 1);
+  const raised = scene.gossip.published.filter(({ version }) => version.lineage >= raisedTo);
   assert.ok(raised.some(({ kind }) => kind === 'vacancy'));
   assert.ok(raised.every(({ version }) => version.sequence < 100n));
 });
@@ -176,6 +180,6 @@ test("raising the lineage succeeds even if most of the elector's etcd endpoints 
   await scene.etcd.restore(await scene.etcd.snapshot());
   await scene.untilAllRefuse(/it belongs to cluster|marked by/);
   // The elector refuses each read from the working endpoint, and so keeps switching to the unreachable endpoints.
-  assert.equal((await scene.raise(a)).raisedTo, 1);
+  assert.equal((await scene.raise(a)).outcome, 'raised');
   await scene.leader();
 });

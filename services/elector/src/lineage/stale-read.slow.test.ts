@@ -76,10 +76,10 @@ test('P2.4: a stale read is not mistaken for data loss in etcd', async (t) => {
   );
 
   await t.test('a stale read from before the lineage was raised is tolerated', async () => {
-    await (await scene.leader()).runtime.raiseLineage({ ...order, atLeast: 1 });
-    await eventually('the tier is at the new lineage', () => scene.version.lineage === 1);
+    await (await scene.leader()).runtime.raiseLineage({ ...order, atLeast: 4e9 });
+    await eventually('the tier is at the new lineage', () => scene.version.lineage === 4e9);
     reads.nextOfKeys(stale);
-    await assertHealthy(scene, 1);
+    await assertHealthy(scene, 4e9);
   });
 });
 

@@ -25,6 +25,11 @@ export class MemoryKeys {
     return this.#revision;
   }
 
+  /** Makes all later revisions higher than this one. */
+  skipTo(revision: bigint): void {
+    if (revision > this.#revision) this.#revision = revision;
+  }
+
   get(key: string): EtcdKey | undefined {
     return this.#keys.get(key);
   }
@@ -82,6 +87,7 @@ export const intactLineage: Needs['lineageTracker'] = {
   mark: { key: 'mark', modRevision: 0n },
   accepted: { clusterId: '0', lineage: 0, markRevision: 0n, revision: 0n },
   remember: () => undefined,
+  onChange: () => undefined,
 };
 
 /**

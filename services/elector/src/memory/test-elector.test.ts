@@ -261,3 +261,14 @@ test('a kit is disposed of under fake timers, although a body never returns', as
   await kit[Symbol.asyncDispose]();
   assert.ok(signal.aborted);
 });
+
+test('a later grant has a higher token, also at another test elector', async () => {
+  const [a, b] = ['a', 'b'].map((id) => createTestElector({ id, elections: ['shared'] }));
+  let last = { lineage: 0, epoch: 0n };
+  for (const kit of [a!, b!, b!, a!]) {
+    const { token } = await kit.grant();
+    assert.equal(compareTokens(token, last), 1);
+    last = token;
+    await kit.revoke();
+  }
+});

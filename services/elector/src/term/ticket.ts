@@ -52,7 +52,7 @@ export class Ticket {
     return this.#version.epoch;
   }
 
-  /** The generation of etcd's data in which the key was created. Increased after a wipe or restore. */
+  /** The stamp under which the key was created. */
   get lineage(): number {
     return this.#version.lineage;
   }

@@ -1,0 +1,99 @@
+/** Founds a cluster in etcd, for `herald init`, the lab and the tests of programs. */
+import { ProcessError } from '@herald/program';
+import { formatClusterPath, parsePrefix, readProposal } from '../campaign/candidate.ts';
+import { defaults } from '../config.ts';
+import { Etcd } from '../etcd/etcd.ts';
+import { judgeLineage, markKey, newInstallation, replaceMark } from '../lineage/index.ts';
+import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
+import type { EtcdCommandOptions } from './etcd-options.ts';
+import { reachOneEtcd } from './reach-one-etcd.ts';
+
+/** See `Etcd.readWithMark`. */
+const keysPerRead = 100;
+
+export interface InitClusterOptions {
+  /** The URL of a member of etcd, or several. */
+  readonly etcd: string | readonly string[];
+  /** An elector's folder of keys. It names the cluster, and has the certificates for an `https://` etcd. */
+  readonly keys: string;
+  /** The electors' option `prefix`. Default: `herald`. */
+  readonly prefix?: string | undefined;
+}
+
+export interface InitResult {
+  readonly endpoint: string;
+  readonly outcome: 'founded' | 'upgraded' | 'exists';
+}
+
+/** `herald init --new-only`, for programs. */
+export async function initCluster(given: InitClusterOptions): Promise<void> {
+  const { keys: folder, prefix = defaults.prefix } = given;
+  const partial: Partial<EtcdCommandOptions> = { etcd: [given.etcd].flat(), keys: folder };
+  const options = partial as EtcdCommandOptions;
+  using keys = openEtcdKeys(options);
+  if (keys.tls === undefined) throw new TypeError("keys: must be an elector's folder of keys");
+  const shared = {
+    access: etcdAccess(options, keys),
+    callTimeoutMs: defaults.etcdCallTimeoutMs,
+    random: Math.random,
+  };
+  using etcd = new Etcd({ ...shared, endpoints: options.etcd });
+  const clusterPath = formatClusterPath(parsePrefix(prefix), keys.tls.identity.cluster);
+  await writeFounding(() => etcd, options.etcd.slice(0, 1), clusterPath, false);
+}
+
+/**
+ * Founds the cluster, or ends its upgrade from 0.12.0. It accepts no loss, and deposes nobody.
+ *
+ * @param mayUpgrade False for an installer, because only a person may shut out 0.12.0.
+ * @throws ProcessError, ElectorError
+ */
+export async function writeFounding(
+  open: (endpoints: readonly string[]) => Etcd,
+  endpoints: readonly string[],
+  clusterPath: string,
+  mayUpgrade: boolean,
+): Promise<InitResult> {
+  const key = markKey(clusterPath);
+  const { endpoint, etcd, read } = await reachOneEtcd(endpoints, async (endpoint) => {
+    const etcd = open([endpoint]);
+    return { endpoint, etcd, read: await etcd.readKeys(key, []) };
+  });
+  const verdict = judgeLineage(read, { accepted: undefined, versions: [] });
+  if (verdict.kind === 'lost') {
+    const message = `etcd's history was lost: ${verdict.detail}. Nothing was changed: see "herald lineage raise"`;
+    throw new ProcessError('FAILED', message);
+  }
+  const mark = verdict.kind === 'accepted' ? verdict.accepted : undefined;
+  if (mark && (mark.installation !== undefined || !mayUpgrade))
+    return { endpoint, outcome: 'exists' };
+  if (mark) await refuseOlderCandidates(etcd, clusterPath);
+  const origin = {
+    lineage: 0,
+    ...mark,
+    installation: newInstallation(Math.random),
+  };
+  if (await replaceMark(etcd, key, read, origin))
+    return { endpoint, outcome: mark ? 'upgraded' : 'founded' };
+  return writeFounding(open, endpoints, clusterPath, mayUpgrade);
+}
+
+/** Only for 0.12.0, which would stop. The histories and jobs are not read, because they can be large. */
+async function refuseOlderCandidates(etcd: Etcd, clusterPath: string): Promise<void> {
+  const { keys } = await etcd.readKeys(markKey(clusterPath), [`${clusterPath}/`]);
+  const names = keys.flatMap(({ key }) => (key.startsWith(`${clusterPath}/.`) ? [] : key));
+  for (let start = 0; start < names.length; start += keysPerRead) {
+    const read = await etcd.readWithMark(
+      markKey(clusterPath),
+      names.slice(start, start + keysPerRead),
+    );
+    for (const { leaseId, value } of read.keys) {
+      const { kind, leader, lineage } = readProposal(value, leaseId);
+      if (kind === 'herald' && lineage === undefined)
+        throw new ProcessError(
+          'FAILED',
+          `${leader.id} runs Herald 0.12, so nothing was changed: upgrade it first`,
+        );
+    }
+  }
+}
