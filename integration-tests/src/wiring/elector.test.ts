@@ -161,7 +161,12 @@ describe('a real elector with keys', () => {
     // Electors vouch only for a lease that they have seen for a whole lease time, so the test does it for them.
     const { lineage } = JSON.parse(atob(kvs[1]!.value)) as { lineage: number };
     const version = { lineage, epoch, sequence: epoch, renewal: 0 };
-    const record = { ...leaderRecord(election, 'b'), version, issuer: leader.id };
+    const record = {
+      ...leaderRecord(election, 'b'),
+      version,
+      stampLead: lineage,
+      issuer: leader.id,
+    };
     leader.member.publish(record);
     await eventually(
       'b to hear of it',

@@ -19,6 +19,7 @@ const causes: Readonly<Record<Ending, 'asked' | 'closing' | 'gone' | 'unfit'>> =
   paused: 'asked',
   closing: 'closing',
   unhealthy: 'unfit',
+  outranked: 'unfit',
   refused: 'unfit',
   deadline: 'gone',
   'key-lost': 'gone',

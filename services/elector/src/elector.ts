@@ -70,7 +70,7 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * Whether etcd has lost data. `lineage` is a counter that increases after etcd was restored or wiped. `refusal` is
+   * Whether etcd has lost data. `lineage` is that of the last raise, or 0. `refusal` is
    * set while this elector rejects etcd's current data, and gives the reason.
    */
   get history(): Pick<EtcdHistory, 'lineage' | 'refusal'> {

@@ -57,22 +57,4 @@ export const lists = [
       ],
     ],
   },
-  {
-    file: 'rivals.ts',
-    tests: ['./rivals'],
-    edits: [
-      [
-        'P2.8',
-        'a rival deposes a living leader at once',
-        'const prevails = isOver ||',
-        'const prevails = true ||',
-      ],
-      [
-        'P2.8',
-        'a rival that has long ended prevails',
-        ' && ageMs(held, nowMs) >= ageMs(rival, nowMs)',
-        '',
-      ],
-    ],
-  },
 ];

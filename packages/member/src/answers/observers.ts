@@ -21,10 +21,6 @@ export class Observers implements Required<MemberObserver> {
       callSafely(() => observer.memberChanged?.(view, previous));
   }
 
-  rival(held: HeldRecord): void {
-    for (const observer of this.#observers) callSafely(() => observer.rival?.(held));
-  }
-
   asked(election: ElectionName): void {
     for (const observer of this.#observers) callSafely(() => observer.asked?.(election));
   }

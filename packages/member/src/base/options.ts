@@ -41,8 +41,6 @@ export interface MemberObserver {
    * was forgotten (`view` is undefined).
    */
   memberChanged?(view: MemberView | undefined, previous: MemberView | undefined): void;
-  /** @internal Called when a peer has sent an older record that comes from another history of etcd (P2.8). */
-  rival?(held: HeldRecord): void;
   /** @internal Called just before the member reports this election's leader to a caller. */
   asked?(election: ElectionName): void;
 }

@@ -73,30 +73,35 @@ const leaderRecord = converted(
     vacancy: optional(message({ unknownHolder: bool })),
     validityMs: validity,
     failedCheck: optional(bool),
+    stampLead: optional(uint32),
   }),
   (record: LeaderRecord) => {
-    const { election, version, issuer } = record;
+    const { election, version, issuer, stampLead } = record;
     const isLed = record.kind === 'leader';
     return {
       election,
       version,
       issuer,
+      stampLead,
       leader: isLed ? record.leader : undefined,
       vacancy: isLed ? undefined : { unknownHolder: record.unknownHolder ?? false },
       validityMs: isLed ? record.validityMs : 0,
       failedCheck: isLed ? record.hasFailedCheck : undefined,
     };
   },
-  ({ election, version, issuer, leader, vacancy, validityMs, failedCheck }): LeaderRecord => {
+  (fields): LeaderRecord => {
+    const { election, version, issuer, leader, vacancy, validityMs, failedCheck, stampLead } =
+      fields;
+    const base = { election, version, issuer, ...(stampLead && { stampLead }) };
     // A record with both a leader and a vacancy is rejected. Decoders would disagree about which of
     // the two wins, but a record must mean the same to every reader.
     if (leader && vacancy) throw new WireError('MALFORMED', 'claim', 'is made twice');
     if (leader) {
-      const claim = { kind: 'leader', election, version, issuer, leader, validityMs } as const;
+      const claim = { kind: 'leader', ...base, leader, validityMs } as const;
       return failedCheck === true ? { ...claim, hasFailedCheck: true } : claim;
     }
     if (!vacancy) throw missing('leader');
-    const vacant = { kind: 'vacancy', election, version, issuer } as const;
+    const vacant = { kind: 'vacancy', ...base } as const;
     return vacancy.unknownHolder ? { ...vacant, unknownHolder: true } : vacant;
   },
 );
@@ -136,6 +141,7 @@ function isRenewal(next: LeaderClaim, held: LeaderClaim): boolean {
   return (
     next.election === held.election &&
     next.issuer === held.issuer &&
+    next.stampLead === held.stampLead &&
     next.hasFailedCheck === held.hasFailedCheck &&
     isSameChange(next.version, held.version) &&
     a.id === b.id &&

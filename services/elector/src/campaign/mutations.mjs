@@ -201,7 +201,7 @@ export const lists = [
       [
         'P2.4',
         'an election that went back is accepted',
-        'if (detail !== undefined) {',
+        'if (before !== undefined && detail !== undefined) {',
         'if (false) {',
       ],
       [
@@ -340,7 +340,7 @@ export const lists = [
       [
         'P1.11',
         'a candidate begins to lead although its successor is known',
-        ' && !this.#hasSuccessor();',
+        ' && !this.#laterRecord();',
         ';',
       ],
     ],
@@ -427,7 +427,21 @@ export const lists = [
   {
     file: 'lease-keeper.ts',
     tests: ['../../simulation/stamps'],
-    edits: [['P2.7', 'a key is created although the stamp has risen', '[guard]', '[]']],
+    edits: [
+      ['P2.7', 'a key is created although the stamp has risen', '.length, stamp)', '.length)'],
+    ],
+  },
+  {
+    file: 'reconciler.ts',
+    tests: ['../command/init-cluster'],
+    edits: [
+      ['P2.8', 'an outranked leader keeps its key', "this.#campaign.giveUp('outranked')", ''],
+    ],
+  },
+  {
+    file: 'publisher.ts',
+    tests: ['../command/init-cluster'],
+    edits: [['P2.8', 'a record does not say what its stamp is', 'stampLead > 0', 'false']],
   },
   {
     file: 'decide.ts',

@@ -19,7 +19,7 @@ import { nextRenewal, type ThisElector } from './decide.ts';
 
 export interface PublisherOptions {
   readonly gossip: Pick<Gossip, 'held' | 'publish'>;
-  readonly lineageTracker: Pick<LineageTracker, 'refusal'>;
+  readonly lineageTracker: Pick<LineageTracker, 'lineage' | 'refusal'>;
   readonly logger: Logger;
 }
 
@@ -62,8 +62,10 @@ export class Publisher {
     const { election, kind, version } = record;
     const known = gossip.held(election)?.sealed.record.version;
     const monotonicMs = monotonicNowMs();
+    const stampLead = version.lineage - lineageTracker.lineage;
+    const stamped = stampLead > 0 ? { stampLead, ...record } : record;
     // A gossip member that is at its limit of elections drops the record, and logs that itself.
-    if (!gossip.publish(record) || gossip.held(election) === undefined) return;
+    if (!gossip.publish(stamped) || gossip.held(election) === undefined) return;
     const fields = {
       election,
       version: formatVersion(version),

@@ -1,18 +1,22 @@
 /** Founding a cluster, and ending its upgrade, on a real etcd. */
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
+import { after, test, type TestContext } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import { createElector } from '../create-elector.ts';
+import type { Elector } from '../elector.ts';
 import { Etcd } from '../etcd/etcd.ts';
-import { readMark } from '../lineage/index.ts';
+import { compareTokens } from '../guard/index.ts';
+import { readMark, replaceMark } from '../lineage/index.ts';
+import { stampAt } from '../lineage/stamp.ts';
 import { cluster, election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { writeFounding } from './init-cluster.ts';
 
 const server = await startEtcd();
 const { endpoint, endpoints } = server;
-const etcd = new Etcd({ endpoints, access: {}, callTimeoutMs: patienceMs, random: Math.random });
+const shared = { access: {}, callTimeoutMs: patienceMs, random: Math.random };
+const etcd = new Etcd({ ...shared, endpoints });
 after(() => {
   etcd[Symbol.dispose]();
   return server[Symbol.asyncDispose]();
@@ -90,25 +94,44 @@ test('P2.4: init accepts no loss', async () => {
   assert.equal(readMark(await markOf('lost'))?.clusterId, '1');
 });
 
-test('P2.8: a stray elector that has founded its own etcd refuses when it hears of the living leader', async () => {
-  const options = {
-    elections: ['a'],
-    etcd: endpoint,
-    insecure: true,
-    listen: '127.0.0.1:0',
-    ttlSeconds: 60,
-    handleSignals: false,
+type Side = { readonly aheadSeconds?: number; readonly raisedTo?: number };
+
+/** Two leaders of one election, with an etcd each. The first has the higher epoch. */
+async function twoHistories(t: TestContext, sides: readonly [Side, Side]) {
+  const etcds = await Promise.all([startEtcd(), startEtcd()]);
+  await etcds[0].advance(30);
+  const start = async (index: 0 | 1) => {
+    const { aheadSeconds = 0, raisedTo: lineage = 0 } = sides[index];
+    const key = 'herald/default/.lineage';
+    using own = new Etcd({ ...shared, endpoints: etcds[index].endpoints });
+    await replaceMark(own, key, await own.readLineage(key), { lineage, installation: 1 });
+    await etcds[index].ctl('put', `${key}.stamp`, String(stampAt(Date.now()) + aheadSeconds));
+    const elector = await createElector({
+      ...{ elections: ['a'], etcd: etcds[index].endpoint, id: `e${index}`, insecure: true },
+      ...{ listen: '127.0.0.1:0', ttlSeconds: 60, handleSignals: false },
+    });
+    t.after(() => elector.close().then(() => etcds[index][Symbol.asyncDispose]()));
+    await eventually('it leads', () => elector.election('a').isLeader());
+    return elector;
   };
-  await using strayEtcd = await startEtcd();
-  await server.advance(10);
-  await using right = await createElector({ ...options, id: 'right' });
-  const leadership = await eventually('the right one leads', () =>
-    right.election('a').currentLeadership(),
-  );
-  await strayEtcd.ctl('put', 'herald/default/.lineage.stamp', String(leadership.token.lineage + 9));
-  await using stray = await createElector({ ...options, id: 'stray', etcd: strayEtcd.endpoint });
-  await eventually('the stray one leads', () => stray.election('a').isLeader());
-  stray.member.introduce([right.member.address]);
-  await eventually('it refuses', () => stray.election('a').state === 'refusing');
-  assert.ok(leadership.isLeader());
+  return Promise.all([start(0), start(1)]);
+}
+
+/** Links the two, and expects that `right` leads with a token above that of `wrong`, which refuses its etcd. */
+async function expectToPrevail(right: Elector, wrong: Elector): Promise<void> {
+  const { token } = await eventually('it leads', () => wrong.election('a').currentLeadership());
+  wrong.member.introduce([right.member.address]);
+  await eventually('it refuses', () => wrong.election('a').state === 'refusing');
+  const leadership = await eventually('it leads', () => right.election('a').currentLeadership());
+  assert.equal(compareTokens(leadership.token, token), 1);
+}
+
+test('P2.8: a stray etcd with younger keys does not stop the cluster, whose leader passes its token', async (t) => {
+  const [right, stray] = await twoHistories(t, [{}, { aheadSeconds: 1_000 }]);
+  await expectToPrevail(right, stray);
+});
+
+test('P2.8: a raise prevails over an old etcd that returns with younger keys and higher epochs', async (t) => {
+  const [old, raised] = await twoHistories(t, [{ aheadSeconds: 1_000 }, { raisedTo: 7 }]);
+  await expectToPrevail(raised, old);
 });

@@ -83,8 +83,8 @@ export const lists = [
       [
         'P2.4',
         'keys are created in an etcd with another mark',
-        '[mark, ...more].map(toCompare),\n        toOperations',
-        'more.map(toCompare),\n        toOperations',
+        '(stamp ? [mark, stamp] : [mark])',
+        '(stamp ? [stamp] : [mark])',
       ],
       [
         'P1.12',

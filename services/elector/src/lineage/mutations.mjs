@@ -19,7 +19,7 @@ export const lists = [
       [
         'P2.4',
         'a stale read from before a raise is refused at once',
-        'this.#refusal === undefined && verdict.lineage > this.#stamp.lineage',
+        'this.#refusal === undefined && verdict.lineage > this.lineage',
         'false',
       ],
       [
@@ -57,10 +57,10 @@ export const lists = [
       [
         'P2.4',
         'the stamp does not follow the clock',
-        'const now = stampAt(clock.dayMs());',
-        'const now = 0;',
+        'stampAt(this.#options.clock.dayMs()),',
+        '0,',
       ],
-      ['P2.7', 'a slow clock lowers the stamp', 'now <= lineage ||', 'now === lineage ||'],
+      ['P2.7', 'a slow clock lowers the stamp', 'wanted <= stored ||', 'wanted === stored ||'],
       [
         'P2.4',
         'stamps begin before the upgrade has ended',
@@ -80,7 +80,13 @@ export const lists = [
         'newInstallation(random)',
       ],
       ['P2.4', 'the addresses in a backup are dialled', 'return stamp < lineage;', 'return false;'],
-      ['P2.8', 'a rival is ignored', 'version.lineage < this.lineage) return;', 'true) return;'],
+      ['P2.8', 'a new key stays below a clock that is ahead', ', this.lineageInGossip)', ')'],
+      [
+        'P2.8',
+        'a stamp counts as a raise',
+        'records.map(unstamped)',
+        'records.map((each) => each.version)',
+      ],
     ],
   },
   {

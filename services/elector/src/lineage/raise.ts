@@ -107,7 +107,7 @@ function describe(
   const { loss, refusal = '', refusedLineage = 0 } = lineageTracker;
   const lineageBefore = markKey === undefined ? undefined : readMark(markKey.value)?.lineage;
   const stamp = stampIn(read, lineageBefore ?? 0);
-  const tierLineage = Math.max(knownLineage, lineageTracker.newestInGossip()?.lineage ?? 0);
+  const tierLineage = Math.max(knownLineage, lineageTracker.lineageInGossip);
   const known = Math.max(stamp, tierLineage, refusedLineage);
   const raisedTo = Math.max(atLeast, lineageAfter(known, clock.dayMs()));
   const living = loss && lastLeader(context);
@@ -140,13 +140,13 @@ function lastLeader({
 }: RaiseContext): { readonly waitMs: number; readonly waitFor: string } | undefined {
   const nowMs = gossip.nowMs();
   let last: { readonly waitMs: number; readonly waitFor: string } | undefined;
-  const { elections, rivals } = lineageTracker;
-  for (const held of [...elections.map((each) => gossip.held(each)), ...rivals.values()]) {
+  for (const election of lineageTracker.elections) {
+    const held = gossip.held(election);
     if (held === undefined || recordStatus(held, nowMs) !== 'current') continue;
     const { record } = held.sealed;
     const waitMs = validForMs(held, nowMs);
     if (record.kind !== 'leader' || waitMs <= (last?.waitMs ?? 0)) continue;
-    const { election, leader, version } = record;
+    const { leader, version } = record;
     const elector = leader.electorAddress === undefined ? '' : `, elector ${leader.electorAddress}`;
     const waitFor = `${leader.id} may lead ${election} (version ${formatVersion(version)}${elector})`;
     last = { waitMs, waitFor };

@@ -1,8 +1,8 @@
 /**
  * The *stamp* is the lineage of new keys. It follows the clock, and never falls while etcd keeps its history.
  *
- * Rule P2.7: An elector lifts the stamp to its clock before it creates a key, creates the key only while the stamp is
- * unchanged, and writes the stamp into the key. So tokens grow along the line of candidates whatever the clocks do.
+ * Rule P2.7: The transaction that creates a key fails if the stamp has changed since it was read. It lifts the stamp to the
+ * elector's clock, and writes it into the key. So tokens grow along the line of candidates whatever the clocks do.
  */
 import type { LineageRead } from '../etcd/etcd.ts';
 

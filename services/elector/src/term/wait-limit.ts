@@ -26,7 +26,7 @@ export function waitLimitMs(
   const isHurried = ending === 'closing' || isOwn === true;
   const isLimited = isHurried || limitedKinds.includes(kind) || finishMs !== undefined;
   // No operator can reach an elector that the cluster refuses, so nobody could end its wait.
-  const isUnfit = ending === 'unhealthy' || ending === 'refused';
+  const isUnfit = ending === 'unhealthy' || ending === 'outranked' || ending === 'refused';
   // A promise ends within a lease by itself. Its limit only tells operators so.
   const longestMs = isUnfit || kind === 'promise' ? leaseMs : Infinity;
   return Math.min(isLimited ? stopTimeoutMs : waitMsMax, longestMs);
