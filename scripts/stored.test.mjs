@@ -8,7 +8,7 @@ import { temporaryFolder } from '@herald/testbed';
 import { createTrustSet, keyFileNames, readIdentity } from '@herald/wire';
 import { releases } from '../integration-tests/dist/deploy/releases.js';
 import { readRemembered } from '../packages/cli/dist/remembered.js';
-import { formatProposal, readProposal } from '../services/elector/dist/campaign/candidate.js';
+import { formatProposal, readProposal } from '../services/elector/dist/candidates/candidate.js';
 import { formatEntries, readEntries } from '../services/elector/dist/history/entries.js';
 import { formatOrders, readOrders } from '../services/elector/dist/jobs/orders.js';
 import { formatJob, readJob } from '../services/elector/dist/jobs/record.js';

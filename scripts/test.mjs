@@ -44,7 +44,7 @@ const REST = [];
 const GROUPS = [
   elector('.'),
   ['packages/cli/src/status'],
-  elector('campaign', 'term', 'hand-over', 'guard', 'http'),
+  elector('admission', 'campaign', 'candidates', 'health', 'term', 'hand-over', 'guard', 'http'),
   ['packages/client', 'packages/wire'],
   [...elector('history', 'lineage'), 'services/elector/simulation'],
   elector('command', 'etcd'),

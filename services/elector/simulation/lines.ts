@@ -1,7 +1,7 @@
 /** An outside view of the candidates in etcd, of the keys that a fault has removed, and of the losses of etcd's history. */
 import type { ElectionName, FencingToken } from '@herald/core';
 import type { EtcdModel, StoredKey } from './etcd-model/index.ts';
-import { readProposal } from '#src/campaign/candidate';
+import { readProposal } from '#src/candidates/candidate';
 import { markKey, readMark } from '#src/lineage/index';
 
 export const clusterPath = 'herald/default';

@@ -7,7 +7,7 @@ import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import { candidacyOf, election, join, newsAt, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
-import { CheckError } from '#src/campaign/health';
+import { CheckError } from '#src/health/health';
 import { keepPromise } from '#src/command/stop-delay';
 import { ownMode, planned } from '#src/term/hand-over-mode';
 import { jobKey, readJob, type DueRun, type ScheduleOptions } from '#src/jobs/index';

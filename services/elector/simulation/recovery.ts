@@ -3,7 +3,7 @@ import { isSameChange, recordStatus, type ElectionName } from '@herald/core';
 import type { Application } from './application.ts';
 import type { Crontab } from './crontab.ts';
 import type { World } from './world.ts';
-import { readProposal } from '#src/campaign/candidate';
+import { readProposal } from '#src/candidates/candidate';
 
 /** Two due times of the job, and the errors of two clocks. */
 const lastRunAgeMsMax = 3 * 60_000;

@@ -11,7 +11,7 @@ import {
 } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { fc } from '@herald/testbed/properties';
-import { formatProposal, readProposal } from './candidate.ts';
+import { formatProposal, readProposal } from '../candidates/candidate.ts';
 import {
   decide,
   hasSuccessor,
@@ -25,7 +25,7 @@ import {
   type ThisElector,
   type Step,
 } from './decide.ts';
-import type { CandidateKey } from './election-cache.ts';
+import type { CandidateKey } from '../candidates/election-cache.ts';
 
 const election = parseElectionName('payments');
 const self: ThisElector = {

@@ -8,24 +8,6 @@ const simulationTests = [
 
 export const lists = [
   {
-    file: 'eligibility.ts',
-    tests: ['./eligibility'],
-    edits: [
-      [
-        'P2.4',
-        'an elector campaigns in a lost history',
-        '(historyLost ?? notAdmitted',
-        '(notAdmitted',
-      ],
-      [
-        'P1.13',
-        'an elector that yields campaigns',
-        ' ?? yielding) === undefined',
-        ') === undefined',
-      ],
-    ],
-  },
-  {
     file: 'control-loop.ts',
     tests: ['../../simulation/return-of-etcd'],
     edits: [
@@ -116,11 +98,6 @@ export const lists = [
         '',
       ],
     ],
-  },
-  {
-    file: 'candidate.ts',
-    tests: ['./candidate', '../create-elector'],
-    edits: [['P1.6', 'clusters share their keys', '`${prefix}/${cluster}`', '`${prefix}/default`']],
   },
   {
     file: 'control-loop.ts',
@@ -219,26 +196,6 @@ export const lists = [
     ],
   },
   {
-    file: 'election-cache.ts',
-    tests: [
-      './election-cache',
-      '../../simulation/rules',
-      '../../simulation/leases',
-      '../../simulation/calls',
-      '../../simulation/electors-scenario',
-    ],
-    edits: [
-      ['P1.4', 'a missed deletion goes unnoticed', 'this.#known.size !== count', 'false'],
-      [
-        'P1.6',
-        'deeper keys are candidates',
-        "this.#elections.get(key.slice(0, key.lastIndexOf('/') + 1))",
-        '[...this.#elections].find(([prefix]) => key.startsWith(prefix))?.[1]',
-      ],
-      ['P1.12', 'a key without a lease is a candidate', 'leaseId !== 0n', 'true'],
-    ],
-  },
-  {
     file: 'election-reader.ts',
     tests: simulationTests,
     edits: [
@@ -280,18 +237,6 @@ export const lists = [
     ],
   },
   {
-    file: 'membership-check.ts',
-    tests: ['./membership-check'],
-    edits: [
-      [
-        'P1.13',
-        'a refusal after the first look is ignored',
-        'wasRefused || this.#nowMs() - this.#startedMs > probationMs',
-        'true',
-      ],
-    ],
-  },
-  {
     file: 'election-reader.ts',
     tests: ['../../simulation/rules'],
     edits: [
@@ -302,23 +247,6 @@ export const lists = [
         '{ ...(await this.#fetchNames(since, limits)), lineage: 0 }',
       ],
     ],
-  },
-  {
-    file: 'own-keys.ts',
-    tests: ['./own-keys'],
-    edits: [
-      [
-        'P1.4',
-        "a renewal's read takes a re-created key for its own",
-        'heads.get(key)?.createRevision !== epoch',
-        '!heads.has(key)',
-      ],
-    ],
-  },
-  {
-    file: 'own-keys.ts',
-    tests: ['../../simulation/steadiness'],
-    edits: [['P1.4', 'a new key hides a deleted one', 'last.count + created.length', 'last.count']],
   },
   {
     file: 'publisher.ts',
@@ -393,35 +321,6 @@ export const lists = [
         'false',
       ],
       ['P1.4', 'a renewal overlooks a lost key', '    this.endLostTickets();', ''],
-    ],
-  },
-  {
-    file: 'strangers.ts',
-    tests: ['../../simulation/strangers'],
-    edits: [
-      ['P1.13', 'a stranger leads while it keeps its key', 'wouldLead || ', ''],
-      ['P1.13', 'a stranger that was first stays', 'campaign.markAccepted();', ';'],
-      ['P1.13', 'an accepted elector yields', '!isAccepted && rival', 'rival'],
-      ['P1.13', 'an elector yields to nobody', 'isAccepted || others.length === 0', 'isAccepted'],
-      [
-        'P1.13',
-        'an elector yields to a later stranger',
-        'key.createRevision < ticket.epoch',
-        'key',
-      ],
-    ],
-  },
-  {
-    file: 'after-check.ts',
-    tests: ['./after-check'],
-    edits: [
-      [
-        'K1',
-        'an extra pass gives no tolerance',
-        'health.isHealthy && isTolerated',
-        'health.isHealthy && health.hasStarted && isTolerated',
-      ],
-      ['K1', 'an extra pass ends the start', "health.hasStarted || result.kind === 'pass'", 'true'],
     ],
   },
   {

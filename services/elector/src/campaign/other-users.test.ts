@@ -7,7 +7,7 @@ import { fromBytes } from '../etcd/bytes.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { cluster, election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
-import { readProposal } from './candidate.ts';
+import { readProposal } from '../candidates/candidate.ts';
 
 let server: EtcdServer;
 let etcd: Etcd;

@@ -7,8 +7,8 @@ import type { CallLimits } from '../etcd/session.ts';
 import { Lease } from '../term/lease.ts';
 import { Ticket } from '../term/ticket.ts';
 import { JumpingClock } from '../test-support/jumping-clock.ts';
-import { candidateKey } from './candidate.ts';
-import { ownKeysOf, type OwnKeys } from './own-keys.ts';
+import { candidateKey } from '../candidates/candidate.ts';
+import { ownKeysOf, type OwnKeys } from '../candidates/own-keys.ts';
 import { Renewer } from './renewer.ts';
 
 const [leaseId, epoch] = [1n, 7n];

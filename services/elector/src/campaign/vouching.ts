@@ -6,7 +6,7 @@
 import type { HeldRecord, NodeId } from '@herald/core';
 import { pace } from '../config.ts';
 import type { LoopContext } from './context.ts';
-import type { CandidateKey } from './election-cache.ts';
+import type { CandidateKey } from '../candidates/election-cache.ts';
 import type { DatedTimeToLive, ElectionReader } from './election-reader.ts';
 
 export interface SilentLeader {

@@ -3,7 +3,7 @@ import type { ClusterName, ElectionName } from '@herald/core';
 import { identityOf } from '@herald/gossip-node/command';
 import { ProcessError, visibleText } from '@herald/program';
 import type { History, JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
-import { directlyBelow, formatClusterPath } from '../campaign/candidate.ts';
+import { directlyBelow, formatClusterPath } from '../candidates/candidate.ts';
 import { processClock } from '../time/clock.ts';
 import { defaults } from '../config.ts';
 import { isElectorError } from '../errors.ts';

@@ -7,7 +7,7 @@ import {
   wholeNumber,
   type CommandContext,
 } from '@herald/program';
-import { allOf, checkerOf, sharingExtraChecks, type Checker } from '../campaign/health.ts';
+import { allOf, checkerOf, sharingExtraChecks, type Checker } from '../health/health.ts';
 import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
 import { Probe } from '../run/index.ts';

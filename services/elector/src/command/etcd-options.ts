@@ -13,7 +13,7 @@ import {
 } from '@herald/program';
 import { commonOptionsHeading } from '@herald/gossip-node/command';
 import { takePasswordPath } from '@herald/wire';
-import { parsePrefix } from '../campaign/candidate.ts';
+import { parsePrefix } from '../candidates/candidate.ts';
 import { defaults } from '../config.ts';
 import { halfOfPair, protectionProblems } from '../options/etcd-protection.ts';
 

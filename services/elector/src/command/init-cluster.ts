@@ -1,6 +1,6 @@
 /** Founds a cluster in etcd, for `herald init`, the lab and the tests of programs. */
 import { ProcessError } from '@herald/program';
-import { formatClusterPath, parsePrefix, readProposal } from '../campaign/candidate.ts';
+import { formatClusterPath, parsePrefix, readProposal } from '../candidates/candidate.ts';
 import { defaults } from '../config.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { judgeLineage, markKey, newInstallation, replaceMark } from '../lineage/index.ts';

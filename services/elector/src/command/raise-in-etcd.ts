@@ -4,7 +4,7 @@
  */
 import type { ClusterName } from '@herald/core';
 import { ProcessError } from '@herald/program';
-import { formatClusterPath } from '../campaign/candidate.ts';
+import { formatClusterPath } from '../candidates/candidate.ts';
 import type { KeysRead } from '../etcd/etcd.ts';
 import { historyPrefix } from '../history/index.ts';
 import {

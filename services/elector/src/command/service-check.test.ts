@@ -17,7 +17,7 @@ import {
   startHerald,
   type EtcdServer,
 } from '@herald/testbed';
-import { CheckError, healthOf, problemOf } from '../campaign/health.ts';
+import { CheckError, healthOf, problemOf } from '../health/health.ts';
 import type { Clock } from '../time/clock.ts';
 import { electorCommand } from './elector-command.ts';
 import { createHealthCheck } from './service-check.ts';

@@ -13,7 +13,7 @@ import { service as healthService } from 'grpc-health-check';
 import { bareHost, joinAddress } from '@herald/core';
 import { isLoopback } from '@herald/program';
 import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
-import { NoAnswer, type HealthCheck } from '../campaign/health.ts';
+import { NoAnswer, type HealthCheck } from '../health/health.ts';
 import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
 import type { Accepted } from '../run/index.ts';

@@ -1,7 +1,7 @@
 /** Reads the history of an election. This needs only etcd, so any elector or command can do it. */
 import { shellWord, type ElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
-import { candidatesPrefix, directlyBelow, readProposal } from '../campaign/candidate.ts';
+import { candidatesPrefix, directlyBelow, readProposal } from '../candidates/candidate.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import { markKey, readMark, stampIn } from '../lineage/index.ts';

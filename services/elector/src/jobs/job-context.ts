@@ -2,7 +2,7 @@
 import type { NodeId, Random, Warn } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Conditions } from '@herald/wire';
-import type { CandidateKey } from '../campaign/election-cache.ts';
+import type { CandidateKey } from '../candidates/election-cache.ts';
 import type { Term } from '../term/term.ts';
 import type { Clock } from '../time/clock.ts';
 import type { LineageTracker } from '../lineage/index.ts';

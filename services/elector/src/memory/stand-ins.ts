@@ -1,8 +1,8 @@
 /** In-memory replacements for etcd, its lineage and the gossip member. None of them can fail. */
 import { parseClusterName, type Address, type NodeId } from '@herald/core';
 import type { ElectorContext } from '../campaign/context.ts';
-import type { Profile } from '../campaign/candidate.ts';
-import type { PauseKeyOptions } from '../campaign/pause-key.ts';
+import type { Profile } from '../candidates/candidate.ts';
+import type { PauseKeyOptions } from '../admission/pause-key.ts';
 import type { ElectorMember } from '../elector.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';

@@ -11,9 +11,9 @@ import {
   type AllowUndefined,
 } from '@herald/core';
 import { Conditions, optionCheck } from '@herald/wire';
-import type { Profile } from '../campaign/candidate.ts';
+import type { Profile } from '../candidates/candidate.ts';
 import type { Leadership } from '../term/leadership.ts';
-import { PauseKey } from '../campaign/pause-key.ts';
+import { PauseKey } from '../admission/pause-key.ts';
 import { processClock } from '../time/clock.ts';
 import { warnerOf } from '../create-elector.ts';
 import { Elector } from '../elector.ts';

@@ -16,8 +16,8 @@ import {
   type CheckedService,
   type Checker,
   type CheckPace,
-} from '../campaign/health.ts';
-import type { FailedCheck } from '../campaign/after-check.ts';
+} from '../health/health.ts';
+import type { FailedCheck } from '../health/after-check.ts';
 import { oneLineMessage } from '../errors.ts';
 import { ProcessSession, Sweeper } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';

@@ -21,7 +21,7 @@ import type { GuardedGroup } from '../last-will/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import { newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
-import { failedCheck } from '../campaign/health.ts';
+import { failedCheck } from '../health/health.ts';
 import { CommandCheck } from './command-check.ts';
 import { Runner, type RunnerOptions } from './runner.ts';
 

@@ -5,7 +5,7 @@ import { createLogger } from '@herald/program/log';
 import { heraldWith, ProgramHere } from '@herald/program/test-support';
 import { eventually, patienceMs, type EtcdServer } from '@herald/testbed';
 import { ElectorClient, type ConditionCode, type StatusResponse } from '@herald/wire';
-import { formatProposal } from '../campaign/candidate.ts';
+import { formatProposal } from '../candidates/candidate.ts';
 import { electorCommand, runCommand } from '../command/index.ts';
 import { startElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';

@@ -9,7 +9,7 @@ import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage, isElectorError } from '../errors.ts';
-import type { CandidateKey } from './election-cache.ts';
+import type { CandidateKey } from '../candidates/election-cache.ts';
 
 /**
  * The time since which each candidate has been on standby, indexed by the create revision of its

@@ -17,14 +17,25 @@ import type { ElectionName } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
 import type { Gossip } from '../gossip.ts';
-import type { Campaign } from './campaign.ts';
-import type { CandidateKey } from './election-cache.ts';
+import type { Ticket } from '../term/ticket.ts';
+import type { Profile } from '../candidates/candidate.ts';
+import type { CandidateKey } from '../candidates/election-cache.ts';
 
 /**
  * How long an elector keeps its standby key after giving way to a candidate with another CA or cluster name. The key
  * lets electors that gave way earlier discover this elector, so that together they outnumber that candidate.
  */
 export const findableMs = 3_000;
+
+/** The part of a campaign that is judged here. */
+interface Campaign {
+  readonly election: ElectionName;
+  readonly profile: Profile;
+  readonly candidates: readonly CandidateKey[];
+  readonly ticket: Ticket | undefined;
+  markAccepted(): void;
+  giveUp(ending: 'refused'): void;
+}
 
 interface Yielding {
   readonly reason: string;

@@ -14,8 +14,8 @@ import {
 } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
-import { formatProposal, readProposal } from './candidate.ts';
-import type { CandidateKey } from './election-cache.ts';
+import { formatProposal, readProposal } from '../candidates/candidate.ts';
+import type { CandidateKey } from '../candidates/election-cache.ts';
 import { prefer, type StandbySince } from './priority.ts';
 
 function keyOf(id: string, priority: number, createRevision: bigint): CandidateKey {

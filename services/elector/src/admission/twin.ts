@@ -6,8 +6,8 @@
  */
 import type { Leader } from '@herald/core';
 import { pace } from '../config.ts';
-import type { Profile } from './candidate.ts';
-import type { CandidateKey } from './election-cache.ts';
+import type { Profile } from '../candidates/candidate.ts';
+import type { CandidateKey } from '../candidates/election-cache.ts';
 
 export class TwinDetector {
   /** Another candidate's key that has this elector's id or address. */

@@ -1,0 +1,49 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'eligibility.ts',
+    tests: ['./eligibility'],
+    edits: [
+      [
+        'P2.4',
+        'an elector campaigns in a lost history',
+        '(historyLost ?? notAdmitted',
+        '(notAdmitted',
+      ],
+      [
+        'P1.13',
+        'an elector that yields campaigns',
+        ' ?? yielding) === undefined',
+        ') === undefined',
+      ],
+    ],
+  },
+  {
+    file: 'membership-check.ts',
+    tests: ['./membership-check'],
+    edits: [
+      [
+        'P1.13',
+        'a refusal after the first look is ignored',
+        'wasRefused || this.#nowMs() - this.#startedMs > probationMs',
+        'true',
+      ],
+    ],
+  },
+  {
+    file: 'strangers.ts',
+    tests: ['../../simulation/strangers'],
+    edits: [
+      ['P1.13', 'a stranger leads while it keeps its key', 'wouldLead || ', ''],
+      ['P1.13', 'a stranger that was first stays', 'campaign.markAccepted();', ';'],
+      ['P1.13', 'an accepted elector yields', '!isAccepted && rival', 'rival'],
+      ['P1.13', 'an elector yields to nobody', 'isAccepted || others.length === 0', 'isAccepted'],
+      [
+        'P1.13',
+        'an elector yields to a later stranger',
+        'key.createRevision < ticket.epoch',
+        'key',
+      ],
+    ],
+  },
+];
