@@ -10,7 +10,7 @@ const herald = createClient({
 
 async function pay(payment) {
   // A PUT may be repeated. A lost leader is replaced in 3 to 5 s, and a hand-over waits for up to 8 s.
-  const response = await herald.fetch(`/payments/${payment}`, { method: 'PUT', timeoutMs: 15_000 });
+  const response = await herald.fetch(`/payments/${payment}`, { method: 'PUT' });
   return response.text();
 }
 

@@ -51,7 +51,7 @@ export function payByGrpc(stub: Client, id: string, metadata: Metadata): Promise
 
 /** A stub that follows the leader with the help of `client`, and closes it. */
 export function stubOf(client: ReturnType<typeof clientOf>): Front {
-  const { target, options } = leaderChannel(client, { waitForReady: true });
+  const { target, options } = leaderChannel(client);
   const stub = new Client(target, credentials.createInsecure(), options);
   return {
     pay: (id) => payByGrpc(stub, id, new Metadata()),

@@ -115,7 +115,7 @@ function httpPayer(election: Election): Payer {
 }
 
 function grpcPayer(election: Election): Payer {
-  const { target, options } = leaderChannel(election, { waitForReady: true });
+  const { target, options } = leaderChannel(election);
   const stub = new Client(target, credentials.createInsecure(), options);
   const toBytes = (text: string): Buffer => Buffer.from(text);
   return {

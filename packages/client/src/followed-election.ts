@@ -31,7 +31,6 @@ import {
   parseLastAnswerMs,
   parseRequirement,
   parseBoolean,
-  unlessFalse,
   type CallOptions,
   type ConvergenceOptions,
   type GetLeaderOptions,
@@ -70,8 +69,8 @@ import { checkNames } from './options/option-names.ts';
 
 const noOptions: GetLeaderOptions = {};
 
-/** Whether the user has set `timeoutMs` for the client of an election. */
-export let setsTimeout: (election: Election) => boolean;
+/** The `timeoutMs` of an election's client. */
+export let timeoutMsOf: (election: Election) => number;
 
 /** How much longer to wait for a successor after the leader has declared its own record invalid (P5.11). */
 export let awaitsSuccessorMs: (election: Election) => number;
@@ -90,11 +89,15 @@ export class FollowedElection implements Election {
       #parts in election
         ? election.#followed.cache.known?.sealed.record.version
         : election.leader?.version;
-    setsTimeout = (election) => #parts in election && election.#parts.givenTimeoutMs !== undefined;
+    timeoutMsOf = (election) => (#parts in election ? election.#parts.delays : defaults).timeoutMs;
     refusalsOf = (election) => (#parts in election ? election.#followed.cache : undefined);
     awaitsSuccessorMs = (election) =>
       #parts in election
-        ? successorDueInMs(election.#followed.cache.signs, election.#parts.clock.nowMs())
+        ? successorDueInMs(
+            election.#followed.cache.signs,
+            election.#parts.clock.nowMs(),
+            timeoutMsOf(election),
+          )
         : 0;
   }
 
@@ -284,12 +287,14 @@ export class FollowedElection implements Election {
     const hasNoTimeout = given.timeoutMs === Infinity;
     // With `timeoutMs: Infinity`, the client's default timeout still limits the wait between runs of the work.
     const options = hasNoTimeout ? ({ ...given, timeoutMs: false } as never) : given;
+    const { delays, givenLastAnswerMs } = this.#parts;
+    const lastAnswerMs = parseLastAnswerMs(options.lastAnswerMs) ?? givenLastAnswerMs;
     const rules = {
       hasNoTimeout,
       idempotent: parseBoolean(options.idempotent, 'idempotent'),
-      lastAnswerMs: parseLastAnswerMs(
-        unlessFalse(options.lastAnswerMs) ?? this.#parts.delays.lastAnswerMs,
-      ),
+      lastAnswerMs: lastAnswerMs ?? defaults.lastAnswerMs,
+      // Work without a deadline that ends only on its signal would otherwise stay at the former leader for ever.
+      aliveAnswerMs: lastAnswerMs ?? (hasNoTimeout ? delays.timeoutMs : Infinity),
     };
     return this.#runAtLeader(
       'withLeader',
@@ -344,7 +349,7 @@ export class FollowedElection implements Election {
     if (this.#followed.monitor.waiting >= waitingCallsMax) {
       throw new HeraldClientError('REJECTED', `too many pending calls (limit ${waitingCallsMax})`);
     }
-    const { signal, timeoutMs } = parseCall(options, this.#parts.givenTimeoutMs);
+    const { signal, timeoutMs } = parseCall(options, this.#parts.delays.timeoutMs);
     return new PendingCall({
       clock,
       closing,

@@ -42,7 +42,7 @@ import { sleep, systemClock, type Clock } from './base/clock.ts';
 import { checkTrusted } from './work/confirm.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { OperatorTransport, TransportCall } from './transport.ts';
-import { defaults, handOverTuning } from './base/tuning.ts';
+import { operatorTuning } from './base/tuning.ts';
 import { callNames } from './options/option-names.ts';
 
 export interface OperatorOptions {
@@ -176,7 +176,7 @@ export function createOperatorOver(options: AllowUndefined<OperatorOptions>): Op
       const watching = new AbortController();
       const { signal } = watching;
       const watch = async (): Promise<void> => {
-        await sleep(clock, handOverTuning.pollIntervalMs, signal);
+        await sleep(clock, operatorTuning.pollIntervalMs, signal);
         if (signal.aborted) return;
         // A failed status request is ignored. If the elector is gone, the main request fails too,
         // and reports why.
@@ -297,7 +297,10 @@ async function askOnce<Answer>(
 ): Promise<Answer> {
   checkNames[what]?.(call);
   const log = new AttemptLog();
-  const { signal = new AbortController().signal, timeoutMs } = parseCall(call, defaults.timeoutMs);
+  const { signal = new AbortController().signal, timeoutMs } = parseCall(
+    call,
+    operatorTuning.timeoutMs,
+  );
   // Drop the cached DNS result. The old IP address may now belong to another elector, which would execute the
   // request.
   forgetAddresses(hostOf(elector));

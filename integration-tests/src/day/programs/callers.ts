@@ -68,7 +68,7 @@ const ways = {
     };
   },
   withLeader(): Caller {
-    const client = createClient({ ...clientOptions, lastAnswerMs: callLimitMs });
+    const client = createClient(clientOptions);
     const dispatcher = newDispatcher();
     return {
       send: (order) =>
@@ -83,7 +83,7 @@ const ways = {
   },
   stub(): Caller {
     const client = createClient({ ...clientOptions, addressMap: grpcAddresses });
-    const { target, options } = leaderChannel(client, { waitForReady: true });
+    const { target, options } = leaderChannel(client);
     const ownPool = { ...options, 'grpc.use_local_subchannel_pool': 1 };
     const stub = new Client(target, credentials.createInsecure(), ownPool);
     const { path, requestSerialize, responseDeserialize } = orders.place;

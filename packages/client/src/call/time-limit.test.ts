@@ -6,11 +6,12 @@ import type { StatusResponse } from '@herald/wire';
 import type { Attempt } from '../base/attempts.ts';
 import type { CallOptions } from '../options/client-options.ts';
 import { sleep } from '../base/clock.ts';
+import { defaults } from '../base/tuning.ts';
 import { HeraldClientError } from '../errors.ts';
 import { leaderChannel } from '../grpc-native/leader-channel.ts';
 import { VirtualClock } from '../memory/index.ts';
 import { createOperatorOver } from '../operator.ts';
-import { claim, election, electorOf, fixture } from '../test-support/fixture.ts';
+import { claim, election, fixture } from '../test-support/fixture.ts';
 import { serve } from '../test-support/http-service.ts';
 import {
   draw,
@@ -38,56 +39,28 @@ async function endOf(clock: VirtualClock, call: Promise<unknown>): Promise<strin
   return ended;
 }
 
-/** Calls a leader that always refuses. The refusals carry `details` until `untilMs`, and no details afterwards. */
+/** Calls a leader that always refuses. */
 async function refusedWith(
   details: NotLeaderDetails,
-  {
-    untilMs = Infinity,
-    call = {},
-    client = {},
-  }: { untilMs?: number; call?: CallOptions; client?: { timeoutMs?: number } } = {},
+  { call = {}, client = {} }: { call?: CallOptions; client?: { timeoutMs?: number } } = {},
 ) {
-  await using f = fixture({ seeds: ['a:1'], ...client });
+  await using f = fixture({ seeds: ['a:1'], timeoutMs: defaults.timeoutMs, ...client });
   f.network.at('a:1').hold(claim(7, { validityMs }));
   const work = (): never => {
-    throw new NotLeaderError('no', f.clock.nowMs() < untilMs ? details : {});
+    throw new NotLeaderError('no', details);
   };
   return await endOf(f.clock, f.client.withLeader(work, call));
 }
 
-test('P5.7: a call extends its timeout up to 15 s while the leader announces a hand-over', async () => {
-  assert.equal(await refusedWith(announcement), 'NOT_LEADER at 15 s');
-  const { known } = refusalWith(claim(7, { validityMs }));
-  assert.equal(
-    await refusedWith({ ...(known && { known }), retryAfterMs: 500 }),
-    'NOT_LEADER at 15 s',
-  );
-  assert.equal(await refusedWith(announcement, { untilMs: 2_900 }), 'NOT_LEADER at 7 s');
-});
-
-test('P5.7: a NOT_LEADER refusal outside a hand-over does not extend the 5 s timeout', async () => {
-  for (const details of [
-    {},
-    { retryAfterMs: 500 },
-    { epoch: 7n },
-    { epoch: 6n, retryAfterMs: 500 },
-  ])
-    assert.equal(await refusedWith(details), 'NOT_LEADER at 5 s');
+test('P5.7: a call has 15 s, whatever the leader answers', async () => {
+  for (const details of [{}, announcement])
+    assert.equal(await refusedWith(details), 'NOT_LEADER at 15 s');
 });
 
 test('P5.7: a hand-over does not extend an explicit timeoutMs', async () => {
   const limit = { timeoutMs: 5_000 };
   assert.equal(await refusedWith(announcement, { call: limit }), 'NOT_LEADER at 5 s');
   assert.equal(await refusedWith(announcement, { client: limit }), 'NOT_LEADER at 5 s');
-});
-
-test('P5.7: getLeader with verify extends its timeout during a hand-over', async () => {
-  await using f = fixture({ seeds: ['a:1'] });
-  const elector = f.network.at(electorOf(7));
-  for (const member of [f.network.at('a:1'), elector]) member.hold(claim(7, { validityMs }));
-  const confirm = elector.confirm.bind(elector);
-  elector.confirm = (...given) => ({ ...confirm(...given), retryAfterMs: 500 });
-  assert.equal(await endOf(f.clock, f.client.getLeader({ verify: true })), 'NOT_LEADER at 15 s');
 });
 
 /** Advances the virtual clock until `call` ends, except while the client waits for a response on a real socket. */
@@ -99,7 +72,7 @@ async function runClock(clock: VirtualClock, call: Promise<unknown>, isWaiting: 
   return ended;
 }
 
-test('P5.7: fetch extends its timeout during a hand-over, including for a subsequent redirect', async (t) => {
+test('P5.7: fetch outlasts a hand-over of 8 s, and a redirect after it', async (t) => {
   const clock = new VirtualClock();
   let ended = 0;
   const onAttempt = ({ what }: Attempt): void => {

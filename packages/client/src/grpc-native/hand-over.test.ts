@@ -8,8 +8,8 @@ import { leaderChannel } from './leader-channel.ts';
 
 /** Creates a stub whose leader retracted its record `agoMs` ago. */
 async function retracted(t: TestContext, agoMs: number) {
-  const [world, server] = [startWorld(), await startTicketServer('a')];
-  const { options, target } = leaderChannel(world.client);
+  const [world, server] = [startWorld({ timeoutMs: 5_000 }), await startTicketServer('a')];
+  const { options, target } = leaderChannel(world.client, { waitForReady: false });
   const stub = newStub(target, options);
   t.after(async () => {
     stub.close();

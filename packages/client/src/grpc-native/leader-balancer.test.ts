@@ -45,7 +45,7 @@ test('a stub does not send an IP address as the TLS server name (Node 26 rejects
   await listenOnLoopback(server);
   await using world = startWorld();
   world.elect(1, parseAddress(`127.0.0.1:${portOf(server)}`));
-  const { target, options } = leaderChannel(world.client);
+  const { target, options } = leaderChannel(world.client, { waitForReady: false });
   const stub = newStub(target, options, credentials.createSsl());
   t.after(() => {
     stub.close();

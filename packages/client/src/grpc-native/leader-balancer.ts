@@ -2,16 +2,22 @@
  * The load-balancing policy `herald_leader`, which sends all calls to the leader's address. grpc-js's pick_first keeps
  * using the old connection until the new one is ready, and for ever if there is no new address. But a former leader
  * must get no call that began after its replacement was known. So this policy releases the old connection at once.
- * Calls in progress may finish on it, and new calls wait for the new connection. While there is no leader, they fail
- * with the resolver's reason, unless the resolver expects a successor.
+ * Calls in progress may finish on it, and new calls wait for the new connection. While there is no leader, they wait
+ * (`leader-wait.ts`), or fail with the resolver's reason.
  *
  *   nobody ──address──► following ──other address──► following
  *      ▲                    │
  *      └──────error─────────┘
  */
 import { connectivityState, experimental, type ChannelOptions } from '@grpc/grpc-js';
-import { omitAddressAsName, withOwnedSockets } from '@herald/wire';
+import {
+  concernsCertificates,
+  connectionFailureOf,
+  omitAddressAsName,
+  withOwnedSockets,
+} from '@herald/wire';
 import { withProbes } from './connection-probe.ts';
+import { withWaits } from './leader-wait.ts';
 
 type GrpcEndpoint = experimental.Endpoint;
 type Helper = experimental.ChannelControlHelper;
@@ -26,7 +32,7 @@ export const loadBalancingConfig = [{ [policyName]: {} }];
 /** The key of the resolver attribute that holds the leader record's version, as text. */
 export const versionAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_version`;
 
-/** The key of the resolver attribute that makes calls wait instead of failing, because a new leader is expected. */
+/** The key of the resolver attribute that says which calls wait for a leader: `all`, `limited` or `none`. */
 export const waitAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_wait`;
 
 /** The policy has nothing to configure. */
@@ -75,7 +81,7 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     }
     const error = endpoints.ok ? { details: `no address: ${resolutionNote}` } : endpoints.error;
     this.#disconnect();
-    if (options[waitAttribute] === true) {
+    if (options[waitAttribute] === 'all') {
       this.#helper.updateState(
         connectivityState.CONNECTING,
         new experimental.QueuePicker(this),
@@ -83,7 +89,8 @@ export class LeaderBalancer implements experimental.LoadBalancer {
       );
       return true;
     }
-    const picker = new experimental.UnavailablePicker(error);
+    const failing = new experimental.UnavailablePicker(error);
+    const picker = options[waitAttribute] === 'none' ? failing : withWaits(failing);
     this.#helper.updateState(connectivityState.TRANSIENT_FAILURE, picker, error.details);
     return true;
   }
@@ -142,7 +149,10 @@ export class LeaderBalancer implements experimental.LoadBalancer {
       },
       updateState: (state, picker, errorMessage) => {
         if (this.#childPolicy !== owner()) return;
-        helper.updateState(state, withProbes(picker), errorMessage);
+        const failure = connectionFailureOf(errorMessage);
+        // Waiting does not mend a certificate. A connection that only ended may be one of a server that shuts down.
+        const isFinal = concernsCertificates(failure) && failure !== 'ended';
+        helper.updateState(state, withProbes(isFinal ? picker : withWaits(picker)), errorMessage);
       },
     });
   }

@@ -201,9 +201,9 @@ const limitsOfCalls = [
     details: (sent: string) => RegExp(`\\(sent ${sent}, refused last with: not the leader of`),
   },
   {
-    title: 'without a deadline fails with the last refusal after 5 s',
+    title: 'without a deadline fails with the last refusal after the time limit of its client',
     options: { deadline: Infinity },
-    limitMs: 5_000,
+    limitMs: patienceMs,
     code: status.FAILED_PRECONDITION,
     details: (sent: string) => RegExp(`^not the leader of payments.* \\(sent ${sent}\\)$`),
   },
@@ -234,8 +234,8 @@ for (const { title, options, limitMs, code, details } of limitsOfCalls) {
   });
 }
 
-test('without a leader, calls fail at once with NO_LEADER even if the old leader is still connected', async () => {
-  await using setup = await startSetup();
+test('with waitForReady: false, calls fail at once with NO_LEADER even if the old leader is still connected', async () => {
+  await using setup = await startSetup({ waitForReady: false });
   const { a, stub, world } = setup;
   world.elect(7, a.address);
   await draw(stub);
@@ -248,8 +248,60 @@ test('without a leader, calls fail at once with NO_LEADER even if the old leader
   assert.equal(a.seen.length, 1);
 });
 
-test('a call with waitForReady waits for the next leader', async () => {
+test('P5.14: calls wait for the next leader, whether nobody leads or the leader is dead', async () => {
   await using setup = await startSetup();
+  const { a, b, stub, world } = setup;
+  const failsAtOnce = () =>
+    refused(draw(stub, { metadata: new Metadata({ waitForReady: false }) }));
+  world.resign(6);
+  const calls = [draw(stub, { deadline: Infinity })];
+  assert.equal(reasonOf(await failsAtOnce()), 'NO_LEADER');
+  await a[Symbol.asyncDispose]();
+  world.elect(7, a.address);
+  await eventually('the refusal', async () =>
+    (await failsAtOnce()).details.includes('ECONNREFUSED'),
+  );
+  calls.push(...Array.from({ length: 200 }, () => draw(stub)));
+  await failsAtOnce();
+  world.elect(8, b.address);
+  await Promise.all(calls);
+  assert.equal(b.seen.length, calls.length);
+});
+
+test("P5.14: a call that finds no leader fails with the cause, at the client's limit or its own deadline", async () => {
+  await using setup = await startSetup({ timeoutMs: 300 });
+  const { a, stub, world } = setup;
+  world.resign(7);
+  await eventually('the vacancy', async () => reasonOf(await refused(draw(stub))) === 'NO_LEADER');
+  const early = refused(draw(stub, { deadline: deadlineIn(100) }));
+  const late = await refused(draw(stub, { deadline: Infinity }));
+  assert.deepEqual([late.code, reasonOf(late)], [status.UNAVAILABLE, 'NO_LEADER']);
+  assert.equal((await early).code, status.DEADLINE_EXCEEDED);
+  assert.match((await early).details, /nobody leads payments/);
+  world.elect(8, a.address);
+  await draw(stub, { metadata: new Metadata({ waitForReady: true }) });
+  assert.equal(a.seen.length, 1);
+});
+
+test("P5.14: the client's limit does not end a call that has waited and now runs", async () => {
+  await using setup = await startSetup({ timeoutMs: 1_000 });
+  const { a, stub, world } = setup;
+  const gate = new EventEmitter();
+  a.gate = once(gate, 'open').then(() => undefined);
+  world.resign(7);
+  const running = draw(stub);
+  await refused(draw(stub, { metadata: new Metadata({ waitForReady: false }) }));
+  world.elect(8, a.address);
+  await eventually('the call to arrive', () => a.seen.length === 1);
+  world.resign(8);
+  await eventually('the vacancy', () => world.client.leader?.status === 'vacant');
+  await refused(draw(stub));
+  gate.emit('open');
+  assert.equal((await running).by, 'a');
+});
+
+test('a call with waitForReady waits for the next leader', async () => {
+  await using setup = await startSetup({ timeoutMs: 100 });
   const { b, stub, world } = setup;
   world.resign(7);
   const call = draw(stub, { metadata: new Metadata({ waitForReady: true }) });
@@ -269,7 +321,7 @@ test('waitForReady of the channel applies to all its calls', async () => {
 });
 
 test("after etcd loses its data, a stub's error explains that epochs went backwards", async () => {
-  await using setup = await startSetup();
+  await using setup = await startSetup({ waitForReady: false });
   const { stub, world } = setup;
   world.network.at('node:1').hold(vacancy(12));
   assert.match((await refused(draw(stub))).details, /^nobody leads/);
@@ -283,7 +335,7 @@ test("after etcd loses its data, a stub's error explains that epochs went backwa
 });
 
 test('P4: a stub calls a leader with an expired record only if allowExpired is set', async () => {
-  await using strict = await startSetup();
+  await using strict = await startSetup({ waitForReady: false });
   const expired = (at: TicketServer): [LeaderClaim, number] => [leaderAt(3, at.address), 120_000];
   strict.world.network.at('node:1').hold(...expired(strict.a));
   const error = await refused(draw(strict.stub));
@@ -329,6 +381,7 @@ test('a running call stays at its server while new ones go to the new leader', a
 test('a new epoch at the same address resets the reconnect back-off', async () => {
   const never = 60_000;
   await using setup = await startSetup({
+    waitForReady: false,
     channel: {
       'grpc.initial_reconnect_backoff_ms': never,
       'grpc.max_reconnect_backoff_ms': never,
@@ -417,7 +470,7 @@ test("a retryPolicy in serviceConfig works together with Herald's load balancer"
       },
     },
   ];
-  await using setup = await startSetup({ serviceConfig: { methodConfig } });
+  await using setup = await startSetup({ serviceConfig: { methodConfig }, waitForReady: false });
   const { a, stub, world } = setup;
   world.resign(1);
   const call = draw(stub);

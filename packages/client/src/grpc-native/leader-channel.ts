@@ -10,7 +10,7 @@ import {
 } from '@grpc/grpc-js';
 import type { AllowUndefined } from '@herald/core';
 import { optionCheck } from '@herald/wire';
-import { parseDelays, parseSeeds, parseBoolean } from '../options/client-options.ts';
+import { parseDelays, parseSeeds, parseBoolean, parseChoice } from '../options/client-options.ts';
 import type { Election } from '../election.ts';
 import { withOpenKeys } from '../grpc/grpc-security.ts';
 import {
@@ -49,8 +49,8 @@ export interface LeaderChannelOptions {
    */
   readonly allowExpired?: boolean;
   /**
-   * Calls wait until their deadline if there is no leader or it cannot be reached, as with gRPC's wait-for-ready.
-   * Default: false, so they fail with UNAVAILABLE.
+   * If there is no leader or it cannot be reached, `true` lets calls wait until their deadline, and `false` fails them
+   * with UNAVAILABLE at once. Default: they wait within the client's `timeoutMs`.
    */
   readonly waitForReady?: boolean;
   /** The service config to use, e.g. with a `retryPolicy`; its load balancing is Herald's. */
@@ -141,7 +141,7 @@ export function leaderChannelOptions(
   const given = checkChannelNames(options);
   const { serviceConfig } = given;
   const allowExpired = parseBoolean(given.allowExpired, 'allowExpired');
-  const waitForReady = parseBoolean(given.waitForReady, 'waitForReady');
+  const waitForReady = parseChoice(given.waitForReady, 'waitForReady');
   const followed = typeof source === 'string' ? sourceOf(source) : givenElection(source);
   const settings: ResolverSettings = { source: followed, allowExpired };
   return {

@@ -30,6 +30,9 @@ export const settingsKey = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.h
 /** Trailing metadata of UNAVAILABLE: the code of the client's error, for programs to switch on. */
 const reasonKey = 'herald-reason';
 
+/** The reasons that do not pass by waiting. */
+const finalReasons = ['CLOSED', 'REJECTED', 'UNTRUSTED'];
+
 /**
  * The arguments of `registerHeraldResolver`. They apply to channels that were created without
  * `leaderChannelOptions`.
@@ -150,7 +153,7 @@ class LeaderResolver implements experimental.Resolver {
       // If there is no error yet, calls wait in the channel until there is a leader or an error.
       if (this.#lookupError !== undefined) this.#reportNoLeader(this.#lookupError);
     } else if (leader.status === 'vacant') {
-      const message = `nobody leads ${election} since epoch ${String(leader.epoch)} ended; the channel will follow the next leader, and calls with waitForReady wait for it. If it lasts, check that electors run and reach etcd`;
+      const message = `nobody leads ${election} since epoch ${String(leader.epoch)} ended; the channel will follow the next leader. If it lasts, check that electors run and reach etcd`;
       this.#reportNoLeader(new HeraldClientError('NO_LEADER', explained(message)));
     } else if (leader.status === 'expired' && !this.#settings.allowExpired) {
       const message = `the leader of ${election} that is known (epoch ${String(leader.epoch)}) has not been renewed for ${String(Math.round(leader.ageMs))} ms: check that electors run, reach etcd, and are linked to the nodes; allowExpired calls it all the same`;
@@ -183,7 +186,8 @@ class LeaderResolver implements experimental.Resolver {
     const metadata = new Metadata();
     metadata.set(reasonKey, reason);
     const error = { code: status.UNAVAILABLE, details, metadata };
-    this.#notifyListener({ ok: false, error }, { [waitAttribute]: isWaiting });
+    const waiting = finalReasons.includes(reason) ? 'none' : isWaiting ? 'all' : 'limited';
+    this.#notifyListener({ ok: false, error }, { [waitAttribute]: waiting });
   }
 
   #notifyListener(

@@ -5,10 +5,11 @@
  */
 import type { Address, ElectionName, AllowUndefined } from '@herald/core';
 import type { Client } from '../client.ts';
-import type { ClientOptions } from '../options/client-options.ts';
+import { parseDelays, type ClientOptions } from '../options/client-options.ts';
 import { createClient } from '../create-client.ts';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
+import { timeoutMsOf } from '../followed-election.ts';
 import { openSecurity } from '../grpc/grpc-security.ts';
 import { heraldTarget, type HeraldTarget } from './target.ts';
 
@@ -18,13 +19,20 @@ export interface ElectionSource {
   borrow(): { readonly election: Election; readonly release: () => void };
   /** Returns the election if its client exists, and never creates a client. */
   peek(): Election | undefined;
+  /** The time limit of the client, which need not exist yet. */
+  readonly timeoutMs: number;
 }
 
 /** An election that the user passed. The user also closes its client. */
 export function givenElection(election: Election): ElectionSource {
   const { electionName } = election;
   const release = (): void => undefined;
-  return { electionName, borrow: () => ({ election, release }), peek: () => election };
+  return {
+    electionName,
+    borrow: () => ({ election, release }),
+    peek: () => election,
+    timeoutMs: timeoutMsOf(election),
+  };
 }
 
 /** Options of the clients that are made for targets; nodes and election come from the target. */
@@ -54,6 +62,7 @@ export function sharedElection(
   const key = keyOf(nodes);
   return {
     electionName: election,
+    timeoutMs: parseDelays(options).timeoutMs,
     borrow: () => {
       const entry = shared.get(key) ?? {
         client: createClient({ ...options, seeds: nodes, election }),

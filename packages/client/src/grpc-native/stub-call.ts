@@ -24,12 +24,13 @@ import { withSlowName } from '@herald/wire/look-up-host';
 import { abort } from '@herald/wire/wait';
 import { systemClock } from '../base/clock.ts';
 import type { Election } from '../election.ts';
-import { setsTimeout, versionOf } from '../followed-election.ts';
-import { clientLimits, defaults } from '../base/tuning.ts';
+import { versionOf } from '../followed-election.ts';
+import { clientLimits } from '../base/tuning.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
 import type { Work } from '../work/work.ts';
 import { timeLeftMs } from './deadline.ts';
 import { KeptMessage } from './kept-message.ts';
+import { LeaderWait } from './leader-wait.ts';
 import { ReplayBuffer, type LowerCall, type MessageContext } from './replay-buffer.ts';
 import { explainUnresolved, isOfAnotherCopy } from './second-copy.ts';
 import type { ElectionSource } from './sources.ts';
@@ -37,7 +38,7 @@ import type { ElectionSource } from './sources.ts';
 export interface StubCallSettings {
   readonly source: ElectionSource;
   readonly allowExpired: boolean;
-  readonly waitForReady: boolean;
+  readonly waitForReady: boolean | undefined;
 }
 
 type State = 'new' | 'running' | 'accepted' | 'refused' | 'ended';
@@ -68,14 +69,6 @@ function isKnownEpoch({ leader }: Election, { epoch, lineage }: Version): boolea
   return leader?.epoch === epoch && leader.version.lineage === lineage;
 }
 
-/**
- * The time limit for a call without a gRPC deadline. It is `defaults.timeoutMs`, whatever the client's `timeoutMs` is.
- * If that option is unset, this returns `undefined`, which lets a hand-over extend the limit.
- */
-function fallbackTimeoutMs(election: Election): number | undefined {
-  return setsTimeout(election) ? defaults.timeoutMs : undefined;
-}
-
 export class StubCall implements LowerCall {
   readonly #options: InterceptorOptions;
   readonly #nextCall: NextCall;
@@ -85,6 +78,7 @@ export class StubCall implements LowerCall {
   /** The current attempt, or the previous one between two attempts. */
   #attempt: Attempt;
   #retryLoop: RetryLoop | undefined;
+  #wait: LeaderWait | undefined;
   // The caller's metadata, listener and pending read or cancellation, which apply to every attempt.
   #metadata = new Metadata();
   #listener: Partial<InterceptingListener> = {};
@@ -105,6 +99,14 @@ export class StubCall implements LowerCall {
     this.#metadata = metadata.clone();
     this.#metadata.setOptions({ ...metadata.getOptions() });
     this.#listener = listener;
+    const { source, waitForReady } = this.#settings;
+    if (waitForReady === undefined && metadata.getOptions().waitForReady === undefined) {
+      this.#wait = new LeaderWait(source.timeoutMs, (obstacle) => {
+        this.#attempt.call.cancelWithStatus(obstacle.code, obstacle.details);
+        this.#end(obstacle);
+      });
+      this.#wait.attachTo(this.#metadata);
+    }
     this.#run(this.#attempt);
   }
 
@@ -251,7 +253,6 @@ export class StubCall implements LowerCall {
   ): Promise<void> {
     const leftMs = timeLeftMs(this.#options);
     const hasDeadline = leftMs <= clientLimits.durationMsMax;
-    const timeoutMs = hasDeadline ? Math.max(1, leftMs) : fallbackTimeoutMs(election);
     const work: Work<void> = async ({ address }, { attempt, signal }) => {
       if (attempt === 1 && address === peer) throw refusal;
       // Wait one event loop iteration, so that all channels have switched to this leader.
@@ -267,7 +268,7 @@ export class StubCall implements LowerCall {
         // soon as the leader changes.
         idempotent: true,
         signal: retryLoop.controller.signal,
-        ...(timeoutMs !== undefined && { timeoutMs }),
+        timeoutMs: hasDeadline ? Math.max(1, leftMs) : undefined,
       });
     } catch {
       // Discard the error of `withLeader`. If an attempt is still in progress, that error would claim that the work may
@@ -303,12 +304,14 @@ export class StubCall implements LowerCall {
     this.#state = 'ended';
     this.#messages.detach();
     this.#attempt.report?.();
+    const explained = explainUnresolved(this.#withDeadlineDetails(ended));
+    this.#wait?.release();
     if (this.#attempt.lacksAnswer) this.#listener.onReceiveMessage?.(null);
-    this.#listener.onReceiveStatus?.(explainUnresolved(this.#withDeadlineDetails(ended)));
+    this.#listener.onReceiveStatus?.(explained);
   }
 
   /**
-   * Adds a pending DNS lookup and the last refusal to the details of a DEADLINE_EXCEEDED status. The status may come
+   * Adds a pending DNS lookup, and the last refusal or obstacle, to the details of a DEADLINE_EXCEEDED status. The status may come
    * from gRPC or from the search for the leader, whichever noticed the deadline first.
    */
   #withDeadlineDetails(ended: StatusObject): StatusObject {
@@ -317,6 +320,9 @@ export class StubCall implements LowerCall {
     const hosts =
       leader === undefined || leader.status === 'vacant' ? [] : [hostOf(leader.address)];
     const details = withSlowName(ended.details, hosts);
+    const obstacle = this.#wait?.obstacle;
+    if (obstacle !== undefined)
+      return { ...obstacle, code: ended.code, details: `${details} (${obstacle.details})` };
     if (this.#retryLoop === undefined) return { ...ended, details };
     const history = `${this.#describeSendCount()}, refused last with: ${this.#retryLoop.lastRefusal.details}`;
     return { ...ended, details: `${details} (${history})` };

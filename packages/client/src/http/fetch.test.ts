@@ -451,7 +451,7 @@ test('a call that ends while it verifies has not run, and names the elector', as
     mayHaveRun: false,
     message: new RegExp(`the elector at ${electorAddress} did not answer`),
   });
-  await clock.advance(5_000);
+  await clock.advance(15_000);
   await failed;
   assert.equal(sent.mock.callCount(), 0);
 });

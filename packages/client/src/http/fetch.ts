@@ -46,6 +46,8 @@ import {
 /** The Fetch Standard's limit on redirects. */
 const redirectsMax = 20;
 
+const eventStream = /^text\/event-stream\s*(?:[;,]|$)/i;
+
 /**
  * The error codes with which Node's `fetch` rejects an invalid request or dispatcher. Trying
  * another leader would not help.
@@ -95,8 +97,11 @@ export function createFetch(withLeader: WithLeader, followed: ElectionContext): 
         Object.defineProperty(response, 'redirected', { value: true });
       }
       const { body } = response;
-      if (!request.endWithLeader || !request.isForLeader || !body || !call.tries) return response;
-      return copyOf(response, { body: leaderBody(body, followed, call.tries.leader.version) });
+      const { endWithLeader = eventStream.test(response.headers.get('content-type') ?? '') } =
+        request;
+      if (!endWithLeader || !request.isForLeader || !body || !call.tries) return response;
+      const { version } = call.tries.leader;
+      return copyOf(response, { body: leaderBody(body, followed, version, request.endWithLeader) });
     } catch (error) {
       if (first.body instanceof ReplayBody) first.body.cancel(error);
       // After an abort, reject with the signal's reason as the standard `fetch` does, because

@@ -98,7 +98,7 @@ test('P5.8: a POST waits only 500 ms for an old leader that had stopped renewing
 });
 
 const withLeader =
-  (options: { lastAnswerMs?: number }): Post =>
+  (options: { lastAnswerMs?: number; timeoutMs?: number }): Post =>
   (client) =>
     client.withLeader(
       ({ address }, { signal }) => fetch(`http://${address}/`, { ...post, signal }),
@@ -114,10 +114,18 @@ test('P5.8: fetch and withLeader wait at most 500 ms for a leader that failed it
   }
 });
 
-test('P5.8: withLeader waits lastAnswerMs (default 500) for the response of a replaced leader', async (t) => {
+test('P5.8: withLeader waits only 500 ms for a leader whose record had expired', async (t) => {
+  const { clock, answerAfterChange } = await postThatWaits(t, withLeader({}));
+  await clock.advance(3_100);
+  assert.equal(await answerAfterChange(510), 'ABORTED');
+});
+
+test('P5.8: withLeader waits for a replaced leader that is alive, until its deadline or lastAnswerMs', async (t) => {
   for (const [options, delayMs, expected] of [
-    [{}, 490, 'booked'],
-    [{}, 510, 'ABORTED'],
+    [{}, 9_000, 'booked'],
+    [{}, 10_000, 'DEADLINE_EXCEEDED'],
+    [{ timeoutMs: Infinity }, 9_000, 'booked'],
+    [{ timeoutMs: Infinity }, 10_100, 'ABORTED'],
     [{ lastAnswerMs: 1_700 }, 1_690, 'booked'],
     [{ lastAnswerMs: 1_700 }, 1_710, 'ABORTED'],
   ] as const) {

@@ -10,13 +10,17 @@ import type { LeaderRequestInit } from './request.ts';
 
 async function subscribe(
   t: TestContext,
-  init: LeaderRequestInit = { endWithLeader: true },
+  init: LeaderRequestInit = {},
   validityMs = 600_000,
+  type = 'Text/Event-Stream; charset=utf-8',
 ) {
   let sending: ServerResponse | undefined;
   const { address, kill } = await serve((request, each) => {
     if (request.url === '/') each.writeHead(307, { location: '/events' }).end();
-    else (sending = each).writeHead(202, 'Fine', { 'x-own': 'kept' }).write('first');
+    else
+      (sending = each)
+        .writeHead(202, 'Fine', { 'x-own': 'kept', 'content-type': type })
+        .write('first');
   });
   const { client, clock, network } = fixture({ seeds: ['a:1'] });
   t.after(kill);
@@ -26,10 +30,10 @@ async function subscribe(
   node.hold({ ...record, leader: { ...record.leader, address } });
   const response = await client.fetch('/', init);
   assert.ok(sending && response.body);
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  const reader = (response.body as ReadableStream<Uint8Array>).getReader();
   const read = (): Promise<string> =>
     reader.read().then(
-      ({ value }) => value ?? 'the end',
+      ({ value }) => (value ? Buffer.from(value).toString() : 'the end'),
       (error: unknown) => `${(error as HeraldClientError).code}: ${(error as Error).message}`,
     );
   assert.equal(await read(), 'first');
@@ -77,13 +81,56 @@ test('P5.12: a response body stays readable while no member answers', async (t) 
   assert.equal(await next, 'second');
 });
 
-test('without endWithLeader, a response body stays readable after a leader change', async (t) => {
-  const { clock, node, read, sending } = await subscribe(t, {});
-  const next = read();
+test('P5.12: a slow reader gets the goodbye, but not a stream that goes on beyond the time limit', async (t) => {
+  const { clock, node, read, sending } = await subscribe(t);
   node.hold(claim(8));
+  for (const text of ['second', 'third', 'goodbye']) {
+    sending.write(text);
+    assert.equal(await read(), text);
+    await clock.advance(2_000);
+  }
+  sending.write('more');
+  assert.match(await read(), /^ABORTED/);
+});
+
+test('P5.12: a stream ends although its former leader keeps sending', async (t) => {
+  const { clock, node, read, sending } = await subscribe(
+    t,
+    { endWithLeader: true },
+    undefined,
+    'a/b',
+  );
+  node.hold(claim(8));
+  const seen = [];
+  while (seen.length < 3) {
+    const next = read();
+    await clock.advance(200);
+    sending.write('tick');
+    seen.push(await next);
+  }
+  assert.match(seen.join(), /^tick,tick,ABORTED/);
+});
+
+test('a download, or an event stream with endWithLeader: false, outlasts its leader', async (t) => {
+  for (const { clock, node, read, sending } of [
+    await subscribe(t, {}, undefined, 'text/plain'),
+    await subscribe(t, { endWithLeader: false }),
+  ]) {
+    const next = read();
+    node.hold(claim(8));
+    await clock.advance(60_000);
+    sending.write('second');
+    assert.equal(await next, 'second');
+  }
+});
+
+test('an event stream outlasts its client by default', async (t) => {
+  const { client, clock, read, sending } = await subscribe(t, {}, 3_000);
+  await client.close();
+  const next = read();
   await clock.advance(60_000);
-  sending.write('second');
-  assert.equal(await next, 'second');
+  sending.end('second');
+  assert.deepEqual([await next, await read(), clock.pendingTimers], ['second', 'the end', 0]);
 });
 
 test('the response keeps its status, headers and URL', async (t) => {
@@ -105,7 +152,7 @@ test('a response body ends when the signal aborts, the reader cancels or the cli
   await cancelled.reader.cancel();
   await eventually('the connection closes', () => cancelled.sending.destroyed);
 
-  const closed = await subscribe(t);
+  const closed = await subscribe(t, { endWithLeader: true });
   await closed.client.close();
   assert.match(await closed.read(), /^CLOSED/);
 });

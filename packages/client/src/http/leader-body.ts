@@ -2,8 +2,9 @@
  * Wraps a response body so that it fails when the server stops being the leader. A crashed machine does not close its
  * connections, so the stream would otherwise hang.
  *
- * Rule P5.12: With `endWithLeader`, a response body fails 500 ms after a read detects that the leader has resigned or
- * was replaced, or that there has been no leader for the client's `timeoutMs`.
+ * Rule P5.12: With `endWithLeader`, a response body fails after a read has detected that the leader has resigned or
+ * was replaced, or that there has been no leader for the client's `timeoutMs`. It fails once its reads have waited for
+ * 500 ms in all, so that a slow reader still gets what has arrived, and after `timeoutMs` at the latest.
  */
 import type { Version } from '@herald/core';
 import { onAbort } from '@herald/wire/wait';
@@ -18,21 +19,23 @@ const gracePeriodMs = defaults.lastAnswerMs;
 /** How often a pending read checks whether the leader's record has expired. No event signals that. */
 const pollIntervalMs = 1_000;
 
+/** @param endsWithClient Only a caller that has asked for `endWithLeader` loses the body when it closes the client. */
 export function leaderBody(
   source: ReadableStream<Uint8Array>,
   followed: ElectionContext,
   version: Version,
+  endsWithClient = false,
 ): ReadableStream<Uint8Array> {
   const { cache, monitor, name, parts } = followed;
   const { clock, closing } = parts;
   // Acquired lazily, because `fetch` frees the connection of an abandoned body only if the stream is not locked.
   let reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
-  let cancelEnding: CancelTimer | undefined;
+  let ending: { readonly reason: Error; readonly latestMs: number } | undefined;
+  let graceLeftMs = gracePeriodMs;
   let isOver = false;
 
   const end = (reason?: unknown): void => {
     isOver = true;
-    cancelEnding?.();
     // `cancel` rejects if the connection has failed, and then there is nothing left to free.
     (reader ?? source).cancel(reason).catch(() => undefined);
   };
@@ -42,11 +45,23 @@ export function leaderBody(
       controller.error(error);
       end(error);
     };
+    let stopGrace: (() => void) | undefined;
     const checkLeader = (): void => {
-      if (cancelEnding !== undefined) return;
-      const reason = endOfLeadership(name, cache, version) ?? expiryOf(followed);
-      if (reason) cancelEnding = startStallTolerantTimer(clock, gracePeriodMs, () => fail(reason));
+      if (stopGrace !== undefined) return;
+      const reason = ending?.reason ?? endOfLeadership(name, cache, version) ?? expiryOf(followed);
+      if (reason === undefined) return;
+      const sinceMs = clock.nowMs();
+      ending ??= { reason, latestMs: sinceMs + parts.delays.timeoutMs };
+      const cancel = startStallTolerantTimer(clock, graceLeftMs, () => fail(reason));
+      stopGrace = () => {
+        cancel();
+        graceLeftMs -= clock.nowMs() - sinceMs;
+      };
     };
+    if (ending && clock.nowMs() > ending.latestMs) {
+      fail(ending.reason);
+      return;
+    }
     let cancelPoll: CancelTimer = () => undefined;
     const poll = (): void => {
       checkLeader();
@@ -59,9 +74,10 @@ export function leaderBody(
     const cleanups = [
       monitor.keepFreshForWork(clock.nowMs()),
       cache.onChange(checkLeader),
-      onAbort(closing, () =>
-        fail(new HeraldClientError('CLOSED', `the client of ${name} was closed`)),
-      ),
+      onAbort(closing, () => {
+        if (endsWithClient)
+          fail(new HeraldClientError('CLOSED', `the client of ${name} was closed`));
+      }),
     ];
     try {
       const { done, value } = await reader.read();
@@ -74,6 +90,7 @@ export function leaderBody(
       fail(error);
     } finally {
       cancelPoll();
+      stopGrace?.();
       for (const cleanUp of cleanups) cleanUp();
     }
   };

@@ -2,7 +2,7 @@
  * Parses the arguments of `client.fetch` into a request that can be sent more than once, and applies redirects to it.
  */
 import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
-import { parseCall, parseBoolean } from '../options/client-options.ts';
+import { parseCall, parseBoolean, parseChoice } from '../options/client-options.ts';
 import { checked, invalid } from '../errors.ts';
 import type { ClientParts } from '../work/followed.ts';
 import { takeBody, takeBodyOf, type Body } from './body.ts';
@@ -20,9 +20,9 @@ export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
   /** Time limit until the response headers arrive, in milliseconds. Default: that of the client. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Reading the body fails with `ABORTED` half a second after its leader has resigned or was replaced, and with
-   * `EXPIRED` if members report that nobody has led for the client's `timeoutMs`. Set it for streams of events.
-   * Default: false.
+   * Reading the body fails with `ABORTED` once it has waited half a second for a leader that has resigned or was replaced, and with
+   * `EXPIRED` if members report that nobody has led for the client's `timeoutMs`. Default: true for a response of the
+   * type `text/event-stream`.
    */
   readonly endWithLeader?: boolean | undefined;
   /**
@@ -52,10 +52,10 @@ export interface LeaderRequest {
   readonly idempotent: boolean;
   /** Whether a redirect may ask for the same request again. A precondition does not change this. */
   readonly isRedirectable: boolean;
-  readonly endWithLeader: boolean;
+  /** `undefined` leaves the choice to the type of the response. */
+  readonly endWithLeader: boolean | undefined;
   readonly verify: boolean;
-  /** `undefined` if neither the call nor the client sets it. */
-  readonly timeoutMs: number | undefined;
+  readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly dispatcher: FetchDispatcher | undefined;
   /** Options that are passed on as they are. */
@@ -80,7 +80,7 @@ const originHeaders = ['authorization', 'cookie', 'host', 'proxy-authorization']
 export function parseRequest(
   input: string | URL | Request,
   init: LeaderRequestInit,
-  { givenTimeoutMs, http }: Pick<ClientParts, 'givenTimeoutMs' | 'http'>,
+  { delays, http }: Pick<ClientParts, 'delays' | 'http'>,
 ): LeaderRequest {
   // A `Request` is recognised by its fields, because it may come from another copy of undici.
   const source =
@@ -117,9 +117,9 @@ export function parseRequest(
       redirect: takeOneOf(redirect ?? source?.redirect ?? 'follow', 'redirect', redirectModes),
       idempotent: isRedirectable && (idempotent === true || !isConditionalWrite()),
       isRedirectable,
-      endWithLeader: parseBoolean(endWithLeader, 'endWithLeader'),
+      endWithLeader: parseChoice(endWithLeader, 'endWithLeader'),
       verify: parseBoolean(verify ?? http.verify, 'verify'),
-      ...parseCall(call as Parameters<typeof parseCall>[0], givenTimeoutMs),
+      ...parseCall(call as Parameters<typeof parseCall>[0], delays.timeoutMs),
       dispatcher: ifAny(dispatcher, 'dispatcher', takeDispatcher) ?? http.dispatcher,
       rest: Object.assign(rest, source && optionsOf(source), hasOptions && noReferrer, options),
       source,

@@ -46,17 +46,24 @@ export interface Replacement {
   readonly seesRenewals: boolean;
 }
 
+export interface AnswerWaits {
+  readonly lastAnswerMs: number;
+  /** How long the work of `withLeader` waits for a leader that is alive. */
+  readonly aliveAnswerMs: number;
+}
+
 /**
- * Rule P5.8: After the leader is replaced, non-idempotent work waits `lastAnswerMs` for its response, except that:
+ * Rule P5.8: After the leader is replaced, non-idempotent work waits for its response until the call's deadline if the
+ * old leader is alive, and otherwise for `lastAnswerMs`, except that:
  * - no work waits for more than 500 ms if the old leader's health checks timed out;
- * - otherwise, a request that `client.fetch` has sent waits until the call's deadline if the old leader is alive.
+ * - `withLeader` waits no longer than a `lastAnswerMs` that the user has set.
  *
  * @param isSent Whether a request of `client.fetch` may have reached the leader. Undefined for other work.
  */
 export function gracePeriodMs(
   { atMs, seesRenewals, signs }: Replacement,
   isSent: boolean | undefined,
-  lastAnswerMs: number,
+  { aliveAnswerMs, lastAnswerMs }: AnswerWaits,
 ): number {
   // The elector reports only checks that time out, because a draining service fails its check but still responds.
   // A request that was not sent is repeated at the successor, so it has nothing to wait for.
@@ -66,16 +73,18 @@ export function gracePeriodMs(
   // Without a healthy watch, assume that the leader is alive. The client may just have missed the renewals, for example
   // because a deployment restarted the watched member.
   const isAlive = signs.retractedAtMs !== undefined || atMs < signs.validUntilMs || !seesRenewals;
-  return isSent === true && isAlive ? Infinity : lastAnswerMs;
+  if (!isAlive) return lastAnswerMs;
+  return isSent === true ? Infinity : aliveAnswerMs;
 }
 
 /**
- * Rule P5.11: If the leader retracts its record before it expires, an unsent gRPC call waits up to 5 s for the
- * successor. After a vacancy or a plain expiry, the call fails at once.
+ * Rule P5.11: If the leader retracts its record before it expires, an unsent gRPC call waits for the successor
+ * within the client's time limit, even on a channel without Herald's interceptor.
  */
 export function successorDueInMs(
   { retractedAtMs = -Infinity }: SignsOfLife,
   nowMs: number,
+  timeoutMs: number,
 ): number {
-  return Math.max(0, retractedAtMs + defaults.timeoutMs - nowMs);
+  return Math.max(0, retractedAtMs + timeoutMs - nowMs);
 }

@@ -21,7 +21,7 @@ test('durations and epochs may be given as text', () => {
     backoffCapMs: '100',
     timeoutMs: null,
   } as never);
-  assert.deepEqual([backoffBaseMs, backoffCapMs, timeoutMs], [20, 100, 5_000]);
+  assert.deepEqual([backoffBaseMs, backoffCapMs, timeoutMs], [20, 100, 15_000]);
   const asked = parseRequirement({ minEpoch: '7', maxAgeMs: '100', allowExpired: 'no' } as never);
   assert.deepEqual(asked, { minEpoch: 7n, maxAgeMs: 100, allowExpired: false });
 });

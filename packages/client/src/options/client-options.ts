@@ -1,6 +1,7 @@
 /** The options of the client and of its calls, and their validation. */
 import {
   ifAny,
+  ifGiven,
   parseElectionName,
   parseEpoch,
   parseToken,
@@ -38,7 +39,7 @@ export interface ClientOptions extends SecurityOptions {
   readonly seeds: readonly string[];
   /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */
   readonly election: string;
-  /** Default time limit of a call, in milliseconds. Default: 5000, and up to 15000 while the leader hands over. */
+  /** Default time limit of a call, in milliseconds. Default: 15000. */
   readonly timeoutMs?: number;
   /**
    * `getLeader` answers from its cache if a node confirmed the record within this many milliseconds; 0 sends a request
@@ -60,8 +61,8 @@ export interface ClientOptions extends SecurityOptions {
   /** Longest back-off, in milliseconds. Default: 500. */
   readonly backoffCapMs?: number;
   /**
-   * How long non-idempotent work of `withLeader` waits for a replaced leader's response, in milliseconds. It also
-   * applies to `fetch` if that leader had stopped renewing its record. Default: 500.
+   * The default for `lastAnswerMs` of `withLeader`. It also applies to `fetch` if the replaced leader had stopped
+   * renewing its record.
    */
   readonly lastAnswerMs?: number;
   /**
@@ -153,8 +154,8 @@ export interface WithLeaderOptions extends GetLeaderOptions {
   readonly idempotent?: boolean;
   /**
    * How long work that is not idempotent may wait for its answer after the leader was replaced, in milliseconds. Its
-   * signal then aborts. Set it to the call's time limit if a slow leader must not fail the call in a deployment. If
-   * the leader's health checks timed out, the wait is 500 at most. Default: the client's `lastAnswerMs`.
+   * signal then aborts. Default: until the deadline if that leader is alive, or for the client's `timeoutMs` if there is
+   * no deadline, and 500 if it had stopped renewing its record. If its health checks timed out, the wait is 500 at most.
    */
   readonly lastAnswerMs?: number;
 }
@@ -204,8 +205,8 @@ export function parseDelays(options: AllowUndefined<Partial<Delays>>): Delays {
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
-export function parseLastAnswerMs(value: unknown): number {
-  return checked(() => takeDuration(value, 'lastAnswerMs', 1));
+export function parseLastAnswerMs(value: unknown): number | undefined {
+  return checked(() => ifGiven(value, 'lastAnswerMs', (ms, field) => takeDuration(ms, field, 1)));
 }
 
 /**
@@ -213,16 +214,15 @@ export function parseLastAnswerMs(value: unknown): number {
  *
  * @throws HeraldClientError `INVALID_ARGUMENT`
  */
-export function parseCall<Default extends number | undefined>(
+export function parseCall(
   options: AllowUndefined<CallOptions>,
-  defaultTimeoutMs: Default,
-): { readonly signal: AbortSignal | undefined; readonly timeoutMs: number | Default } {
+  defaultTimeoutMs: number,
+): { readonly signal: AbortSignal | undefined; readonly timeoutMs: number } {
   return checked(() => {
     const { signal, timeoutMs } = takeObject(options, 'options');
-    const ms = unlessFalse(timeoutMs) ?? defaultTimeoutMs;
     return {
       signal: ifAny(signal, 'signal', takeSignal),
-      timeoutMs: ms === undefined ? defaultTimeoutMs : takeDuration(ms, 'timeoutMs', 1),
+      timeoutMs: takeDuration(unlessFalse(timeoutMs) ?? defaultTimeoutMs, 'timeoutMs', 1),
     };
   });
 }
@@ -247,6 +247,11 @@ function parseMinEpoch(given: WholeNumber | TokenLike): Pick<Requirement, 'minEp
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
 export function parseBoolean(value: unknown, field: string): boolean {
   return checked(() => takeBoolean(value, field));
+}
+
+/** A boolean whose default is neither `true` nor `false`. */
+export function parseChoice(value: unknown, field: string): boolean | undefined {
+  return value === undefined || value === null ? undefined : parseBoolean(value, field);
 }
 
 /** Treats `false` as an omitted option, so that callers can write `condition && value`. */

@@ -75,7 +75,7 @@ export interface Fixture extends AsyncDisposable {
   readonly client: Client;
 }
 
-/** Creates a client on an in-memory network. Its default seeds are `a:1`, `b:1` and `c:1`. */
+/** Creates a client on an in-memory network. Its default seeds are `a:1`, `b:1` and `c:1`, and its calls have 5 s. */
 export function fixture(
   options: Partial<ClientOverOptions> & { readonly seed?: number } = {},
 ): Fixture {
@@ -88,6 +88,7 @@ export function fixture(
     clock,
     random: seededRandom(seed),
     transport: network.transport(),
+    timeoutMs: 5_000,
     ...rest,
   });
   return { clock, network, client, [Symbol.asyncDispose]: () => client.close() };

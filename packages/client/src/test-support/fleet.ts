@@ -66,6 +66,7 @@ export class WatchedFleet implements AsyncDisposable {
       clock: this.#pausableClock(),
       random: seededRandom(seed),
       transport: this.#transport(),
+      timeoutMs: 5_000,
       ...clientOptions,
     });
     this.#renew();

@@ -10,8 +10,8 @@ import type { SharedConfirmations } from './shared-confirmations.ts';
 
 /** The dependencies and options that all elections of a client share. */
 export interface ClientParts extends DiscoveryParts {
-  /** The client's `timeoutMs`, if the user has set it. */
-  readonly givenTimeoutMs: number | undefined;
+  /** The client's `lastAnswerMs`, if the user has set it. */
+  readonly givenLastAnswerMs: number | undefined;
   readonly http: HttpOptions;
   readonly readFailure: FailureClassifier;
   readonly optionNames: OptionNames | undefined;

@@ -307,7 +307,7 @@ async function overtake(
   successor: LeaderRecord = claim(9),
 ): Promise<string> {
   hold(f, claim(7, { validityMs: 60_000 }));
-  const call = f.client.withLeader(work, { idempotent });
+  const call = f.client.withLeader(work, { idempotent, lastAnswerMs });
   call.catch(() => undefined);
   await f.clock.advance(1_000);
   hold(f, successor);
@@ -502,10 +502,13 @@ test("the work's signal does not abort after the work has returned", async () =>
 test('a new lineage counts as a leader change for running work, even if the epoch is the same', async () => {
   await using f = start();
   hold(f, claim(7));
-  const call = f.client.withLeader(async (_, context) => {
-    await untilAborted(context.signal).catch(() => undefined);
-    return [context.headers['herald-lineage'], String(context.signal.reason)];
-  });
+  const call = f.client.withLeader(
+    async (_, context) => {
+      await untilAborted(context.signal).catch(() => undefined);
+      return [context.headers['herald-lineage'], String(context.signal.reason)];
+    },
+    { idempotent: true },
+  );
   await f.clock.advance(100);
   hold(f, { ...claim(7), version: version(7, 7, 0, 1) });
   await f.clock.advance(5_000);
@@ -534,7 +537,7 @@ test('P5.3: work that fails with a cancellation after its leader was replaced en
     hold(f, claim(7));
     const work = (_: LeaderResult, { signal }: WorkContext) =>
       untilAborted(signal).catch(() => Promise.reject(cancellation));
-    const failure = failureOf(f.client.withLeader(work));
+    const failure = failureOf(f.client.withLeader(work, { lastAnswerMs }));
     await f.clock.advance(100);
     hold(f, claim(9));
     await f.clock.advance(lastAnswerMs + 1_000);

@@ -18,8 +18,6 @@ export interface Call {
   readonly timeoutMs: number | undefined;
   readonly startedAtMs: number;
   abortedAtMs: number;
-  /** Whether the leader was handing over at some time during the call. */
-  metHandOver: boolean;
   /** How often a leader has done its work. */
   runs: number;
 }
@@ -29,9 +27,6 @@ export interface CallObserver {
   onFailure(caller: Caller, call: Call, error: HeraldClientError): void;
   onBroken(broken: BrokenPromise): void;
 }
-
-/** P5.7: the longest that a hand-over extends a call without `timeoutMs`. */
-const handOverMaxMs = 15_000;
 
 export class Caller {
   readonly election: Election;
@@ -69,8 +64,7 @@ export class Caller {
   /** @throws BrokenPromise if a call has outlasted its deadline or its signal. */
   check(): void {
     for (const call of this.pending) {
-      call.metHandOver ||= this.election.leaving !== undefined;
-      const limitMs = call.timeoutMs ?? (call.metHandOver ? handOverMaxMs : defaults.timeoutMs);
+      const limitMs = call.timeoutMs ?? defaults.timeoutMs;
       if (this.#cluster.time.nowMs > Math.min(call.startedAtMs + limitMs, call.abortedAtMs) + 1)
         throw new BrokenPromise('P5', `${describe(call)} has outlasted its deadline or its signal`);
     }
@@ -86,7 +80,6 @@ export class Caller {
       timeoutMs,
       startedAtMs: time.nowMs,
       abortedAtMs: Infinity,
-      metHandOver: false,
       runs: 0,
     };
     const signal = sometimes(0.1) ? this.#impatience(call) : undefined;

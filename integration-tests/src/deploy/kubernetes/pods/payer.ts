@@ -13,7 +13,6 @@ const options = {
   seeds: ['payments:7400'],
   election: 'payments',
   keys: '/keys',
-  timeoutMs: 15_000,
 };
 const lasting = createClient(options);
 
