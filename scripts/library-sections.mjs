@@ -16,11 +16,28 @@ const forAdapters =
   createClientOver ClientOverOptions Transport OperatorTransport TransportCall MemberSample HeardRecord
   FetchDispatcher HttpResponseHead Clock CancelTimer`);
 
+/** The same for members, by their type. */
+const membersForAdapters = {
+  Election: words('hear'),
+  MemoryEndpoint: words('seal electors answer confirm list convergence watch'),
+  VirtualClock: words('nowMs startTimer'),
+  TlsKeeper: words('channel memberChannel serverContext'),
+  RecordSigner: words('sign'),
+  TrustSet: words('objectionTo onReplaced'),
+  Profile: words('isMember longLeaseSeconds'),
+  NotLeader: words('known retryAfterMs'),
+};
+
+const nameIn = ([declaration]) => /^\w*/.exec(declaration)[0];
+
 export function sectionsOf(exported) {
   const named = exported.filter(({ name }) => forAdapters.includes(name));
   const described = exported.filter((each) => !named.includes(each));
   const sections = withFirst(firstExports, described, ({ name }) => name).map(({ name, rows }) => {
-    const items = withFirst(firstMembers, rows, ([text]) => /^\w*/.exec(text)[0]).map(itemOf);
+    const rare = rows.map(nameIn).filter((each) => membersForAdapters[name]?.includes(each));
+    const usual = rows.filter((row) => !rare.includes(nameIn(row)));
+    const items = withFirst(firstMembers, usual, nameIn).map(itemOf);
+    if (rare.length > 0) items.push(itemOf([rare.join(', '), 'See the type declarations.']));
     return `### ${name}\n\n<!-- prettier-ignore -->\n${items.join('\n')}`;
   });
   if (named.length > 0) {
@@ -36,7 +53,11 @@ function withFirst(names, list, nameOf) {
 }
 
 function itemOf([declaration, about]) {
-  const meaning = about
+  // Each page says once what `Ms` means. An editor shows a comment alone, so the source says it each time.
+  const withoutUnit = /^\w+Ms\b/.test(declaration)
+    ? about.replace(/,\s+in\s+milliseconds(?!\s+since)/, '')
+    : about;
+  const meaning = withoutUnit
     .replace(/^See `(\w+)`/, (_, type) => `See [\`${type}\`](#${slugOf(type)})`)
     .split(/^- /m)
     .map((part) => part.replaceAll(/\s+/g, ' ').trim());

@@ -8,9 +8,9 @@ export type { AllowUndefined } from '@herald/elector';
 export type { InitClusterOptions, TestEtcd, TestEtcdOptions };
 
 /**
- * Starts a real, empty etcd on free ports of 127.0.0.1, and resolves when it answers. It takes the program from the
- * PATH, or downloads it once as `herald dev` does. It never uses an etcd that is already running. The etcd keeps no
- * process alive, and is removed with its data when this process or its test runner ends, even by SIGKILL.
+ * Starts a real, empty etcd on free ports of 127.0.0.1, and resolves when it answers. It finds the program as `herald dev`
+ * does. The etcd keeps no process alive, and is removed with its data when this process or its test runner ends, even by
+ * SIGKILL.
  */
 export async function startTestEtcd(options?: TestEtcdOptions): Promise<TestEtcd> {
   // Loaded on demand, so that tests with the elector in memory do not pay for it.

@@ -76,7 +76,7 @@ export interface StepDownOptions extends CallOptions {
 export interface RaiseLineageOptions extends CallOptions {
   /** Only reports what was found and what would be done. Default: false. */
   readonly dryRun?: boolean;
-  /** The highest lineage (generation of epochs) that you know was in use. The new lineage will be higher. */
+  /** The highest lineage that you know was in use. The new lineage will be higher. */
   readonly knownLineage?: WholeNumber;
   /** Raises the lineage to at least this value, even if no raise is needed. */
   readonly atLeast?: WholeNumber;
@@ -96,9 +96,9 @@ export interface Operator extends AsyncDisposable {
   /** Returns the elector's state in its elections. */
   status(options?: AllowUndefined<StatusOptions>): Promise<StatusResponse>;
   /**
-   * Ends the elector's leadership, if it leads, and moves it to the back of the standby queue. If `to` is given, the
-   * response names the new leader. If `to` fails during the hand-over, the first standby leads instead. Without
-   * `timeoutMs`, the call waits while the elector reports unfinished work, plus 5 s.
+   * Ends the elector's leadership, if it leads, and makes it the last standby. If `to` is given, the response names the
+   * new leader. If `to` fails during the hand-over, the first standby leads instead. Without `timeoutMs`, the call waits
+   * while the elector reports unfinished work, plus 5 s.
    */
   stepDown(options: AllowUndefined<StepDownOptions>): Promise<StepDownResponse>;
   /**
@@ -106,16 +106,16 @@ export interface Operator extends AsyncDisposable {
    * names the current leaders. Waits as `stepDown` does. Idempotent.
    */
   pause(options?: AllowUndefined<CallOptions>): Promise<StatusResponse>;
-  /** Ends a pause. The elector rejoins at the back of the standby queue. Idempotent. */
+  /** Ends a pause. The elector becomes the last standby. Idempotent. */
   resume(options?: AllowUndefined<CallOptions>): Promise<StatusResponse>;
   /**
-   * Starts a new lineage (generation of epochs), so that electors continue after etcd was wiped or restored. This
-   * happens only if it is needed or `atLeast` requires it, and only when no former leader can still lead.
+   * Raises the lineage, so that electors continue after etcd was wiped or restored. This happens only if it is needed or
+   * `atLeast` requires it, and only when no former leader can still lead.
    */
   raiseLineage(options?: AllowUndefined<RaiseLineageOptions>): Promise<RaiseLineageResponse>;
   /** Returns when the job of an election is due, and its last runs. Any elector of the cluster can answer. */
   job(options: AllowUndefined<JobOptions>): Promise<JobInfo>;
-  /** Forgets the past runs of a job, so that only future scheduled times trigger a run. */
+  /** Forgets the past runs of a job, and counts due times from now on. */
   forgetRuns(options: AllowUndefined<JobOptions>): Promise<JobInfo>;
   /** All jobs of the cluster, each with its last run. */
   jobs(options?: AllowUndefined<CallOptions>): Promise<JobList>;

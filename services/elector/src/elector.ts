@@ -120,18 +120,16 @@ export class Elector implements AsyncDisposable {
     throw new ElectorError('UNKNOWN_ELECTION', `${this.id} does not campaign in ${name}`);
   }
 
-  /** Whether this elector is paused: see `pause`. */
+  /** Whether this elector is paused. */
   get isPaused(): boolean {
     return this.#runtime.isPaused;
   }
 
   /**
-   * Keeps this elector out of all its elections until `resume`, for maintenance. If it leads, a
-   * standby takes over when the leader's work has ended. `graceful` says how long the call waits.
-   * The pause survives a restart with the same id.
+   * Hands over, and keeps this elector out of all its elections until `resume`, even after a restart with the same id.
+   * `graceful` says how long the call waits.
    *
-   * @throws ElectorError `PAUSE_REFUSED` if the write to etcd fails. Nothing has changed, and the
-   *   call can be repeated.
+   * @throws ElectorError `PAUSE_REFUSED` if the write to etcd fails. Nothing has changed, and the call can be repeated.
    */
   async pause(options: GracefulOptions = {}): Promise<void> {
     return this.#runtime.pause(undefined, modeOf(checkPauseNames(options)));

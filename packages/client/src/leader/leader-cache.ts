@@ -28,10 +28,7 @@ export interface Source {
   readonly endpoint: string;
   /** The id of the member that answered. If `via` is `refusal`, the id of the elector that issued the record. */
   readonly nodeId: NodeId;
-  /**
-   * How the record arrived. `refusal` means that a service answered NOT_LEADER, and `nodeId` is then the elector that
-   * issued the record.
-   */
+  /** How the record arrived. `refusal` means that a service answered NOT_LEADER. */
   readonly via: 'lookup' | 'watch' | 'confirm' | 'refusal';
 }
 

@@ -15,10 +15,7 @@ import type { KnownRecord, Source } from './leader-cache.ts';
 import type { Attempt } from '../base/attempts.ts';
 
 interface RecordFacts {
-  /**
-   * Increases with each new leadership. It can restart if etcd loses its data, in which case `version.lineage` must be
-   * raised. The two together form the fencing token.
-   */
+  /** Grows with each leadership, unless etcd loses its data. The fencing token is `version.lineage` and this. */
   readonly epoch: bigint;
   /** Orders the records of an election: by `lineage`, then `epoch`, `sequence` and `renewal`. */
   readonly version: Version;
@@ -66,10 +63,7 @@ export interface LeaderResult extends LeaderFacts {
   readonly verified: boolean;
   /** True if the answer came from the cache, without a request. */
   readonly cached: boolean;
-  /**
-   * The newest attempts of this call, oldest first. The attempts of a shared lookup appear in every call that waited
-   * for it.
-   */
+  /** The newest attempts of this call, oldest first, including those that it shared with other calls. */
   readonly attempts: readonly Attempt[];
   /** Redirects that the call followed. */
   readonly redirects: number;

@@ -66,16 +66,14 @@ export interface ClientOptions extends SecurityOptions {
    */
   readonly lastAnswerMs?: number;
   /**
-   * The addresses that a leader may have: patterns of `host:port`, with `*` for any characters but a colon, or a
-   * function that is given the address. Records of leaders elsewhere are ignored. Default: any address, as long as the
+   * The addresses that a leader may have. Records of leaders elsewhere are ignored. Default: any address, as long as the
    * leader's elector is a member.
    */
   readonly allowTargets?: AllowTargets;
   /**
-   * For a caller outside the cluster's network. Maps each advertised `host:port` to the address to dial instead, such
-   * as `{ 'elector-1:8080': '127.0.0.1:8081' }`, or the text `FROM=TO,FROM=TO`. It applies to members, and to the
-   * `address` of a leader. If it names a member, the client watches only its seeds and the members in the map.
-   * Default: none.
+   * For a caller outside the cluster's network. Maps advertised addresses to those to dial, as in
+   * `{ 'elector-1:8080': '127.0.0.1:8081' }`. It applies to members, and to the `address` of a leader. If it names a
+   * member, the client watches only its seeds and the members in the map. Default: none.
    */
   readonly addressMap?: AddressMap | undefined;
   /** How `fetch` reaches the leader's service: `{ scheme, dispatcher }`. Default: plain HTTP for a path. */
@@ -122,8 +120,8 @@ export interface ConvergenceOptions extends CallOptions {
 
 export interface GetLeaderOptions extends CallOptions {
   /**
-   * Waits for a leader of this epoch or a later one. Epochs can restart after etcd loses its data, so prefer a fencing
-   * token or a `version`, whose `lineage` keeps them comparable.
+   * Waits for a leader of this epoch or a later one. Prefer a fencing token or a `version`, which also works after etcd
+   * has lost its data.
    */
   readonly minEpoch?: WholeNumber | TokenLike;
   /**

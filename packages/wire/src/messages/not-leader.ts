@@ -56,9 +56,8 @@ const keys = {
 } as const;
 
 /**
- * The status that refuses a call. Its code is FAILED_PRECONDITION, because retrying on this server
- * would not help. A handler can end its call with it directly. The trailers take less than 8 KiB,
- * which every gRPC implementation accepts.
+ * The status that refuses a call. Its code is FAILED_PRECONDITION, because retrying on this server would not help. A
+ * handler can end its call with it.
  *
  * @throws WireError when `retryAfterMs` is out of its range.
  */

@@ -101,14 +101,13 @@ export class LeaderGuard {
   }
 
   /**
-   * Returns undefined if a call may begin now, or else the refusal. Pass that to `notLeaderStatus` for gRPC, or send it
-   * in the server's own protocol. Does not block. A hand-over waits only for calls that pass `interceptor` or
-   * `middleware`, because only these report their end.
+   * Returns undefined if a call may begin now, or else the refusal. Pass that to `notLeaderStatus` for gRPC, or send it in
+   * the server's own protocol. A hand-over does not wait for such a call, because it cannot see its end.
    *
-   * @param given The newest leadership that the caller knows of. A bare token refers to this
-   *   election. If omitted, the guard checks only whether this elector leads.
-   * @throws InvalidValueError if the caller's election is not a valid name; ElectorError
-   *   `INVALID_ARGUMENT` if its lineage and epoch are not a valid token
+   * @param given The newest leadership that the caller knows of. A bare token refers to this election. If omitted, the
+   * guard checks only whether this elector leads.
+   * @throws InvalidValueError if the caller's election is not a valid name; ElectorError `INVALID_ARGUMENT` if its lineage
+   * and epoch are not a valid token
    */
   check(given?: CallerLike | TokenLike | string): NotLeader | undefined {
     const caller = this.#callerOf(given);

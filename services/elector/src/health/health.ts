@@ -29,8 +29,7 @@ export interface CheckedService {
 }
 
 /**
- * Returns whether the service can lead. If the check returns false or throws, the elector ends its
- * leadership and stays out of the election until the check passes again.
+ * Returns whether the service can lead. See the option `health`.
  *
  * @param service Its signal aborts after 1 s, when the elector stops waiting for the answer.
  */

@@ -20,8 +20,8 @@ import type { EtcdTls } from '../etcd/channel.ts';
 /** Either `keys`; or `tls`, `trustedKeys` and `signingKey`; or `insecure`. */
 export interface ProtectionOptions {
   /**
-   * The folder that `herald certs` wrote for this elector. It is read again every 5 s, so that keys and
-   * certificates can be replaced while the elector runs; new connections use the new ones.
+   * The folder that `herald certs` wrote for this elector. It is read again every 5 s, and new connections use replaced
+   * files.
    */
   readonly keys?: string | undefined;
   /**

@@ -5,16 +5,16 @@ import type { Ticket } from './ticket.ts';
 /** One leadership, from its start to its end. */
 export interface Leadership {
   /**
-   * The fencing token, which grows with every leadership. Send it with each of the leader's writes,
-   * and check it with a `fence`. As text it looks like `0:17`.
+   * The fencing token, which grows with every leadership. Send it with each of the leader's writes, and check it with a
+   * `fence`. As text it looks like `31900000:17`.
    */
   readonly token: FencingToken;
   /** The token's epoch, for display. */
   readonly epoch: bigint;
   /**
-   * Aborts when the work has to stop, because the leadership has ended or is being handed over. Its
-   * reason is an `ElectorError` with the cause. If the process was paused, the signal has not
-   * aborted yet when the process wakes up, so check `isLeader()` before each piece of work.
+   * Aborts when the work has to stop, because the leadership has ended or is being handed over. Its reason is an
+   * `ElectorError`. A frozen process wakes up before the signal aborts, so also check `isLeader()` before each piece of
+   * work.
    */
   readonly signal: AbortSignal;
   /** Whether this leadership still holds, according to the clock. Once false, it stays false. */
