@@ -60,9 +60,7 @@ electors:
   surviveOutage: ''
   # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}, or
   # {name: HERALD_CHECK_COMMAND, value: payments-probe}, whose program must be in the elector's image. Without one of
-  # them only the port of your service is checked, so a service that hangs keeps leading. For production, also add
-  # {name: HERALD_TTL, value: 5s}: the default lease of 3 s has little to spare while etcd elects a leader of its own.
-  # With `run` the default is 10 s. There a failed check kills the command, so add {name: HERALD_CHECK_FAILURES, value: '3'}.
+  # them only the port of your service is checked, so a service that hangs keeps leading.
   # If the command needs another signal than SIGTERM to stop, add {name: HERALD_STOP_SIGNAL, value: SIGQUIT}.
   # Values can use $(POD_IP), which the chart sets. If you set POD_IP yourself, list it first.
   env: []

@@ -14,6 +14,7 @@ function setting(name: string, fallback?: string): string {
   process.exit(2);
 }
 
+const numberOf = (name: string) => (process.env[name] ? Number(process.env[name]) : undefined);
 const [host, port, bankUrl] = [setting('HOST'), setting('PORT', '8080'), setting('BANK_URL')];
 const logger = pino({ level: setting('LOG_LEVEL', 'info') });
 const loggerInstance: FastifyBaseLogger = logger;
@@ -48,7 +49,7 @@ const service = await addService(app, createStore(pool), async (payment) => {
 // 1. Listen first, because callers arrive as soon as this replica leads.
 await app.listen({ host, port: Number(port) });
 
-// 2. Join the election. These are the settings for production, each with its reason.
+// 2. Join the election. Only `elections`, `etcd` and `keys` are required.
 const elector = await createElector({
   elections: { payments: `${host}:${port}` },
   // A fixed port, so that `join` and the callers' seeds can name it.
@@ -58,15 +59,14 @@ const elector = await createElector({
   etcd: {
     // All members, so that Herald can switch to another if one fails.
     endpoints: setting('HERALD_ETCD').split(','),
-    // A starting replica exits if etcd stays down this long. Raise it if restarts are slow.
-    waitMs: Number(setting('ETCD_WAIT_MS', '10000')),
+    // A starting replica exits if etcd stays down for 10 s. Raise that if restarts are slow.
+    waitMs: numberOf('ETCD_WAIT_MS'),
   },
   // Mutual TLS, so that only holders of these keys can join or claim to lead.
   keys: setting('HERALD_KEYS'),
-  // The lease outlasts an election inside etcd. A lost machine is replaced after this time.
-  ttlSeconds: Number(setting('TTL_SECONDS', '5')),
-  // Off, because it needs etcd on other machines. With 30000, a leader outlasts an outage of 30 s.
-  surviveOutageMs: Number(setting('SURVIVE_OUTAGE_MS', '0')),
+  // Unset, these keep their defaults. Herald's docs/PRODUCTION.md says who needs more.
+  ttlSeconds: numberOf('TTL_SECONDS'),
+  surviveOutageMs: numberOf('SURVIVE_OUTAGE_MS'),
   // A leader that cannot reach its database is replaced.
   health: async () => (await healthPool.query('SELECT 1 FROM fence')).rowCount === 1,
   // A crashed leader is replaced at once. This is safe because its work ends with this process.

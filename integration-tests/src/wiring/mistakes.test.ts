@@ -42,9 +42,9 @@ test("createClient suggests its own names for the elector's options", () => {
   for (const [options, message] of [
     [
       { elections: ['a'], seeds: 'a:1' },
-      /^election: .*"elections" is unknown. Did you mean election\?$/,
+      /^createClient: .*"elections" is unknown. Did you mean election\?$/,
     ],
-    [{ election: 'a', join: 'a:1' }, /^seeds: .*"join" is unknown. Did you mean seeds\?$/],
+    [{ election: 'a', join: 'a:1' }, /^createClient: .*"join" is unknown. Did you mean seeds\?$/],
   ] as const) {
     assert.throws(() => createClient(options as unknown as ClientOptions), {
       code: 'INVALID_ARGUMENT',

@@ -1,6 +1,6 @@
 /** Creates clients and operators for Node. They use gRPC unless another transport is given. */
 import { ifAny, takeFunction, takeObject, type AllowUndefined } from '@herald/core';
-import { optionCheck, refuseMisnamed, type Credentials } from '@herald/wire';
+import { creationCheck, type Credentials } from '@herald/wire';
 import { createClientOver, type Client } from './client.ts';
 import type { ClientOptions } from './options/client-options.ts';
 import { checked, invalid } from './errors.ts';
@@ -11,7 +11,7 @@ import { readGrpcFailure } from './grpc/grpc-work-failure.ts';
 import { createOperatorOver, type Operator, type OperatorOptions } from './operator.ts';
 import type { OperatorTransport, Transport } from './transport.ts';
 import { firstOf, ignoringErrors } from './call/work-failure.ts';
-import { securityNames } from './options/option-names.ts';
+import { checkClientNames, securityNames } from './options/option-names.ts';
 
 /**
  * Creates a client that follows one election. It sends no request before the first call.
@@ -20,10 +20,7 @@ import { securityNames } from './options/option-names.ts';
  */
 export function createClient(options: AllowUndefined<ClientOptions>): Client {
   const { transport, trustedKeys } = checked(() => takeObject(options, 'options'));
-  checked(() => {
-    refuseMisnamed(options, 'election', 'elections');
-    refuseMisnamed(options, 'seeds', 'join');
-  });
+  checkClientNames(options);
   const readFailure = checked(() => ifAny(options.readFailure, 'readFailure', takeFunction));
   const common = {
     ...options,
@@ -55,7 +52,7 @@ export function createClient(options: AllowUndefined<ClientOptions>): Client {
 export type CreateOperatorOptions =
   OperatorOptions | (Omit<OperatorOptions, 'transport' | 'trustedKeys'> & SecurityOptions);
 
-const checkOperatorNames = optionCheck<OperatorOptions & SecurityOptions>('createOperator', {
+const checkOperatorNames = creationCheck<OperatorOptions & SecurityOptions>('createOperator', {
   ...securityNames,
   elector: true,
   describeProblem: true,
@@ -70,8 +67,7 @@ const checkOperatorNames = optionCheck<OperatorOptions & SecurityOptions>('creat
  *   `insecure` is given.
  */
 export function createOperator(options: AllowUndefined<CreateOperatorOptions>): Operator {
-  checked(() => takeObject(options, 'options'));
-  checkOperatorNames(options);
+  checked(() => checkOperatorNames(takeObject(options, 'options')));
   if (hasTransport(options)) return createOperatorOver(options);
   const security = openSecurity(options, false);
   return withTransport(security, (transport) =>

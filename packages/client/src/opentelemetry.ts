@@ -17,9 +17,9 @@ import {
   type Tracer,
 } from '@opentelemetry/api';
 import { messageOf, tryRead, type AllowUndefined } from '@herald/core';
-import { optionCheck } from '@herald/wire';
+import { creationCheck } from '@herald/wire';
 import type { Attempt } from './base/attempts.ts';
-import { HeraldClientError } from './errors.ts';
+import { checked, HeraldClientError } from './errors.ts';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 import { fieldsOf } from './base/thrown.ts';
 
@@ -32,7 +32,7 @@ export interface OpenTelemetryOptions {
   readonly meter?: Meter;
 }
 
-const checkNames = optionCheck<OpenTelemetryOptions>('openTelemetryHooks', {
+const checkNames = creationCheck<OpenTelemetryOptions>('openTelemetryHooks', {
   tracer: true,
   meter: true,
 });
@@ -43,7 +43,7 @@ const scope = '@herald/client';
 export function openTelemetryHooks(
   options: AllowUndefined<OpenTelemetryOptions> = {},
 ): Required<ClientHooks> {
-  const given = checkNames(options);
+  const given = checked(() => checkNames(options));
   const tracer = given.tracer ?? trace.getTracer(scope);
   const meter = given.meter ?? metrics.getMeter(scope);
   const attempts = meter.createHistogram('herald.client.attempt.duration', {

@@ -11,5 +11,10 @@ export { warnOfLoopbackNames } from './loopback-names.ts';
 export { followOwnAddress } from './own-address.ts';
 export type { MovableMember } from './own-address.ts';
 export { whyNotWritable } from './paths.ts';
-export { takeAdvertised, takeServiceAddress, warnOfUnsetHost } from './reachable.ts';
+export {
+  takeAdvertised,
+  takeServiceAddress,
+  type Advertised,
+  warnOfUnsetHost,
+} from './reachable.ts';
 export { heraldVersion } from './version.ts';

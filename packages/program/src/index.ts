@@ -52,6 +52,6 @@ export type { KeyOptions } from './security-options.ts';
 export { makeKeyFolder, whyNotOwn, whyNotWritable } from './paths.ts';
 export { followOwnAddress } from './own-address.ts';
 export type { MovableMember } from './own-address.ts';
-export { takeAdvertised, takeServiceAddress } from './reachable.ts';
+export { takeAdvertised, takeServiceAddress, type Advertised } from './reachable.ts';
 export type { NetworkOptions } from './reachable.ts';
 export { processLimits } from './limits.ts';

@@ -7,6 +7,7 @@
 import { networkInterfaces, type NetworkInterfaceInfo } from 'node:os';
 import {
   dialableHost,
+  splitAddress,
   InvalidValueError,
   parseAddress,
   takeAddress,
@@ -86,6 +87,31 @@ export function takeOwnAddress(
   return parseAddress(address.replace(ownHost, ownAddress(interfacesNow(), field).host));
 }
 
+/**
+ * The host that a member advertises by default: that of a service beside it, if it is an address of this machine.
+ *
+ * @param hasIpv6 Whether the member listens on IPv6 too.
+ * @throws InvalidValueError if there is no such service, and the machine has not exactly one address.
+ */
+export function defaultHost(
+  services: readonly string[],
+  hasIpv6: boolean,
+  field: string,
+  interfaces: Interfaces = networkInterfaces(),
+): string {
+  const isServed = (info: NetworkInterfaceInfo): boolean => hasIpv6 || info.family === 'IPv4';
+  const served = Object.entries(interfaces).map(
+    ([name, all]) => [name, all?.filter(isServed)] as const,
+  );
+  const own = served.flatMap(([, all = []]) =>
+    all.filter(isReachable).map(({ address }) => address),
+  );
+  const host = services.map((each) => splitAddress(each).host).find((each) => own.includes(each));
+  if (host !== undefined) return dialableHost(host);
+  ownAddress(Object.fromEntries(served), field, 'is required');
+  return ownHost;
+}
+
 function isOwnAddress(address: string): boolean {
   return address.startsWith(`${ownHost}:`);
 }
@@ -96,7 +122,11 @@ function isOwnAddress(address: string): boolean {
  *
  * @throws InvalidValueError that lists the addresses, and says what to do.
  */
-function ownAddress(interfaces: Interfaces, field: string): { host: string; name: string } {
+function ownAddress(
+  interfaces: Interfaces,
+  field: string,
+  subject = ownHost,
+): { host: string; name: string } {
   const all = Object.entries(interfaces).flatMap(([name, infos = []]) =>
     infos.filter(isReachable).map(({ address, family }) => ({ name, address, family })),
   );
@@ -104,7 +134,7 @@ function ownAddress(interfaces: Interfaces, field: string): { host: string; name
   const candidates = ofVersion4.length > 0 ? ofVersion4 : all;
   const [only, ...others] = candidates;
   if (only === undefined) {
-    const rule = `${ownHost}: this machine has no address but loopback; give host:port`;
+    const rule = `${subject}: this machine has no address but loopback; give host:port`;
     throw new InvalidValueError(field, rule);
   }
   if (others.length === 0) return { host: dialableHost(only.address), name: only.name };
@@ -114,7 +144,7 @@ function ownAddress(interfaces: Interfaces, field: string): { host: string; name
   const rest = candidates.length > listedAddressesMax ? ', …' : '';
   throw new InvalidValueError(
     field,
-    `${ownHost}: this machine has ${candidates.length} addresses: ${listed.join(', ')}${rest}; ` +
+    `${subject}: this machine has ${candidates.length} addresses: ${listed.join(', ')}${rest}; ` +
       'give the one by which others reach it, as host:port',
   );
 }

@@ -11,7 +11,7 @@ function networkOf(listen: string, more: Partial<NetworkOptions> = {}): NetworkO
 const warnings: string[] = [];
 const warn = (field: string, text: string): void => void warnings.push(`${field}: ${text}`);
 const advertised = (value: string | undefined, network: NetworkOptions): string | undefined =>
-  takeAdvertised(value, 'advertise', network, warn);
+  takeAdvertised(value, 'advertise', network, warn).advertise;
 const service = (value: string, network: NetworkOptions): string =>
   takeServiceAddress(value, 'address', network, warn);
 
@@ -41,15 +41,45 @@ test('a wildcard address is refused if others are on other machines, with an add
   }
 });
 
-test('a member needs an advertised address, unless its listen address works or all others are local', () => {
+test('a member has an advertised address only if others are elsewhere, and never one that it does not serve', () => {
   const others = ['10.0.0.8:7400'];
-  for (const listen of ['0.0.0.0:7400', '0:7400', '[::]:7400', '127.0.0.1:7400']) {
+  for (const listen of ['0.0.0.0:7400', '0:7400', '[::]:7400', '127.0.0.1:7400'])
     assert.equal(advertised(undefined, networkOf(listen)), undefined);
+  for (const listen of ['127.0.0.1:7400', '[::]:0']) {
     assert.throws(() => advertised(undefined, networkOf(listen, { others })), {
       message: /^advertise: is required, since others cannot reach this process at /,
     });
   }
   assert.equal(advertised(undefined, networkOf('10.0.0.7:7400', { others })), undefined);
+});
+
+test("by default a member advertises an election's host on this machine, or else the machine's only address", () => {
+  const chosen = (own: string[], services: string[], listen = '[::]:7403'): string => {
+    const eth0 = ['127.0.0.1', 'fe80::1', ...own].map((address) => {
+      const family = address.includes(':') ? 'IPv6' : 'IPv4';
+      return { address, family, internal: address === '127.0.0.1' } as never;
+    });
+    const network = networkOf(listen, { others: ['10.0.0.8:7400'] });
+    const taken = takeAdvertised(null, 'advertise', network, () => undefined, services, { eth0 });
+    return `${String(taken.advertisedAs)} ${taken.advertise}`;
+  };
+  const two = ['10.0.0.7', '172.17.0.1'];
+  assert.equal(chosen(two, ['10.0.0.99:80', '10.0.0.7:80']), '10.0.0.7 10.0.0.7:7403');
+  assert.equal(chosen([...two, 'fd00::7'], ['[fd00::7]:80']), '[fd00::7] [fd00::7]:7403');
+  for (const service of [
+    '127.0.0.1:80',
+    '10.0.0.99:80',
+    'web:80',
+    'own-address:80',
+    '[fd00::7]:80',
+  ])
+    assert.equal(
+      chosen(['10.0.0.7', 'fd00::7'], [service], '0.0.0.0:7403'),
+      'own-address 10.0.0.7:7403',
+    );
+  assert.throws(() => chosen(two, ['127.0.0.1:80']), /advertise: is required: this machine has 2/);
+  assert.throws(() => chosen([], ['127.0.0.1:80']), /no address but loopback/);
+  assert.throws(() => chosen(['fd00::7'], [], '0.0.0.0:7403'), /advertise: is required/);
 });
 
 test('a host that is advertised without a port gets the port on which the member listens', () => {
@@ -61,7 +91,9 @@ test('a host that is advertised without a port gets the port on which the member
 
 test('the hosts undefined and null are accepted with one warning for each member, and similar hosts with none', () => {
   const counts = { undefined: 1, null: 1, 'null.example': 0, 'dev-null': 0 };
-  for (const take of [takeAdvertised, takeServiceAddress]) {
+  const takeOwn = (...given: Parameters<typeof takeAdvertised>) =>
+    takeAdvertised(...given).advertise;
+  for (const take of [takeOwn, takeServiceAddress]) {
     for (const [host, count] of Object.entries(counts)) {
       const texts: string[] = [];
       const collect = (_field: string, text: string): void => void texts.push(text);

@@ -10,7 +10,7 @@ import {
   type Warn,
 } from '@herald/core';
 import { isHostAlone, type ListenAddress } from './listen-address.ts';
-import { takeOwnAddress } from './own-address.ts';
+import { defaultHost, takeOwnAddress, type Interfaces } from './own-address.ts';
 
 /** Where a member listens, and which addresses it dials. */
 export interface NetworkOptions {
@@ -33,32 +33,46 @@ export function takeServiceAddress(
   return address;
 }
 
+export interface Advertised {
+  /** Undefined if the listen address can be advertised. */
+  readonly advertise: Address | undefined;
+  /** What was given, or its default, for `followOwnAddress`. */
+  readonly advertisedAs: unknown;
+}
+
 /**
  * The advertised address of the member itself. A host without a port gets the listening port.
- * Returns undefined if no address is given and the listen address can be advertised.
  *
+ * @param services The addresses of the member's elections, as they were given.
  * @throws InvalidValueError if the address is invalid, or is required but missing.
  */
 export function takeAdvertised(
-  value: unknown,
+  given: unknown,
   field: string,
   network: NetworkOptions,
   warn: Warn,
-): Address | undefined {
+  services: readonly string[] = [],
+  interfaces?: Interfaces,
+): Advertised {
   const { host, port } = network.listen;
-  if (value !== undefined && value !== null) {
-    const options = { isLocal: isOneMachine(network), here: ownHost(host), warn };
-    const address = isHostAlone(value) && port !== 0 ? `${value.trim()}:${port}` : value;
-    const advertised = takeDestination(takeOwnAddress(address, field), field, options);
-    warnOfUnsetHost(advertised, field, warn);
-    return advertised;
-  }
+  let value = given ?? undefined;
   // A loopback address will do if all others are on this machine.
-  if (hostKind(host) === 'other' || network.others.every(isOnThisMachine)) return undefined;
-  const where = joinAddress(network.listen);
-  const fix = 'give the host:port by which they do, or own-address';
-  const rule = `is required, since others cannot reach this process at ${where}; ${fix}`;
-  throw new InvalidValueError(field, rule);
+  if (value === undefined && hostKind(host) !== 'other' && !network.others.every(isOnThisMachine)) {
+    if (hostKind(host) === 'loopback' || port === 0) {
+      const where = joinAddress(network.listen);
+      const fix = 'give the host:port by which they do, or listen on [::]:7400';
+      const rule = `is required, since others cannot reach this process at ${where}; ${fix}`;
+      throw new InvalidValueError(field, rule);
+    }
+    value = defaultHost(services, host.includes(':'), field, interfaces);
+  }
+  if (value === undefined) return { advertise: undefined, advertisedAs: value };
+  const options = { isLocal: isOneMachine(network), here: ownHost(host), warn };
+  const address = isHostAlone(value) && port !== 0 ? `${value.trim()}:${port}` : value;
+  const own = takeOwnAddress(address, field, interfaces && (() => interfaces));
+  const advertise = takeDestination(own, field, options);
+  warnOfUnsetHost(advertise, field, warn);
+  return { advertise, advertisedAs: value };
 }
 
 /** Each member has one `warn` function. It warns once, although a thousand of its elections may have the same host. */

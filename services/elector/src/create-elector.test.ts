@@ -81,7 +81,7 @@ test('the error for an invalid option names the option', async () => {
     [{ ...plain, elections: ['a', { name: 'a' }] }, /^elections: must have different/],
     [
       { election: 'payments' } as never,
-      /^elections: .*"election" is unknown. Did you mean elections\?$/,
+      /^createElector: .*"election" is unknown. Did you mean elections\?$/,
     ],
     [{ ...plain, id: '-' }, /^id: must start with/],
     [{ ...plain, cluster: '' }, /^cluster: must not be empty/],
@@ -111,8 +111,8 @@ test('the error for an invalid option names the option', async () => {
   }
 });
 
-test('an elector on a wildcard or loopback address requires "advertise" if etcd or a seed is remote', async () => {
-  for (const listen of ['0.0.0.0:7400', '127.0.0.1:7400']) {
+test('an elector on a loopback address or port 0 requires "advertise" if etcd or a seed is remote', async () => {
+  for (const listen of ['0.0.0.0:0', '127.0.0.1:7400']) {
     const message = new RegExp(`^advertise: is required, since others cannot .* at ${listen};`);
     for (const others of [{ join: ['10.0.0.8:7400'] }, { etcd: 'http://10.0.0.2:2379' }]) {
       const starting = createElector({ insecure: true, elections, listen, ...others });

@@ -255,11 +255,7 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
     );
     await saveScripts(home, 'ROLLOUT', 'replace.sh');
     for (const host of hosts) {
-      await host.configure(
-        'elector',
-        page.phrase('HERALD_CHECK='),
-        page.phrase('HERALD_CHECK_FAILURES='),
-      );
+      await host.configure('elector', page.phrase('HERALD_CHECK='));
       await host.run(`for each in v1 v2; do install -D /usr/local/bin/payments /opt/payments/$each/payments; done
         install -D /usr/bin/false /opt/payments/broken/payments
         ln -sf /opt/payments/v1/payments /usr/local/bin/payments`);

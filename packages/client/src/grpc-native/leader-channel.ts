@@ -9,7 +9,7 @@ import {
   type Interceptor,
 } from '@grpc/grpc-js';
 import type { AllowUndefined } from '@herald/core';
-import { optionCheck } from '@herald/wire';
+import { creationCheck } from '@herald/wire';
 import { parseDelays, parseSeeds, parseBoolean, parseChoice } from '../options/client-options.ts';
 import type { Election } from '../election.ts';
 import { withOpenKeys } from '../grpc/grpc-security.ts';
@@ -33,7 +33,8 @@ import {
 } from './sources.ts';
 import { StubCall, type StubCallSettings } from './stub-call.ts';
 import { heraldScheme, heraldTarget, parseTarget } from './target.ts';
-import { checkNames } from '../options/option-names.ts';
+import { checked } from '../errors.ts';
+import { checkClientNames } from '../options/option-names.ts';
 
 export interface HeraldResolverOptions {
   /** `host:port` of nodes to ask, for targets that name none: `herald:///payments`. */
@@ -71,11 +72,11 @@ export interface LeaderChannel {
   readonly options: LeaderStubOptions;
 }
 
-const checkResolverNames = optionCheck<HeraldResolverOptions>('registerHeraldResolver', {
+const checkResolverNames = creationCheck<HeraldResolverOptions>('registerHeraldResolver', {
   nodes: true,
   client: true,
 });
-const checkChannelNames = optionCheck<LeaderChannelOptions>('leaderChannel', {
+const checkChannelNames = creationCheck<LeaderChannelOptions>('leaderChannel', {
   allowExpired: true,
   waitForReady: true,
   serviceConfig: true,
@@ -98,10 +99,11 @@ let registration: Registration = { nodes: [], clientOptions: {} };
  * without `client.keys`, `client.tls` and `client.trustedKeys`, or `client.insecure`.
  */
 export function registerHeraldResolver(options: AllowUndefined<HeraldResolverOptions> = {}): void {
-  const given = checkResolverNames(options);
+  const given = checked(() => checkResolverNames(options));
   const nodes = given.nodes ?? [];
   // The options are checked now, because the clients are created later, in the middle of a call.
-  const client = checkNames.client(given.client ?? {});
+  const client = given.client ?? {};
+  checkClientNames(client);
   parseDelays(client);
   const needsKeys = nodes.length > 0 || client.keys !== undefined;
   registration = {
@@ -135,7 +137,7 @@ export function leaderChannelOptions(
   options: AllowUndefined<LeaderChannelOptions> = {},
 ): LeaderStubOptions {
   register();
-  const given = checkChannelNames(options);
+  const given = checked(() => checkChannelNames(options));
   const { serviceConfig } = given;
   const allowExpired = parseBoolean(given.allowExpired, 'allowExpired');
   const waitForReady = parseChoice(given.waitForReady, 'waitForReady');

@@ -17,7 +17,7 @@ import {
   type Version,
   type AllowUndefined,
 } from '@herald/core';
-import { optionCheck } from '@herald/wire';
+import { creationCheck, optionCheck } from '@herald/wire';
 import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
 import { systemClock, type Clock } from '../base/clock.ts';
 import { MemoryNetwork } from './memory-network.ts';
@@ -42,7 +42,7 @@ export interface TestLeader {
   readonly validityMs?: number;
 }
 
-const checkTierNames = optionCheck<TestTierOptions>('createTestTier', {
+const checkTierNames = creationCheck<TestTierOptions>('createTestTier', {
   election: true,
   nodes: true,
   clock: true,

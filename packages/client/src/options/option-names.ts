@@ -1,8 +1,6 @@
-/**
- * Lists the options of each public function of the client, so that the function can warn about
- * unknown options.
- */
-import { optionCheck } from '@herald/wire';
+/** Lists the options of each public function of the client, so that the function can report unknown ones. */
+import { creationCheck, optionCheck } from '@herald/wire';
+import { checked } from '../errors.ts';
 import type {
   CallOptions,
   ClientOptions,
@@ -26,7 +24,7 @@ const leaderNames = {
 } as const;
 
 export const checkNames = {
-  client: optionCheck<ClientOptions & CommandOptions>('createClient', {
+  client: creationCheck<ClientOptions & CommandOptions>('createClient', {
     ...securityNames,
     seeds: true,
     election: true,
@@ -48,8 +46,8 @@ export const checkNames = {
     optionNames: true,
     pagingMs: true,
   }),
-  http: optionCheck<HttpOptions>('http', { scheme: true, dispatcher: true, verify: true }),
-  transport: optionCheck<SecurityOptions & { pinnedTo: string; isCommand: boolean }>(
+  http: creationCheck<HttpOptions>('http', { scheme: true, dispatcher: true, verify: true }),
+  transport: creationCheck<SecurityOptions & { pinnedTo: string; isCommand: boolean }>(
     'createGrpcTransport',
     {
       ...securityNames,
@@ -71,3 +69,8 @@ export const checkNames = {
   convergence: optionCheck<ConvergenceOptions>('convergence', { ...callNames, details: true }),
   listMembers: optionCheck<CallOptions>('listMembers', callNames),
 } as const;
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` */
+export function checkClientNames(options: { readonly http?: unknown }): void {
+  checked(() => checkNames.http(checkNames.client(options).http));
+}

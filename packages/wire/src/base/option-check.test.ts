@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { optionCheck } from './option-check.ts';
+import { creationCheck, optionCheck } from './option-check.ts';
 
 const check = optionCheck('start', {
   elections: true,
@@ -53,4 +53,15 @@ test('known options, undefined values and non-objects cause no warning', () => {
   for (const given of [{ ttlSeconds: 1, ttl: undefined }, undefined, null, 'text', ['a']]) {
     assert.deepEqual(warningsOf(given), []);
   }
+});
+
+test('a function that creates something refuses a typo, but not the rest of a wider configuration', () => {
+  const create = creationCheck('start', { election: true, transport: true, timeoutMs: true });
+  assert.throws(() => create({ port: 80, timeout: 1, timeoutMs: undefined }, () => undefined), {
+    message: 'start: the option "timeout" is unknown. Did you mean timeoutMs?',
+  });
+  const ignored: unknown[] = [];
+  const wide = { port: 80, databaseUrl: '', elections: ['a'], election: 'a', timeout: undefined };
+  create(wide, (_, text) => ignored.push(text.split('"')[1]));
+  assert.deepEqual(ignored, ['port', 'databaseUrl', 'elections']);
 });

@@ -1,7 +1,4 @@
-/**
- * Warns about unknown options. They are not refused, because existing programs that pass them must
- * keep working.
- */
+/** Reports unknown options, with the nearest known name. */
 import { InvalidValueError, nearestName, type Warn } from '@herald/core';
 
 /**
@@ -29,43 +26,43 @@ const synonyms = new Map([
 ]);
 
 /** @param owner The function or the option that takes these options, such as `createClient` or `etcd`. */
-export function optionCheck<Options>(owner: string, known: OptionNames<Options>): OptionCheck {
+export function optionCheck<Options>(
+  owner: string,
+  known: OptionNames<Options>,
+  refusesTypos = false,
+): OptionCheck {
   const warned = new Set<string>();
-  const warnOfUnknown = (given: unknown, warn: Warn | undefined): void => {
+  const names = Object.keys(known);
+  const reportUnknown = (given: unknown, warn: Warn | undefined): void => {
     if (typeof given !== 'object' || given === null || Array.isArray(given)) return;
     for (const name of Object.keys(given)) {
       if (Object.hasOwn(known, name) || Reflect.get(given, name) === undefined) continue;
-      if (warn !== undefined) warn(owner, describe(name, Object.keys(known)));
+      if (!refusesTypos && warned.has(name)) continue;
+      const nearest = nearestOption(name, names);
+      const unknown = `the option ${JSON.stringify(name.slice(0, 64))} is unknown`;
+      const hint = nearest ? `Did you mean ${nearest}?` : `The options are ${names.join(', ')}`;
+      if (refusesTypos && nearest && Reflect.get(given, nearest) === undefined)
+        throw new InvalidValueError(owner, `${unknown}. ${hint}`);
+      const text = `${unknown}, and is ignored. ${hint}`;
+      if (warn !== undefined) warn(owner, text);
       else if (!warned.has(name) && warned.size < warningsMax) {
         warned.add(name);
-        process.emitWarning(`${owner}: ${describe(name, Object.keys(known))}`, 'HeraldWarning');
+        process.emitWarning(`${owner}: ${text}`, 'HeraldWarning');
       }
     }
   };
   return <Given>(given: Given, warn?: Warn) => {
-    warnOfUnknown(given, warn);
+    reportUnknown(given, warn);
     return given ?? ({} as NonNullable<Given>);
   };
 }
 
 /**
- * A program that lacks a required option usually ends before a warning is printed, so the error has
- * to name the option that was given in its place.
- *
- * @throws InvalidValueError
+ * The check of a function that creates something. It throws an `InvalidValueError` for a name that is near an option
+ * that is not given. Other names only get a warning, because a program may spread its whole configuration.
  */
-export function refuseMisnamed(given: object, required: string, misnomer: string): void {
-  if (Reflect.get(given, required) !== undefined || Reflect.get(given, misnomer) === undefined)
-    return;
-  const rule = `must be given, and the option "${misnomer}" is unknown. Did you mean ${required}?`;
-  throw new InvalidValueError(required, rule);
-}
-
-function describe(name: string, known: readonly string[]): string {
-  const nearest = nearestOption(name, known);
-  const hint =
-    nearest === undefined ? `The options are ${known.join(', ')}` : `Did you mean ${nearest}?`;
-  return `the option ${JSON.stringify(name.slice(0, 64))} is unknown, and is ignored. ${hint}`;
+export function creationCheck<Options>(owner: string, known: OptionNames<Options>): OptionCheck {
+  return optionCheck(owner, known, true);
 }
 
 /**
@@ -80,7 +77,9 @@ function nearestOption(name: string, known: readonly string[]): string | undefin
       .replace(/(?<=.)(ms|millis|seconds|secs?)$/, '');
   const byStem = new Map(known.map((each) => [stemOf(each), each]));
   const stem = stemOf(name.slice(0, 64));
-  const stems = [...byStem.keys()];
-  const containing = stem.length < 3 ? undefined : stems.find((each) => each.includes(stem));
-  return byStem.get(nearestName(stem, stems) ?? containing ?? synonyms.get(stem) ?? '');
+  // Only a beginning or a whole word counts, or `port` would mean `transport`.
+  const hasPart = (each: string): boolean =>
+    stemOf(each).startsWith(stem) || each.split(/(?=[A-Z])/).some((word) => stemOf(word) === stem);
+  const near = byStem.get(nearestName(stem, [...byStem.keys()]) ?? synonyms.get(stem) ?? '');
+  return near ?? (stem.length < 3 ? undefined : known.find(hasPart));
 }

@@ -1,7 +1,7 @@
 /** Signs the records that an elector issues, with the key that was set last. */
 import { sign } from 'node:crypto';
 import { parseClusterName, takeName, type ClusterName, type SealedRecord } from '@herald/core';
-import { optionCheck } from '../base/option-check.ts';
+import { creationCheck } from '../base/option-check.ts';
 import { parseSigningKey, type SigningKey } from './keys.ts';
 import { SignedContent } from './signed-content.ts';
 
@@ -52,7 +52,7 @@ export class RecordSigner {
   }
 }
 
-const checkNames = optionCheck<RecordSignerOptions>('createRecordSigner', {
+const checkNames = creationCheck<RecordSignerOptions>('createRecordSigner', {
   cluster: true,
   signingKey: true,
 });

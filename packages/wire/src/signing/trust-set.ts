@@ -8,7 +8,7 @@
  */
 import { verify, type KeyObject } from 'node:crypto';
 import { parseClusterName, takeName, type ClusterName, type SealedRecord } from '@herald/core';
-import { optionCheck } from '../base/option-check.ts';
+import { creationCheck } from '../base/option-check.ts';
 import { parseTrustedKeys } from './keys.ts';
 import { SignedContent } from './signed-content.ts';
 
@@ -137,7 +137,7 @@ function keysOf(
   );
 }
 
-const checkNames = optionCheck<TrustSetOptions>('createTrustSet', {
+const checkNames = creationCheck<TrustSetOptions>('createTrustSet', {
   cluster: true,
   trustedKeys: true,
 });

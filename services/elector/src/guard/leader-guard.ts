@@ -19,7 +19,7 @@ import {
   type Version,
   type AllowUndefined,
 } from '@herald/core';
-import { optionCheck, type NotLeader } from '@herald/wire';
+import { creationCheck, type NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { Term } from '../term/term.ts';
@@ -64,11 +64,11 @@ export interface CallerKnowledge extends FencingToken {
 /** Like `CallerKnowledge`, but lineage and epoch may also be strings, as in HTTP headers. */
 export type CallerLike = TokenLike & Pick<CallerKnowledge, 'election'>;
 
-const checkInterceptorNames = optionCheck<GuardInterceptorOptions>('interceptor', {
+const checkInterceptorNames = creationCheck<GuardInterceptorOptions>('interceptor', {
   guards: true,
   endStreams: true,
 });
-const checkMiddlewareNames = optionCheck<GuardMiddlewareOptions>('middleware', {
+const checkMiddlewareNames = creationCheck<GuardMiddlewareOptions>('middleware', {
   status: true,
   endStreams: true,
 });
@@ -157,7 +157,10 @@ export class LeaderGuard {
    * [guard.interceptor()] })`.
    */
   interceptor(options: AllowUndefined<GuardInterceptorOptions> = {}): ServerInterceptor {
-    return guardInterceptor(this.#callGuard, checkInterceptorNames(options));
+    return guardInterceptor(
+      this.#callGuard,
+      checked(() => checkInterceptorNames(options)),
+    );
   }
 
   /**
@@ -167,7 +170,7 @@ export class LeaderGuard {
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   middleware(options: GuardMiddlewareOptions = {}): GuardMiddleware {
-    checkMiddlewareNames(options);
+    checked(() => checkMiddlewareNames(options));
     return guardMiddleware(this.#callGuard, options);
   }
 

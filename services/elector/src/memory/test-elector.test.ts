@@ -238,10 +238,11 @@ test('an elector that leads and has a job lets its process end', async () => {
   assert.equal(stdout, 'ran\n');
 });
 
-test('an unknown option is named in a warning', (t) => {
-  const { mock } = t.mock.method(process, 'emitWarning', () => undefined);
-  createTestElector({ elections: ['a'], standby: ['b'] } as never);
-  assert.match(String(mock.calls[0]?.arguments[0]), /"standby" is unknown.* mean standbys\?/);
+test('a typo in an option is refused', () => {
+  assert.throws(() => createTestElector({ elections: ['a'], standby: ['b'] } as never), {
+    code: 'INVALID_ARGUMENT',
+    message: /"standby" is unknown.* mean standbys\?/,
+  });
 });
 
 test('a schedule that may mean something else is named in a warning', async (t) => {

@@ -10,7 +10,7 @@ import {
   type NodeId,
   type AllowUndefined,
 } from '@herald/core';
-import { Conditions, optionCheck } from '@herald/wire';
+import { Conditions, creationCheck } from '@herald/wire';
 import type { Profile } from '../candidates/candidate.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { PauseKey } from '../admission/pause-key.ts';
@@ -47,7 +47,7 @@ export interface TestElectorOptions extends Pick<
   readonly now?: Date;
 }
 
-const checkNames = optionCheck<TestElectorOptions>('createTestElector', {
+const checkNames = creationCheck<TestElectorOptions>('createTestElector', {
   elections: true,
   id: true,
   logger: true,
@@ -181,8 +181,7 @@ export class TestElector implements AsyncDisposable {
  * @throws ElectorError `INVALID_ARGUMENT` if an option is invalid
  */
 export function createTestElector(options: AllowUndefined<TestElectorOptions>): TestElector {
-  checkNames(options);
-  return checked(() => new TestElector(takeObject(options, 'options')));
+  return checked(() => new TestElector(checkNames(takeObject(options, 'options'))));
 }
 
 function profileOf(id: NodeId, ttlSeconds: number): Profile {

@@ -22,6 +22,7 @@ import {
   listOf,
   parsedBy,
   takeAdvertised,
+  type Advertised,
   tlsOptions,
   trustedKeysOption,
   wholeNumber,
@@ -55,8 +56,8 @@ export const memberOptions = defineOptions({
     schema: advertisedAddress(),
     optional: true,
     description:
-      'Address for other members and clients; default: that of --listen. The host own-address means the only ' +
-      'address of this machine or container. A host alone gets the port on which the member listens',
+      'Address for other members and clients; default: that of --listen, or with members or etcd elsewhere, the host of an election on this ' +
+      'machine, or own-address. That host means the only address of this machine or container. A host alone gets the port on which the member listens',
     group: commonOptionsHeading,
   },
   id: {
@@ -157,12 +158,12 @@ export function takeMemberAddresses(
   options: Pick<MemberProcessOptions, 'advertise' | 'insecure' | 'join' | 'listen'>,
   defaultPort: number,
   warn: Warn = () => undefined,
-): { readonly advertise: Address | undefined; readonly join: readonly Address[] } {
+): Advertised & { readonly join: readonly Address[] } {
   const { insecure } = options;
   // A connection to a wildcard address always reaches this machine.
   const join = options.join.map((each) => takeDestination(each, '--join', { isLocal: true, warn }));
   const network = { insecure, listen: listenOf(options, defaultPort), others: join };
-  return { join, advertise: takeAdvertised(options.advertise, '--advertise', network, warn) };
+  return { join, ...takeAdvertised(options.advertise, '--advertise', network, warn) };
 }
 
 /** Cluster and id of a member: from the options, else from its certificate, else the defaults. */

@@ -81,7 +81,7 @@ export const nodeCommand = defineCommand({
   options: nodeOptions,
   examples: [
     'herald node --insecure --join 127.0.0.1:7400',
-    'herald node --keys keys/node --join 10.0.0.1:7400 --advertise 10.0.0.7:7410',
+    'herald node --keys keys/node --join 10.0.0.1:7400',
   ],
   service: { log: 'stdout', level: 'info' },
   check: (options) => [
@@ -97,9 +97,13 @@ export const nodeCommand = defineCommand({
     const { tls, trust } = keys;
     const listen = listenOf(options, defaultPort);
     const { connectionsPerAddressMax, fanout, watchesMax } = options;
-    const { advertise, join } = takeMemberAddresses(options, defaultPort, (flag, text) => {
-      logger.warn(`${flag}: ${text}`);
-    });
+    const { advertise, advertisedAs, join } = takeMemberAddresses(
+      options,
+      defaultPort,
+      (flag, text) => {
+        logger.warn(`${flag}: ${text}`);
+      },
+    );
     checkListeners(context, { '--listen': listen });
     const metrics = new Metrics();
     const meter = new LeaderMeter(metrics);
@@ -129,7 +133,7 @@ export const nodeCommand = defineCommand({
       throw startError(error, listen);
     });
     own('gossip node', node);
-    followOwnAddress(options.advertise, node.member);
+    followOwnAddress(advertisedAs, node.member);
     meter.expose(node.member);
     exposeKeys(metrics, keys);
     watchKeyFiles(node.member.conditions, keys);
