@@ -207,9 +207,9 @@ export const lists = [
     ],
   },
   {
-    file: '../campaign/control-loop.ts',
+    file: '../campaign/vouching.ts',
     tests,
-    edits: [['P15.11', 'a backer relies on its watch', 'this.#context.longLeases?.look();', ';']],
+    edits: [['P15.11', 'a backer relies on its watch', 'longLeases?.look();', ';']],
   },
   {
     file: '../campaign/lease-keeper.ts',
@@ -224,7 +224,7 @@ export const lists = [
     ],
   },
   {
-    file: '../campaign/decide.ts',
+    file: '../campaign/vouching.ts',
     tests,
     edits: [
       [

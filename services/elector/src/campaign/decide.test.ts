@@ -16,16 +16,14 @@ import {
   decide,
   hasSuccessor,
   isUrgent,
-  planVouch,
   nextRenewal,
-  silentInMs,
   versionOf,
-  vouchedForMs,
   type OwnKey,
   type ThisElector,
   type Step,
 } from './decide.ts';
 import type { CandidateKey } from '../candidates/election-cache.ts';
+import { mayVouch, overdueInMs, rereadAtMs, vouchedForMs } from './vouching.ts';
 
 const election = parseElectionName('payments');
 const self: ThisElector = {
@@ -102,14 +100,9 @@ const ownKey = (epoch: bigint, lineage = 0): OwnKey => ({ lineage, epoch });
 
 function stepsOf(each: Case): readonly Step[] {
   const { before, now = before, own } = each;
-  return decide({
-    self: { ...self, ...each.self },
-    view: viewOf(each),
-    gossip: now,
-    own: own === undefined ? undefined : ownKey(own),
-    nowMs: 1_000,
-    patience: 0.5,
-  });
+  const seen = { self: { ...self, ...each.self }, view: viewOf(each), gossip: now };
+  const isOverdue = overdueInMs(seen, 1_000, 0.5) <= 0;
+  return decide({ ...seen, own: own === undefined ? undefined : ownKey(own), isOverdue });
 }
 
 /** Formats the steps as one line, such as `lead`, `vouch 5` or `vacancy 0.5.9.0`. */
@@ -226,10 +219,7 @@ describe('the records that an elector publishes', () => {
   test('publishes nothing if gossip has delivered a record that is newer than the etcd read', () => {
     const view = viewOf({ revision: 9n, queue: [['a', 5n]] });
     const gossip = held('leader', { epoch: 12n });
-    assert.equal(
-      silentInMs({ self, view, gossip, own: undefined, nowMs: 0, patience: 1 }),
-      Infinity,
-    );
+    assert.equal(overdueInMs({ self, view, gossip }, 0, 1), Infinity);
     const now = held('leader', { epoch: 12n });
     assert.equal(decisionFor({ revision: 9n, now }), '');
     assert.equal(decisionFor({ revision: 9n, queue: [['a', 5n]], now }), '');
@@ -528,7 +518,7 @@ test("P4.3: an elector publishes on a leader's behalf only after the leader has 
   ];
   const [a, b, foreign] = viewOf({ revision: 9n, queue }).candidates;
   const times = { atMs: 1_000, changedCount: 0 };
-  const usual = { ...times, leader: b!, leaderBefore: b, isClosing: false, mayVouch: undefined };
+  const usual = { ...times, leader: b!, leaderBefore: b, isClosing: false };
   // Columns: name, overrides for the read, gossiped epoch, `expectedUntilMs`, expected step and time of the next read.
   for (const [name, change, epoch, expectedUntilMs, expected] of [
     ['silent', {}, 5n, 0, 'vouch 7, 1500'],
@@ -539,17 +529,17 @@ test("P4.3: an elector publishes on a leader's behalf only after the leader has 
     ['new, while closing', { leaderBefore: a, isClosing: true }, 5n, 1_400, 'vouch 7, 1500'],
     ['busy', {}, 5n, 1_400, 'wait, 1400'],
     ['no longer busy', {}, 5n, 1_000, 'vouch 7, 1500'],
-    ['busy only at the read', { mayVouch: false }, 5n, 0, 'wait, 1150'],
+    ['busy only at the read', { isAllowed: false }, 5n, 0, 'wait, 1150'],
     ['busy, and has published', {}, 7n, 1_400, 'wait, 2100'],
     ['busy for longer than its record lasts', {}, 7n, 9_000, 'wait, 9000'],
   ] as const) {
     const read = { ...usual, ...change };
     const view = { ...viewOf({ revision: 9n }), candidates: [read.leader] };
     const gossip = held('leader', { epoch });
-    const situation = { self, view, gossip, own: undefined, nowMs: read.atMs, patience: 0.7 };
-    const silentAtMs = read.atMs + silentInMs(situation);
-    const plan = planVouch(read, silentAtMs, expectedUntilMs);
-    const step = (plan.mayVouch && describeSteps(decide(situation))) || 'wait';
-    assert.equal(`${step}, ${plan.atMs}`, expected, name);
+    const inMs = overdueInMs({ self, view, gossip }, read.atMs, 0.7);
+    const plan = { isAllowed: mayVouch(read, read.atMs, expectedUntilMs), ...read };
+    const steps = decide({ self, view, gossip, own: undefined, isOverdue: inMs <= 0 });
+    const step = (plan.isAllowed && describeSteps(steps)) || 'wait';
+    assert.equal(`${step}, ${rereadAtMs(plan, read.atMs + inMs, expectedUntilMs)}`, expected, name);
   }
 });

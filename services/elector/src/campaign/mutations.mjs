@@ -33,21 +33,16 @@ export const lists = [
     ],
   },
   {
-    file: 'decide.ts',
+    file: 'vouching.ts',
     tests: ['./decide', '../../simulation/takeover'],
     edits: [
       [
         'P4.3',
         'nobody vouches for a successor that has fallen silent',
-        'expectedUntilMs > read.atMs',
+        'expectedUntilMs > nowMs',
         'expectedUntilMs > 0',
       ],
-      [
-        'P4.3',
-        'a leader whose records arrive is vouched for',
-        ' || expectedUntilMs > read.atMs',
-        '',
-      ],
+      ['P4.3', 'a leader whose records arrive is vouched for', ' || expectedUntilMs > nowMs', ''],
     ],
   },
   {
@@ -130,8 +125,8 @@ export const lists = [
       [
         'P1.11',
         'a successor that gossip names is ignored',
-        'reconciler.endIfSuccessorLeads();',
-        '',
+        'return;\n        campaign.endIfSuccessorLeads();',
+        'return;',
       ],
       [
         'P1.11',
@@ -181,6 +176,19 @@ export const lists = [
         'if (before !== undefined && detail !== undefined) {',
         'if (false) {',
       ],
+    ],
+  },
+  {
+    file: 'vouching.ts',
+    tests: ['./decide', ...simulationTests],
+    edits: [
+      ['P4.3', 'a vouched validity counts from the publishing', ' - answerAgeMs;', ';'],
+      [
+        'P4.3',
+        'a vouched validity counts from the reply',
+        '...lease, askedAtMs,',
+        '...lease, askedAtMs: clock.nowMs(),',
+      ],
       [
         'P4.3',
         'a lease that etcd prolonged by itself is vouched for',
@@ -210,12 +218,6 @@ export const lists = [
         'a read that contradicts the gossip is not confirmed',
         'if (this.#contradictsGossip(read))',
         'if (false)',
-      ],
-      [
-        'P4.3',
-        'a vouched validity counts from the reply',
-        'askedAtMs,\n      termAgeMs',
-        'askedAtMs: clock.nowMs(), termAgeMs',
       ],
     ],
   },
@@ -261,14 +263,13 @@ export const lists = [
     ],
   },
   {
-    file: 'reconciler.ts',
+    file: 'campaign.ts',
     tests: simulationTests,
     edits: [
-      ['P4.3', 'a vouched validity counts from the reply', ' - ageMs;', ';'],
       [
         'P1.11',
         'a candidate begins to lead although its successor is known',
-        ' && !this.#laterRecord();',
+        ' && !this.#laterRecord;',
         ';',
       ],
     ],
@@ -331,11 +332,9 @@ export const lists = [
     ],
   },
   {
-    file: 'reconciler.ts',
+    file: 'campaign.ts',
     tests: ['../command/init-cluster'],
-    edits: [
-      ['P2.8', 'an outranked leader keeps its key', "this.#campaign.giveUp('outranked')", ''],
-    ],
+    edits: [['P2.8', 'an outranked leader keeps its key', "this.giveUp('outranked')", '']],
   },
   {
     file: 'publisher.ts',

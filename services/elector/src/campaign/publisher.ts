@@ -9,29 +9,24 @@ import {
   type ElectionName,
   type Leader,
   type LeaderRecord,
+  type NodeId,
   type Version,
 } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
-import type { Logger } from '@herald/program/log';
-import type { LineageTracker } from '../lineage/index.ts';
-import type { Gossip } from '../gossip.ts';
-import { nextRenewal, type ThisElector } from './decide.ts';
+import type { ElectorContext } from './context.ts';
+import { nextRenewal } from './decide.ts';
 
-export interface PublisherOptions {
-  readonly gossip: Pick<Gossip, 'held' | 'publish'>;
-  readonly lineageTracker: Pick<LineageTracker, 'lineage' | 'refusal'>;
-  readonly logger: Logger;
-}
+type PublisherContext = Pick<ElectorContext, 'gossip' | 'lineageTracker' | 'logger'>;
 
 export class Publisher {
-  readonly #options: PublisherOptions;
+  readonly #context: PublisherContext;
   readonly #election: ElectionName;
-  readonly #issuer: Pick<ThisElector, 'id'>;
+  readonly #issuer: NodeId;
 
-  constructor(election: ElectionName, issuer: Pick<ThisElector, 'id'>, options: PublisherOptions) {
+  constructor(election: ElectionName, issuer: NodeId, context: PublisherContext) {
     this.#election = election;
     this.#issuer = issuer;
-    this.#options = options;
+    this.#context = context;
   }
 
   /**
@@ -41,23 +36,23 @@ export class Publisher {
    * @param validityMs How long the leader's lease can still last.
    */
   renew(version: Version, leader: Leader, validityMs: number): void {
-    const [election, issuer] = [this.#election, this.#issuer.id];
-    const next = nextRenewal(version, this.#options.gossip.held(election));
+    const [election, issuer] = [this.#election, this.#issuer];
+    const next = nextRenewal(version, this.#context.gossip.held(election));
     this.publish({ kind: 'leader', election, version: next, leader, validityMs, issuer });
   }
 
   /** Publishes an expired record for a former leader whose key is still in etcd. */
   retract(version: Version, hasFailedCheck = false): void {
-    const held = this.#options.gossip.held(this.#election);
+    const held = this.#context.gossip.held(this.#election);
     const record = held?.sealed.record;
     if (record?.kind !== 'leader' || !isSameChange(record.version, version)) return;
     if (record.validityMs === 0) return;
-    const retraction = { ...record, version: nextRenewal(version, held), issuer: this.#issuer.id };
+    const retraction = { ...record, version: nextRenewal(version, held), issuer: this.#issuer };
     this.publish({ ...retraction, validityMs: 0, ...(hasFailedCheck && { hasFailedCheck }) });
   }
 
   publish(record: LeaderRecord): void {
-    const { lineageTracker, logger, gossip } = this.#options;
+    const { lineageTracker, logger, gossip } = this.#context;
     if (lineageTracker.refusal !== undefined) return;
     const { election, kind, version } = record;
     const known = gossip.held(election)?.sealed.record.version;

@@ -28,8 +28,8 @@ for (const [workMs, count] of [
     };
     let announced = 0;
     const each = {
-      isAboutToLead: true,
-      begin: () => void program(),
+      mayLead: true,
+      lead: () => void program(),
       announce: () => (announced += 1),
     };
     for (const won of [60, 200]) {
@@ -55,7 +55,7 @@ for (const [party, ownMs, programMs, isHeldToTheEnd] of [
       announcedAtLast = announced;
       queueMicrotask(() => (nowMs += programMs));
     };
-    const each = { isAboutToLead: true, begin, announce: () => (announced += 1) };
+    const each = { mayLead: true, lead: begin, announce: () => (announced += 1) };
     await takeOver(Array<typeof each>(1_000).fill(each), clock);
     assert.ok(isHeldToTheEnd ? announcedAtLast < 40 : announcedAtLast > 950, `${announcedAtLast}`);
   });
@@ -71,7 +71,7 @@ test('P15: work that the application defers with setTimeout does not pile up dur
     const untilMs = performance.now() + 0.25;
     while (performance.now() < untilMs);
   };
-  const each = { isAboutToLead: true, begin, announce: () => undefined };
+  const each = { mayLead: true, lead: begin, announce: () => undefined };
   await takeOver(Array<typeof each>(200).fill(each), processClock);
   // 16 leaderships from one event loop iteration, plus 8 from the 2 ms before, whose timers may not have been due.
   assert.ok(openMax <= 16 + 8, `${openMax} at once`);
@@ -80,7 +80,7 @@ test('P15: work that the application defers with setTimeout does not pile up dur
 test('P13.9: a takeover completes while setTimeout is mocked', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   let announced = 0;
-  const each = { isAboutToLead: true, begin: () => undefined, announce: () => (announced += 1) };
+  const each = { mayLead: true, lead: () => undefined, announce: () => (announced += 1) };
   await takeOver(Array<typeof each>(200).fill(each), processClock);
   assert.equal(announced, 200);
 });

@@ -8,7 +8,7 @@
  */
 import type { Gossip } from '../gossip.ts';
 import type { Clock } from '../time/clock.ts';
-import type { Reconciler } from './reconciler.ts';
+import type { Campaign } from './campaign.ts';
 
 /**
  * With at most this many new leaderships, each record is published before the application sees the leadership.
@@ -32,20 +32,22 @@ const deferredPublishIntervalMs = 150;
  */
 const iterationLimits = { msMax: 50, leadershipsMax: 16 } as const;
 
-type TakeoverElection = Pick<Reconciler, 'isAboutToLead' | 'begin' | 'announce'>;
+type TakeoverElection = Pick<Campaign, 'announce' | 'lead' | 'mayLead'>;
 
+/** @param first The elections in which this elector's key is the lowest. */
 export async function takeOver(
-  due: readonly TakeoverElection[],
+  first: readonly TakeoverElection[],
   clock: Clock,
   gossip?: Pick<Gossip, 'expectRecords'>,
 ): Promise<void> {
-  const won = due.filter(({ isAboutToLead }) => isAboutToLead);
+  const won = first.filter(({ mayLead }) => mayLead);
   const isHeldBack = won.length > undeferredElectionsMax;
   const unpublished: TakeoverElection[] = [];
   let holdUntilMs = clock.nowMs() + won.length * deferralLimit.msEach;
   const begin = (each: TakeoverElection): void => {
     const startMs = clock.nowMs();
-    each.begin();
+    // A successor's record may have arrived during earlier batches.
+    if (each.mayLead) each.lead();
     holdUntilMs += (clock.nowMs() - startMs) * deferralLimit.timesOwnWork;
     if (isHeldBack) unpublished.push(each);
     else each.announce();

@@ -113,7 +113,7 @@ export class TestElector implements AsyncDisposable {
     });
     const candidacies = all.map(({ candidacy }) => candidacy);
     const loop = {
-      campaigns: new Map(all.map(({ campaign }) => [campaign.election, campaign])),
+      campaigns: all.map(({ campaign }) => campaign),
       start: () => undefined,
       close: async () => {
         await Promise.all(all.map(({ campaign }) => campaign.close()));
