@@ -87,6 +87,7 @@ function observe(cluster: Cluster): StatusObserver {
   return new StatusObserver({
     ask: (join = cluster.seeds.join()) =>
       runHerald([...status, '--join', join], { HERALD_INSECURE: '' }),
+    page: () => cluster.pageUrl,
     unplannedChanges: () =>
       cluster.leaderships().filter((each) => each.election === election).length - 1,
     troubles: () => {

@@ -3,6 +3,7 @@
  *
  * Rule K5: `herald status` names the cause of each lasting fault that the fault tests inject, unless the fault's row gives
  * the reason why it cannot. It prints "All is well." again after each. Of several rows with one cause, one checks this.
+ * The web UI has to show the same (P9.8).
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -19,6 +20,7 @@ import {
   type Trouble,
   type WrongVerdict,
 } from './judge.ts';
+import { askPage } from './page.ts';
 
 /** Each question starts a process. At this pace, the observer takes about a tenth of a core. */
 const watchPauseMs = 4_000;
@@ -39,6 +41,8 @@ export type Sight =
 export interface Observed {
   /** Runs `herald status`. @param join The member to ask, if it matters. */
   readonly ask: (join?: string) => Promise<EndedProgram>;
+  /** The URL of a member's web UI. */
+  readonly page?: () => string;
   /** All troubles so far. */
   readonly troubles: () => readonly Trouble[];
   /** See `Truth`. */
@@ -91,6 +95,10 @@ export class StatusObserver {
       (answer) => shows(answer, sight, this.#unplannedChanges),
       join,
     );
+    if (sight.kind !== 'unseen')
+      await this.#untilPage(describeSight(sight), (answer) =>
+        shows(answer, sight, this.#unplannedChanges),
+      );
     const isUnjudged = (trouble: Trouble): boolean =>
       trouble.endMs === Infinity && !liesIn(last, trouble, unreportedMsMax);
     for (let trouble; (trouble = this.#observed.troubles().find(isUnjudged));) {
@@ -104,12 +112,30 @@ export class StatusObserver {
     const calm = { startMs: monotonicNowMs(), endMs: Infinity };
     const isFinal = (answer: Answer): boolean =>
       findsNothingElse(answer, this.#unplannedChanges) || liesIn(answer, calm, documentedWaitMs);
-    const { answeredMs } = await this.#askUntil('its verdict', isFinal);
-    this.#calms.push({ ...calm, endMs: answeredMs });
+    const last = await this.#askUntil('its verdict', isFinal);
+    this.#calms.push({ ...calm, endMs: last.answeredMs });
+    if (findsNothingElse(last, this.#unplannedChanges))
+      await this.#untilPage('that all is well', (answer) =>
+        findsNothingElse(answer, this.#unplannedChanges),
+      );
   }
 
   get #unplannedChanges(): number {
     return this.#observed.unplannedChanges?.() ?? 0;
+  }
+
+  async #untilPage(what: string, isSo: (answer: Answer) => boolean): Promise<void> {
+    const url = this.#observed.page?.();
+    if (url === undefined) return;
+    await eventually(
+      `the web UI to show ${what}`,
+      async (note) => {
+        const shown = await askPage(url).catch(note);
+        if (shown) note(new Error(shown.stdout));
+        return shown !== undefined && isSo({ ...shown, askedMs: 0, answeredMs: 0 });
+      },
+      patience,
+    );
   }
 
   async #askUntil(what: string, isSo: (answer: Answer) => boolean, join?: string): Promise<Answer> {

@@ -131,6 +131,7 @@ export class Cluster implements AsyncDisposable {
   /** The processes of electors that have ended. */
   readonly #buried: TestProcess[] = [];
   #client: TestProcess | undefined;
+  #pagePort = 0;
 
   private constructor(
     etcd: EtcdServer,
@@ -265,7 +266,8 @@ export class Cluster implements AsyncDisposable {
   async startNode(id: string, descriptorsMax?: number): Promise<void> {
     const place = known(this.#nodePlaces, id);
     const keys = this.keysOf('node');
-    const plan = { id, keys, cluster: this.#name, election, ...this.#joining, ...place };
+    const page = id === this.nodeIds.slice(0, 3).at(-1) && { pagePort: this.#pagePort };
+    const plan = { id, keys, cluster: this.#name, election, ...this.#joining, ...place, ...page };
     const life = lifeOf(id);
     const onReport = (report: Report): void => {
       this.witness.receive(life, report, id);
@@ -440,9 +442,10 @@ export class Cluster implements AsyncDisposable {
   /** Ports are taken from below the ephemeral range, so that a restarted process can bind them again. */
   async #layOut(electors: number, nodes: number): Promise<void> {
     const host = this.#host;
-    const ports = await takeFreePorts(2 * electors + nodes + 1, host);
+    const ports = await takeFreePorts(2 * electors + nodes + 2, host);
     const next = (): number => ports.pop() ?? 0;
     const commonPort = next();
+    this.#pagePort = next();
     for (let number = 1; number <= electors; number++) {
       const id = `elector-${number}`;
       const linePort = await this.network.line(id);
@@ -484,6 +487,11 @@ export class Cluster implements AsyncDisposable {
   /** The nodes that other members join through, and that the client uses as seeds. */
   get seeds(): readonly string[] {
     return [...this.#nodePlaces.values()].slice(0, 3).map(joinAddress);
+  }
+
+  /** The web UI of the last seed, which the faults of nodes spare. */
+  get pageUrl(): string {
+    return `http://127.0.0.1:${this.#pagePort}`;
   }
 
   get #host(): string {

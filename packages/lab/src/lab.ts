@@ -190,6 +190,7 @@ async function startParts(options: LabOptions, own: Own): Promise<LabParts> {
       count,
       perProcess: options.nodesPerProcess ?? labDefaults.nodesPerProcess,
       first: { port, httpPort },
+      lasting: places.map(({ address }) => address),
       keys,
       logLevel: options.logLevel ?? 'error',
       onLine: options.onLine ?? (() => undefined),

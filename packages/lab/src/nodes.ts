@@ -34,6 +34,8 @@ interface NodesOptions {
   readonly perProcess: number;
   /** Ports of the first node, which also answers over HTTP. The system chooses those of the others. */
   readonly first: { readonly port: number; readonly httpPort: number };
+  /** The addresses that outlast all nodes, such as those of the electors. Restarted nodes join these too. */
+  readonly lasting: readonly string[];
   readonly keys: KeysFolder;
   readonly logLevel: LogLevel;
   /** Called with each line that a worker prints, such as a node's warning. */
@@ -128,7 +130,8 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     group.nodes = [];
     group.worker = this.#startWorker(this.groups.indexOf(group));
     this.#watch(group);
-    await this.#startGroup(group, { signal, ports });
+    // The others dial a node that keeps its port.
+    await this.#startGroup(group, { signal, ports, more: keepsPorts ? [] : this.#options.lasting });
   }
 
   /** Resolves when every node counts `live` members and at most `goneMax` that are gone. */
@@ -224,10 +227,13 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
       signal,
       started: onStarted,
       ports = [],
+      more = [],
     }: {
       readonly signal?: AbortSignal | undefined;
       readonly started?: () => void;
       readonly ports?: readonly number[];
+      /** Further seeds. */
+      readonly more?: readonly string[];
     },
   ): Promise<void> {
     const plans = this.#plansOf(this.groups.indexOf(group)).map((plan, place) => ({
@@ -237,12 +243,16 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     while (group.nodes.length < plans.length) {
       signal?.throwIfAborted();
       const started = group.nodes.length;
-      await this.#startNodes(group, plans.slice(started, started + nodesPerStart));
+      await this.#startNodes(group, plans.slice(started, started + nodesPerStart), more);
       onStarted?.();
     }
   }
 
-  async #startNodes(group: NodeGroup, plans: readonly NodePlan[]): Promise<void> {
+  async #startNodes(
+    group: NodeGroup,
+    plans: readonly NodePlan[],
+    more: readonly string[] = [],
+  ): Promise<void> {
     const { count, keys, logLevel } = this.#options;
     const seeds = pickSome(
       this.live.map(({ address }) => address),
@@ -250,7 +260,7 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
       Math.random,
     );
     const tier = { keys, logLevel, lazyDelayMs: lazyDelayMsFor(count) };
-    const addresses = await group.worker.call('start', tier, seeds, plans);
+    const addresses = await group.worker.call('start', tier, [...seeds, ...more], plans);
     const started = plans.map(({ nodeId }, place) => ({ nodeId, address: addresses[place] ?? '' }));
     group.nodes = [...group.nodes, ...started];
   }

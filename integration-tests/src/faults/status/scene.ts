@@ -26,6 +26,7 @@ export class Scene implements AsyncDisposable {
   readonly etcd: EtcdServer;
   readonly observer = new StatusObserver({
     ask: () => this.ask('status', '--timeout', '10s'),
+    page: () => this.#page,
     troubles: () => this.#troubles,
   });
   /** The keys of the commands. Default: plain text. */
@@ -34,6 +35,7 @@ export class Scene implements AsyncDisposable {
   readonly #programs: Program[] = [];
   readonly #troubles: Trouble[] = [];
   #first: string | undefined;
+  #page = '';
 
   private constructor(etcd: EtcdServer, folder: TemporaryFolder) {
     this.etcd = etcd;
@@ -57,11 +59,13 @@ export class Scene implements AsyncDisposable {
 
   /** Starts `herald node`, `elector` or `run`, and joins it to the first member. */
   async start([command = '', ...words]: readonly string[]): Promise<Program> {
-    const join = this.#first === undefined ? [] : ['--join', this.#first];
+    const join =
+      this.#first === undefined ? ['--http-listen', '127.0.0.1:0'] : ['--join', this.#first];
     const common = [command, '--listen', '127.0.0.1:0', '--log-level', 'info', ...join];
     const env = { ...this.#security, HERALD_ETCD: this.etcd.endpoint };
     const program = this.adopt(startHerald([...common, ...words], env));
     const { address } = await program.logged(command === 'node' ? 'node ready' : 'elector ready');
+    this.#page ||= String((await program.logged('HTTP server ready'))['url']);
     this.#first ??= String(address);
     return program;
   }

@@ -150,6 +150,13 @@ export const serviceFaults: readonly SceneRow[] = [
       });
       await rm(crash);
       await startReplicas(scene, 'billing', command);
+      // The standby has crashed as soon as it had taken over, so it counts only after a trial.
+      await scene.observer.hold({
+        kind: 'problem',
+        names: /^nobody would take over.*failed to start/,
+      });
+      const trial = await scene.ask('step-down', 'billing', '--to', 'billing-2', '--trial', '1s');
+      assert.equal(trial.exit, 0, trial.stderr);
       await scene.observer.expectWell();
     },
   },

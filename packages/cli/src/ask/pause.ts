@@ -1,7 +1,7 @@
 /** `herald pause` and `herald resume`: an operator takes an elector out of all elections, and lets it back in. */
 import type { Client } from '@herald/client';
 import { exitCodes, ProcessError } from '@herald/program';
-import { ownIdRemedy, electionState, electorState } from '@herald/program/verdict';
+import { electionStates, electorState, ownIdRemedy } from '@herald/program/verdict';
 import type { StatusResponse } from '@herald/wire';
 import { jobJson } from '../json-fields.ts';
 import { toLine } from '../output.ts';
@@ -106,10 +106,10 @@ async function findElector(
 
 /** Formats an elector's status with the same fields as `herald status --json`. */
 function electorLine(route: Route, status: StatusResponse): string {
-  const elections = status.elections.map(({ election }) => {
-    const state = electionState(election, [status]);
-    return state && { ...state, job: state.job && jobJson(state.job) };
-  });
+  const elections = electionStates([status]).map(({ isCountLate: _, news: __, ...state }) => ({
+    ...state,
+    job: state.job && jobJson(state.job),
+  }));
   const electors = [electorJson(electorState(route.via.address, status))];
   return toLine({ electors, elections, ...route });
 }
@@ -120,9 +120,8 @@ function formatPaused(status: StatusResponse): string {
   if (isLeading(status))
     return `${electorId} was resumed before it had handed over, and still leads\n`;
   const twins = twinsIn(status);
-  const lines = status.elections.map(({ election }) => {
-    const state = electionState(election, [status]);
-    const leader = state === undefined ? 'unknown' : leaderText(state);
+  const lines = electionStates([status]).map((state) => {
+    const [{ election }, leader] = [state, leaderText(state)];
     const isOther = twins.includes(election);
     return `  ${election}: ${isOther ? `another elector with the id ${electorId}` : leader} leads\n`;
   });

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '@herald/client';
 import type { MemberInfo } from '@herald/wire';
+import { askElectors } from '@herald/program/verdict';
 import type { Connection } from '../ask/command-io.ts';
-import { askElectors, lookAtCluster } from './cluster-state.ts';
+import { lookAtCluster } from './cluster-state.ts';
 
 const hourMs = 3_600_000;
 

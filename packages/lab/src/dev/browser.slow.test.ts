@@ -10,7 +10,7 @@ import { LabPage } from './page.ts';
 
 const timeout = 30_000;
 
-describe('the page in a browser', { timeout: 4 * timeout }, () => {
+describe('the page in a browser', { timeout: 8 * timeout }, () => {
   it('shows a standby, the next leader after a kill, the history, an outage of etcd, and a lost connection', async (t) => {
     await using browser = await launchBrowser();
     if (browser === undefined) {
@@ -88,6 +88,8 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
       // K6: a reason stays text.
       await history.getByText('step-down by alice: <b>now</b>\\u202e').waitFor();
 
+      assert.equal(await history.getByRole('row').count(), 4, 'a long history is folded');
+
       await page.setViewportSize({ width: 360, height: 740 });
       const { width = 0 } = (await search.boundingBox()) ?? {};
       assert.ok(width >= 170, `on a phone the search box is ${width} px wide`);
@@ -97,9 +99,12 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
       await page.unroute('**/history');
 
       for (const member of lab.etcd.members) await member.stop('SIGKILL');
-      const alert = page.getByRole('alert');
-      await alert.getByText(/^Nobody leads/).waitFor();
-      await alert.getByText(new RegExp(`^${next.id}: .*etcd`)).waitFor();
+      const alert = page.getByLabel('Verdict');
+      await alert.getByText(/^nobody leads/).waitFor();
+      await alert
+        .getByText(new RegExp(`^${next.id}: .*etcd`))
+        .first()
+        .waitFor();
       await history.getByText(/^May be out of date/).waitFor();
       assert.equal(await history.getByText('now', { exact: true }).count(), 0);
       assert.equal(await page.getByText(/members know|This node has seen/).count(), 0);
@@ -108,8 +113,50 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
       await lab.close();
       await page.getByText('No connection to lab').waitFor();
       await elections.getByText('Unknown who leads').waitFor();
+      await page.getByLabel('Break something').getByText('No connection to the lab.').waitFor();
     } finally {
       await lab.close();
     }
+  });
+
+  it('has buttons that stay in place, keep the focus, and report truly', async (t) => {
+    await using browser = await launchBrowser();
+    if (browser === undefined) {
+      t.skip(`NOT RUN, since ${howToGetBrowser}`);
+      return;
+    }
+    const served = new LabPage();
+    await using lab = await startLab({
+      nodes: 6,
+      nodesPerProcess: 3,
+      electors: 2,
+      insecure: true,
+      startGuest: (place) => served.start(place, createLogger({ name: 'test', level: 'fatal' })),
+    });
+    const controls = new Controls(lab);
+    served.enable(controls);
+    const page = await browser.newPage();
+    page.setDefaultTimeout(timeout);
+    await page.goto(`${served.url}wrong`);
+    await page.getByText('This page lacks the token').waitFor();
+    await page.goto(served.url);
+    await page.getByText('9 of 9 members know').waitFor();
+
+    const id = lab.electors.leading?.id ?? '';
+    const button = (label: string) => page.getByRole('button', { name: label, disabled: false });
+    const place = await button(`Stop ${id}`).boundingBox();
+    await button(`Stop ${id}`).dblclick({ delay: 100 });
+    await page.getByLabel('Verdict').getByText(`${id} at`).waitFor();
+    assert.deepEqual(await button(`Continue ${id}`).boundingBox(), place);
+    assert.equal(await page.locator(':focus').getAttribute('aria-label'), `Continue ${id}`);
+    assert.equal(await page.getByText(/^[1-7] of 9 members know/).count(), 0);
+    await assert.rejects(controls.act('heal', id), { message: `${id} is stopped` });
+    await button(`Continue ${id}`).click();
+    await page.getByText('All is well.').waitFor();
+
+    for (const name of ['worker-1', 'worker-2']) await button(`Kill ${name}`).click();
+    await page.getByText('3 of 9 members know').waitFor();
+    await button('Start worker-2').click();
+    await page.getByText('6 of 9 members know').waitFor();
   });
 });

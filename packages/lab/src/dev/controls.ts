@@ -83,12 +83,15 @@ export class Controls {
     const subject = this.#subjects().find((each) => each.id === id);
     if (subject === undefined) {
       const problem = id === undefined ? 'name a target' : `there is no process ${id}`;
-      throw new TestbedError('bad-input', `${action}: ${problem}`);
+      throw new TestbedError('bad-input', problem);
     }
     const { actions, name, state } = this.#targetOf(subject);
     if (!actions.includes(action)) {
-      const others = `possible are: ${actions.join(', ')}`;
-      throw new TestbedError('bad-input', `${action}: ${name} is ${state}; ${others}`);
+      const why =
+        action === 'step-down' && state === 'running'
+          ? 'does not lead'
+          : `is ${state.replace('-', ' ')}`;
+      throw new TestbedError('bad-input', `${name} ${why}`);
     }
     return `${name} ${await this.#do(action, subject)}`;
   }

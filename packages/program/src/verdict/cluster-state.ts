@@ -1,12 +1,13 @@
 /** The state of a cluster, as the answers of its electors show it. If they differ, the leader's own answer counts, or else the newest record. */
 import { compareVersions, type LeaderClaim, type Vacancy } from '@herald/core';
-import type {
-  CertificateExpiry,
-  ElectionStatus,
-  JobInfo,
-  KnownElection,
-  MemberCondition,
-  StatusResponse,
+import {
+  groupedBy,
+  type CertificateExpiry,
+  type ElectionStatus,
+  type JobInfo,
+  type KnownElection,
+  type MemberCondition,
+  type StatusResponse,
 } from '@herald/wire';
 import type { ReportedLeadership } from './leaderships.ts';
 import type { MembersState } from './members.ts';
@@ -136,6 +137,31 @@ export interface OtherGroup {
   readonly elections: readonly string[];
 }
 
+export interface ElectorCandidacy extends CandidacyState {
+  readonly elector: ElectorState;
+}
+
+/** A member judges its cluster each second while its page is open, so a thousand elections need an index. */
+const indexes = new WeakMap<object, ReadonlyMap<string, readonly ElectorCandidacy[]>>();
+
+/** What each elector that has answered does in this election. */
+export function standingsIn(
+  { electors }: ClusterState,
+  election: string,
+): readonly ElectorCandidacy[] {
+  let index = indexes.get(electors);
+  if (index === undefined) {
+    const all = electors.flatMap((elector) =>
+      elector.elections.map((each) => ({ ...each, elector })),
+    );
+    index = new Map(
+      groupedBy(all, (each) => each.election).map((alike) => [alike[0].election, alike]),
+    );
+    indexes.set(electors, index);
+  }
+  return index.get(election) ?? [];
+}
+
 export function electorState(
   address: string,
   { conditions = [], electorId, elections, unlinkable }: StatusResponse,
@@ -174,8 +200,6 @@ export function electorState(
   };
 }
 
-export type WithoutNews = Omit<ElectionState, 'news' | 'isCountLate'>;
-
 export const nobody = {
   leaderId: undefined,
   address: undefined,
@@ -184,17 +208,24 @@ export const nobody = {
   leaseLeftMs: 0,
   unknownHolder: false,
   job: undefined,
+  news: undefined,
+  isCountLate: false,
 };
 
-/** Returns undefined if none of these electors takes part in the election. */
-export function electionState(
-  election: string,
-  electors: readonly StatusResponse[],
-): WithoutNews | undefined {
-  const statuses = electors.flatMap(({ electorId, elections }) =>
-    elections.filter((each) => each.election === election).map((each) => ({ electorId, ...each })),
+/** The elections in which these electors take part, ordered by name. */
+export function electionStates(electors: readonly StatusResponse[]): readonly ElectionState[] {
+  const all = electors.flatMap(({ electorId, elections }) =>
+    elections.map((each) => ({ electorId, ...each })),
   );
-  if (statuses.length === 0) return undefined;
+  return groupedBy(all, ({ election }) => election)
+    .map((statuses) => electionState(statuses[0].election, statuses))
+    .sort((a, b) => (a.election < b.election ? -1 : 1));
+}
+
+function electionState(
+  election: string,
+  statuses: readonly (ElectionStatus & { readonly electorId: string })[],
+): ElectionState {
   const job = jobOf(statuses);
   const newest = newestOf(statuses);
   const record = newest?.best.carried?.sealed.record;
@@ -203,6 +234,7 @@ export function electionState(
     const { electorId, epoch, leadingForMs, ledForMs } = leading;
     const own = record?.kind === 'leader' && record.leader.id === electorId ? record : undefined;
     return {
+      ...nobody,
       election,
       status: 'current',
       leaderId: electorId,
@@ -210,7 +242,6 @@ export function electionState(
       epoch,
       ledForMs,
       leaseLeftMs: leadingForMs,
-      unknownHolder: false,
       job,
     };
   }
@@ -245,7 +276,7 @@ function jobOf(statuses: readonly ElectionStatus[]): JobInfo | undefined {
     }, ofLeader);
 }
 
-function claimOf(record: LeaderClaim | Vacancy): Partial<WithoutNews> {
+function claimOf(record: LeaderClaim | Vacancy): Partial<ElectionState> {
   if (record.kind === 'vacancy') return { unknownHolder: record.unknownHolder === true };
   const { leader, version } = record;
   const { address, electorAddress, id: leaderId } = leader;

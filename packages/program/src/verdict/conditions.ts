@@ -21,8 +21,8 @@ export function conditionProblems(state: ClusterState, nowMs: number): readonly 
 export function conditionNotes(state: ClusterState, nowMs: number): readonly Note[] {
   return (['info', 'warning'] as const).flatMap((severity) =>
     groupsOf(state, severity, nowMs).map((group) => {
-      const { problem, remedy } = describe(group, state);
-      return { severity, text: `${problem}; ${remedy}`, code: group.code };
+      const { problem, remedy, ...subject } = describe(group, state);
+      return { ...subject, severity, text: `${problem}; ${remedy}`, code: group.code };
     }),
   );
 }
@@ -58,7 +58,8 @@ function describe(group: ConditionGroup, state: ClusterState): Problem {
   const problem = `${listNames(members)}${where}: ${text}`;
   const remedy = remedyFor(group, state, elector?.address);
   const more = otherTexts === 0 ? '' : ` (and ${otherTexts} similar reports)`;
-  return { problem: visibleText(`${problem}${more}`), remedy: visibleText(remedy) };
+  const subject = election === undefined ? { members } : { elections: group.elections };
+  return { ...subject, problem: visibleText(`${problem}${more}`), remedy: visibleText(remedy) };
 }
 
 /** A member cannot know which election this line names first, so a remedy with arguments is written here. */

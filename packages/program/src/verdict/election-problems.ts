@@ -2,21 +2,15 @@
 import { counted, limits } from '@herald/core';
 import { formatSpan, listNames } from '@herald/core/wording';
 import type { JobInfo } from '@herald/wire';
-import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
+import {
+  standingsIn,
+  type CandidacyState,
+  type ClusterState,
+  type ElectionState,
+  type ElectorCandidacy,
+} from './cluster-state.ts';
 import type { Problem } from './problem.ts';
 import { adviseOnUnheard } from './remedies.ts';
-
-interface ElectorCandidacy extends CandidacyState {
-  readonly elector: ElectorState;
-}
-
-function standingsIn({ electors }: ClusterState, election?: string): readonly ElectorCandidacy[] {
-  return electors.flatMap((elector) =>
-    elector.elections
-      .filter((each) => election === undefined || each.election === election)
-      .map((each): ElectorCandidacy => ({ ...each, elector })),
-  );
-}
 
 function idsOf(standings: readonly ElectorCandidacy[]): string {
   return listNames([...new Set(standings.map(({ elector }) => elector.electorId))]);
@@ -36,6 +30,7 @@ export function leaderless(state: ClusterState): readonly Problem[] {
     const isSilent = state.electors.length > 0;
     return [
       {
+        elections: state.withoutElectors?.map(({ election }) => election) ?? [],
         problem: isSilent
           ? 'no elector answers, so the elections are unknown'
           : 'the cluster has no elector, so nobody can lead',
@@ -68,6 +63,7 @@ export function leaderless(state: ClusterState): readonly Problem[] {
     else known.names.push(each.election);
   }
   return [...alike.values()].map(({ first, names }) => ({
+    elections: names,
     problem: describeVacancy(first, listNames(names)),
     remedy: remedyOfVacancy(first, state),
   }));
@@ -135,6 +131,7 @@ export function ledTwice(state: ClusterState): readonly Problem[] {
     const leading = standingsIn(state, election).filter((each) => each.state === 'leading');
     if (leading.length < 2) return [];
     return {
+      elections: [election],
       problem: `${election} is led by ${idsOf(leading)} at the same time`,
       remedy: 'they use different etcds or prefixes: give all of them the same --etcd and --prefix',
     };
@@ -161,9 +158,9 @@ export function withoutSuccessor(state: ClusterState): readonly Problem[] {
     .filter((name) => !hasStandby(standingsIn(state, name)));
   const [first] = lonely;
   if (first === undefined) return [];
-  const others = standingsIn(state).filter(
-    (each) => each.state !== 'leading' && lonely.includes(each.election),
-  );
+  const others = lonely
+    .flatMap((name) => standingsIn(state, name))
+    .filter((each) => each.state !== 'leading');
   const paused = others.find((each) => each.state === 'paused');
   const isMendable =
     others.some((each) => each.trouble !== '') ||
@@ -178,7 +175,7 @@ export function withoutSuccessor(state: ClusterState): readonly Problem[] {
           ? 'bring back the electors that are in trouble or do not answer'
           : `start another elector for ${first} beside another replica, with the leader's options and its own addresses`;
   const problem = `nobody would take over from the leader of ${listNames(lonely)}: no elector is on standby`;
-  return [{ problem, remedy }];
+  return [{ elections: lonely, problem, remedy }];
 }
 
 export function tooManyElections({ overflow }: ClusterState): readonly Problem[] {
@@ -187,6 +184,7 @@ export function tooManyElections({ overflow }: ClusterState): readonly Problem[]
   const which = dropped.length === 0 ? 'some of them' : listNames(dropped);
   return [
     {
+      elections: dropped,
       problem: `the cluster has ${count} elections, and a member holds ${limits.electionsMax}: callers cannot find the leader of ${which}`,
       remedy:
         'stop the electors of elections that are not needed, or move some to another --cluster',
@@ -212,6 +210,7 @@ export function overdueJobs({ elections }: ClusterState, nowMs: number): readonl
     const last = job.runs.at(-1);
     const isRunning = last?.result === 'running';
     return {
+      elections: [election],
       problem: `the job of ${election} was due ${formatSpan(nowMs - dueMs)} ago, and has not begun`,
       remedy: isRunning
         ? `its last run is still in progress, on ${last.electorId}: it takes longer than the interval. If it hangs, end it and let a standby go on: herald step-down ${election} --force`
@@ -225,6 +224,7 @@ export function membersBehind({ elections }: ClusterState): readonly Problem[] {
     if (news === undefined) {
       if (!isCountLate) return [];
       return {
+        elections: [election],
         problem: `the members that know the newest leader of ${election} could not be counted in time`,
         remedy:
           `some member is slow to answer. To find it: herald convergence --election ${election}. ` +
@@ -238,6 +238,7 @@ export function membersBehind({ elections }: ClusterState): readonly Problem[] {
       ...(unanswered > 0 ? [`${counted(unanswered, 'member')} did not answer`] : []),
     ];
     return {
+      elections: [election],
       problem: `${informed} of ${members} members know the newest leader of ${election}; ${reasons.join('; ')}`,
       remedy:
         `this usually resolves within seconds. Otherwise find the members that are cut off: herald trace --election ${election}. ` +

@@ -1,5 +1,5 @@
 /** The verdict on a cluster, which `herald status` and the web UI share. Start with `verdict.ts`. */
-export { electionState, electorState, nobody } from './cluster-state.ts';
+export { electionStates, electorState, nobody, standingsIn } from './cluster-state.ts';
 export type {
   CandidacyState,
   CertificatesState,
@@ -9,16 +9,13 @@ export type {
   HeldExpiry,
   NewsState,
   OtherGroup,
-  Overflow,
-  WithoutNews,
 } from './cluster-state.ts';
 export { isOverdue } from './election-problems.ts';
-export { settleLeaderships } from './leaderships.ts';
-export type { Report, ReportedLeadership } from './leaderships.ts';
+export type { Report } from './leaderships.ts';
 export { byId, membersState, standingOf } from './members.ts';
 export type { MembersState } from './members.ts';
 export { describeWaits, otherGroupNotes } from './notes.ts';
-export type { Note } from './problem.ts';
+export type { Note, Subject } from './problem.ts';
 export {
   adviseOnStateFolder,
   adviseOnUnheard,
@@ -29,5 +26,7 @@ export {
   unreachableLeaderAdvice,
 } from './remedies.ts';
 export type { KeyFailure } from './remedies.ts';
-export { countWarnings, isGateOpen, verdictOn } from './verdict.ts';
+export { answered, askElectors, silent, surveyCluster, withoutLongLost } from './survey.ts';
+export type { AskedElector, ElectorAnswer } from './survey.ts';
+export { countWarnings, headlineOf, isGateOpen, verdictOn } from './verdict.ts';
 export type { Verdict } from './verdict.ts';

@@ -5,13 +5,13 @@
 import { hostOf } from '@herald/core';
 import { listNames } from '@herald/core/wording';
 import { isLoopback } from '../listen-address.ts';
-import type { ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
+import { standingsIn, type ClusterState, type ElectionState } from './cluster-state.ts';
 
-export function loopbackLeaders({ elections, electors }: ClusterState): readonly string[] {
-  const published = elections.flatMap((each) => {
+export function loopbackLeaders(state: ClusterState): readonly string[] {
+  const published = state.elections.flatMap((each) => {
     const { address, election, status } = each;
     const isLocal = status === 'current' && address !== undefined && isLoopback(address);
-    return isLocal && hostsOf(each, electors).size > 1 ? `${election}=${address}` : [];
+    return isLocal && hostsOf(each, state).size > 1 ? `${election}=${address}` : [];
   });
   if (published.length === 0) return [];
   return [
@@ -24,11 +24,9 @@ export function loopbackLeaders({ elections, electors }: ClusterState): readonly
 /** The hosts, other than loopback, that the electors of an election advertise. */
 function hostsOf(
   { election, electorAddress }: ElectionState,
-  electors: readonly ElectorState[],
+  state: ClusterState,
 ): ReadonlySet<string> {
-  const addresses = electors
-    .filter(({ elections }) => elections.some((each) => each.election === election))
-    .map(({ address }) => address);
+  const addresses = standingsIn(state, election).map(({ elector }) => elector.address);
   // A leader that did not answer lists no elections, but its record has its address.
   if (electorAddress !== undefined) addresses.push(electorAddress);
   return new Set(addresses.filter((address) => !isLoopback(address)).map(hostOf));

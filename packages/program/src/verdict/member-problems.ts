@@ -22,6 +22,7 @@ export function twins(state: ClusterState): readonly Problem[] {
   return (state.twins ?? [])
     .filter(({ id }) => !reported.has(id))
     .map(({ addresses, id }) => ({
+      members: [id],
       problem: `two members have the id ${id}, at ${addresses.join(' and ')}: only one of them is listed`,
       remedy: `${ownIdRemedy}. If they are nodes of two Helm releases, set nodes.enabled: false in the second`,
     }));
@@ -33,6 +34,7 @@ export function sharedAddresses(state: ClusterState): readonly Problem[] {
   return state.members.sharedAddresses
     .filter(({ address }) => !reported.has(address))
     .map(({ address, members: ids }) => ({
+      members: ids,
       problem: `${listNames(ids)} advertise the same address, ${address}: only one of them can be reached there`,
       remedy: 'start each with an --advertise of its own (advertise in the library)',
     }));
@@ -48,6 +50,7 @@ export function silentElectors(state: ClusterState): readonly Problem[] {
     const { address, answeredBy, electorId, silence } = elector;
     if (silence === undefined || (answeredBy !== undefined && shared.has(address))) return [];
     return {
+      members: [electorId],
       problem: `${electorId} at ${address} ${silence}`,
       remedy: remedyOfSilence(elector, state),
     };
@@ -86,6 +89,7 @@ export function unreachableMembers({ electors, members }: ClusterState): readonl
   if (gone.length === 0) return [];
   return [
     {
+      members: gone,
       problem: `${counted(gone.length, 'member')} cannot be reached: ${listNames(gone)}`,
       remedy:
         'start them again, or repair their network ("herald members" has the addresses). ' +

@@ -1,9 +1,11 @@
 /** Counts the members of a cluster by their state. */
-import type { MemberInfo } from '@herald/wire';
+import { groupedBy, type MemberInfo } from '@herald/wire';
+
+const collator = new Intl.Collator('en', { numeric: true });
 
 /** `node-2` before `node-10`. */
 export function byId(a: MemberInfo, b: MemberInfo): number {
-  return a.contact.nodeId.localeCompare(b.contact.nodeId, 'en', { numeric: true });
+  return collator.compare(a.contact.nodeId, b.contact.nodeId);
 }
 
 /** The categories in which members are counted. */
@@ -38,7 +40,7 @@ export function membersState(members: readonly MemberInfo[]): MembersState {
       .map(({ contact }) => contact.nodeId);
   return {
     total: members.length,
-    live: idsOf('live').length,
+    live: members.filter((member) => standingOf(member) === 'live').length,
     left: idsOf('left').length,
     heardOf: idsOf('heard of').length,
     unreachable: idsOf('unreachable'),
@@ -48,13 +50,10 @@ export function membersState(members: readonly MemberInfo[]): MembersState {
 }
 
 function sharedAddresses(members: readonly MemberInfo[]): MembersState['sharedAddresses'] {
-  const idsByAddress = new Map<string, string[]>();
-  for (const { contact } of [...members].sort(byId)) {
-    const ids = idsByAddress.get(contact.address);
-    if (ids === undefined) idsByAddress.set(contact.address, [contact.nodeId]);
-    else ids.push(contact.nodeId);
-  }
-  return [...idsByAddress]
-    .filter(([, ids]) => ids.length > 1)
-    .map(([address, ids]) => ({ address, members: ids }));
+  return groupedBy(members, ({ contact }) => contact.address)
+    .filter((alike) => alike.length > 1)
+    .map((alike) => ({
+      address: alike[0].contact.address,
+      members: alike.sort(byId).map(({ contact }) => contact.nodeId),
+    }));
 }

@@ -1,7 +1,7 @@
 /** What `herald status` sees, but cannot call a problem. A service may have been retired, and a job may fail for its own reasons. */
 import { visibleText } from '@herald/core';
 import { listNames, formatSpan } from '@herald/core/wording';
-import type { ElectionStatus, HandOver } from '@herald/wire';
+import { groupedBy, type ElectionStatus, type HandOver } from '@herald/wire';
 import { expiringCertificates } from './certificate-problems.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { conditionNotes } from './conditions.ts';
@@ -19,23 +19,25 @@ export function notesOf(state: ClusterState, nowMs: number): readonly Note[] {
   warnings.push(...unlinkableCandidates(state));
   return [
     ...infos.map((text): Note => ({ severity: 'info', text })),
-    ...warnings.map((text): Note => ({ severity: 'warning', text })),
+    ...warnings,
     ...conditionNotes(state, nowMs),
     ...expiringCertificates(state, nowMs),
   ];
 }
 
-/** One note for all of these elections, or none if there are none. */
+/** One warning for all of these elections, or none if there are none. */
 function noteOn(
   elections: readonly { readonly election: string }[],
   describe: (names: string, first: string) => string,
-): readonly string[] {
+): readonly Note[] {
   const names = elections.map(({ election }) => election).sort();
   const [first] = names;
-  return first === undefined ? [] : [describe(listNames(names), first)];
+  return first === undefined
+    ? []
+    : [{ severity: 'warning', elections: names, text: describe(listNames(names), first) }];
 }
 
-function withoutElectors({ withoutElectors: known = [] }: ClusterState): readonly string[] {
+function withoutElectors({ withoutElectors: known = [] }: ClusterState): readonly Note[] {
   return [
     ...noteOn(
       known.filter(({ hasLeader }) => !hasLeader),
@@ -52,7 +54,7 @@ function withoutElectors({ withoutElectors: known = [] }: ClusterState): readonl
 }
 
 /** The record of a leader that has crashed stays valid until its lease ends, even if its elector is back by then. */
-function unconfirmedLeaders({ elections, electors }: ClusterState): readonly string[] {
+function unconfirmedLeaders({ elections, electors }: ClusterState): readonly Note[] {
   const answered = new Set(
     electors.flatMap(({ address, electorId, silence }) =>
       silence === undefined ? `${electorId} ${address}` : [],
@@ -76,18 +78,26 @@ const mismatchTexts = new Map([
 ]);
 
 /** Several electors can report the same candidate. */
-function unlinkableCandidates({ electors }: ClusterState): ReadonlySet<string> {
-  const texts = electors
-    .flatMap(({ unlinkable = [] }) => unlinkable)
-    .map(({ address, cause, id }) => {
+function unlinkableCandidates({ electors }: ClusterState): readonly Note[] {
+  const reports = electors.flatMap(({ elections, unlinkable = [] }) =>
+    unlinkable.map(({ address, cause, id }) => {
       const why = mismatchTexts.get(cause) ?? visibleText(cause);
-      return `the candidate ${id} at ${address} can never be linked, so it is no standby: ${why}`;
-    });
-  return new Set(texts);
+      const text = `the candidate ${id} at ${address} can never be linked, so it is no standby: ${why}`;
+      return {
+        text,
+        names: elections.flatMap((each) => (each.unlinkableCandidates ? each.election : [])),
+      };
+    }),
+  );
+  return groupedBy(reports, ({ text }) => text).map((alike) => ({
+    severity: 'warning',
+    elections: alike.flatMap(({ names }) => names),
+    text: alike[0].text,
+  }));
 }
 
 /** An operator who has put a job on hold already knows about it. */
-function failedJobs({ elections }: ClusterState): readonly string[] {
+function failedJobs({ elections }: ClusterState): readonly Note[] {
   // That the next run has begun does not show that a job works again.
   const endedAs = (result: string) =>
     elections.filter(({ job }) => {

@@ -1,11 +1,17 @@
+/** What a finding is about. The web UI colours the rows of these elections, and of the elections of these members. */
+export interface Subject {
+  readonly elections?: readonly string[];
+  readonly members?: readonly string[];
+}
+
 /** A fault that `herald status` reports, and what to do about it. */
-export interface Problem {
+export interface Problem extends Subject {
   readonly problem: string;
   readonly remedy: string;
 }
 
 /** A fact that is worth knowing, but does not change the exit code. */
-export interface Note {
+export interface Note extends Subject {
   /** A warning keeps the command from printing "All is well." */
   readonly severity: 'warning' | 'info';
   /** What was seen, and then what to do about it. */

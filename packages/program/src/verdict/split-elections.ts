@@ -30,6 +30,7 @@ export function ledInTwoGroups({ electors, leaderships = [] }: ClusterState): re
     led.set(leaders, [...(led.get(leaders) ?? []), election]);
   }
   return Array.from(led, ([leaders, elections]) => ({
+    elections,
     problem: `${leaders} lead ${listNames(elections)} at the same time, in separate groups of members`,
     remedy:
       'they use different etcds or prefixes: compare their --etcd and --prefix, and stop the wrong side before anything connects ' +
@@ -64,10 +65,10 @@ export function ledBesideRefusal(state: ClusterState): readonly Problem[] {
     ].join('. ');
     if (!hasLasted) {
       const remedy = `just after a restore or a raise, this ends within one lease, so ask again. If it lasts, ${steps}`;
-      return { problem: seen, remedy };
+      return { elections, problem: seen, remedy };
     }
     const what = remembering.length > 0 ? 'etcd, prefix or state folder' : 'etcd or prefix';
-    return { problem: `${seen}: the two sides differ in their ${what}`, remedy: steps };
+    return { elections, problem: `${seen}: the two sides differ in their ${what}`, remedy: steps };
   });
 }
 

@@ -33,6 +33,7 @@ export function strangeLeaders({
           remedy: `ask that group alone: herald status --join ${shellWord(group.address)}`,
         }
       : {
+          elections: names,
           problem: `${leader} leads ${listNames(names)}, but is not a member of this cluster`,
           remedy:
             'stop that elector, or give it the keys of this cluster. If it already has those keys, look for "cannot join" in its log',

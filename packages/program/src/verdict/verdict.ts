@@ -1,5 +1,5 @@
 /**
- * The verdict that `herald status` and `top` share.
+ * The verdict that `herald status`, `top` and the web UI share.
  *
  * All is well only if every election that the members know has been seen to work: its leader confirms that it leads, it
  * has a standby, its job's last run has not failed, and no certificate ends soon. Each of these that is missing is a
@@ -46,6 +46,13 @@ export function isGateOpen({ electors }: ClusterState, { problems, warnings }: V
     !electors.some(({ unlinkable }) => unlinkable !== undefined) &&
     !electors.some(({ elections }) => elections.some((each) => each.awaitsCheck))
   );
+}
+
+export function headlineOf({ kind, warnings }: Verdict): string {
+  if (kind !== 'warning') return kind === 'well' ? 'All is well.' : 'What is wrong:';
+  return warnings.every(({ code }) => code === 'LEADER_IDLE')
+    ? 'A leader is elected, but it might not be working.'
+    : `No problem was found, but ${countWarnings(warnings.length)}.`;
 }
 
 /** `1 note needs attention`. */

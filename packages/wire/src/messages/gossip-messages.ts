@@ -169,13 +169,18 @@ const liveness: Field<readonly Liveness[], readonly number[]> = {
   },
 };
 
-export const censusEntry: Field<CensusEntry, ProtoMessages['CensusEntry']> = message({
-  nodeId,
-  version: optional(version),
-  hops: uint32,
-  ageMs: cappedNumber(limits.ageMsMax),
-  parent: optional(nodeId, ''),
-});
+export const censusEntry: Field<CensusEntry, ProtoMessages['CensusEntry']> = converted(
+  message({
+    nodeId,
+    version: optional(version),
+    hops: uint32,
+    ageMs: cappedNumber(limits.ageMsMax),
+    parent: optional(nodeId, ''),
+    isLate: bool,
+  }),
+  (entry: CensusEntry) => ({ ...entry, isLate: entry.isLate === true }),
+  ({ isLate, ...entry }) => (isLate ? { ...entry, isLate } : entry),
+);
 
 /**
  * The entries of a digest must be sorted, because the receiver concludes that the sender has no

@@ -2,9 +2,8 @@
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { formatSpan } from '@herald/core/wording';
-import { Conditions } from './conditions.tsx';
-import { Elections } from './elections.tsx';
-import { outageOf, rolesOf, type Outage } from './electors.ts';
+import type { ElectionFacts, ElectionReport, Role } from './contract.ts';
+import { Elections, rowsOf } from './elections.tsx';
 import { followNode, noNews, type News } from './feed.ts';
 import { HistoryPanel } from './history-panel.tsx';
 import { LabButtons } from './lab-buttons.tsx';
@@ -12,6 +11,7 @@ import { Timeline } from './timeline.tsx';
 import { TreePanel } from './tree-panel.tsx';
 import { useCensus } from './use-census.ts';
 import { useNow } from './use-now.ts';
+import { Verdict } from './verdict.tsx';
 
 /** The tree of a cluster up to this size shows little, so the history comes first and the tree is drawn smaller. */
 const smallClusterMax = 20;
@@ -19,28 +19,33 @@ const smallClusterMax = 20;
 export function App({ token }: { readonly token: string | undefined }): VNode {
   const [news, setNews] = useState<News>(noNews);
   useEffect(() => followNode(setNews), []);
-  const [chosen, choose] = useState<string>();
-  const { node, elections, electionsAtMs, electors, jobs, members, timeline, lostSinceMs } = news;
+  const [chosen, setChosen] = useState(new URLSearchParams(location.hash.slice(1)).get('election'));
+  const choose = (election: string): void => {
+    history.replaceState(null, '', `#${new URLSearchParams({ election }).toString()}`);
+    setChosen(election);
+  };
+  const { node, dayOffsetMs, elections, electionsAtMs, members, reports, timeline, lostSinceMs } =
+    news;
+  const rows = useMemo(() => rowsOf(elections, reports), [elections, reports]);
   // The page opens on an election in trouble, and then stays with it.
   const opening = useMemo(
-    () => elections.find(({ status }) => status !== 'current')?.election,
-    [elections.length > 0],
+    () => (rows.find(({ facts }) => facts?.status !== 'current') ?? rows[0])?.election,
+    [rows.length > 0],
   );
-  const election =
-    elections.find(({ election }) => election === (chosen ?? opening)) ?? elections[0];
-  const query = useCensus(election, members);
+  const rowOf = (name: unknown) => rows.find(({ election }) => election === name);
+  const { election, facts, report } = rowOf(chosen) ?? rowOf(opening) ?? rows[0] ?? {};
+  const query = useCensus(facts, members);
   const isLost = lostSinceMs !== undefined;
-  // Without a connection it is unknown who leads.
-  const outage = isLost || news.isConnecting ? undefined : outageOf(elections, electors, members);
-  const roles = useMemo(
-    () => rolesOf(election, electors),
-    [election?.election, election?.status, election?.leader?.id, electors],
+  const verdict = isLost
+    ? { ...noNews.verdict, headline: 'It is unknown whether all is well.' }
+    : news.verdict;
+  const roles = useMemo(() => rolesOf(facts, report), [facts?.status, facts?.leader?.id, report]);
+  const past = election !== undefined && (
+    <HistoryPanel election={election} facts={facts} isLost={isLost} />
   );
-  // After a restart of all members, an election without a leader has no record. Only its electors know of it.
-  const name = election?.election ?? electors[0]?.elections[0]?.election;
-  const history = name !== undefined && <HistoryPanel election={name} facts={election} />;
   const isSmall = members.filter(({ standing }) => standing !== 'left').length <= smallClusterMax;
-  const title = [outage?.headline, node?.cluster, 'Herald'].filter(Boolean).join(' – ');
+  const trouble = verdict.kind === 'problem' && verdict.findings[0]?.text;
+  const title = [trouble, node?.cluster, 'Herald'].filter(Boolean).join(' – ');
   useEffect(() => {
     document.title = title;
   }, [title]);
@@ -54,30 +59,31 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
       </header>
       {!news.isConnecting && (
         <main class={isLost ? 'old' : ''}>
-          {outage !== undefined && <OutageAlert {...outage} />}
-          <Elections
-            elections={elections}
-            jobs={jobs}
-            isLost={isLost}
-            choose={choose}
-            updatedAtMs={electionsAtMs}
-            chosen={election?.election}
-          />
-          <Conditions conditions={news.conditions} causes={outage?.causes ?? []} />
+          <div class="top">
+            <Verdict {...verdict} />
+            <Elections
+              rows={rows}
+              isLost={isLost}
+              choose={choose}
+              updatedAtMs={electionsAtMs}
+              dayOffsetMs={dayOffsetMs}
+              chosen={election}
+            />
+          </div>
           <div class={isSmall ? 'panels small' : 'panels'}>
-            {isSmall && history}
+            {isSmall && past}
             <TreePanel
               members={members}
               roles={roles}
               query={query}
-              facts={election}
-              key={election?.election ?? ''}
+              facts={facts}
+              key={election ?? ''}
             />
-            {!isSmall && history}
+            {!isSmall && past}
           </div>
           <aside>
             {node?.lab === true && <LabButtons token={token} isLost={isLost} />}
-            <Timeline events={timeline} facts={election} />
+            <Timeline events={timeline} facts={facts} dayMs={performance.now() + dayOffsetMs} />
           </aside>
         </main>
       )}
@@ -85,18 +91,12 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
   );
 }
 
-function OutageAlert({ headline, causes }: Outage): VNode {
-  return (
-    <section class="outage" role="alert">
-      <strong>{headline}</strong>
-      {causes.map((cause) => (
-        <p key={cause}>{cause}</p>
-      ))}
-      {causes.length === 0 && (
-        <p>No elector has reported a cause. Run herald status to ask all of them.</p>
-      )}
-    </section>
-  );
+function rolesOf(facts?: ElectionFacts, report?: ElectionReport): ReadonlyMap<string, Role> {
+  const roles = new Map<string, Role>();
+  for (const id of report?.standbys ?? []) roles.set(id, 'standby');
+  for (const id of report?.paused ?? []) roles.set(id, 'paused');
+  if (facts?.status === 'current' && facts.leader) roles.set(facts.leader.id, 'leader');
+  return roles;
 }
 
 function Connection({

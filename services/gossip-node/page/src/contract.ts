@@ -9,6 +9,8 @@ export interface NodeFacts {
   readonly version: string;
   /** Whether the page has buttons that break things. */
   readonly lab: boolean;
+  /** The node's time of day when the stream began. The browser's clock may be wrong. */
+  readonly nowMs: number;
 }
 
 export interface Version {
@@ -33,53 +35,60 @@ export interface ElectionFacts {
   readonly unheardMs?: number;
   readonly ageMs: number;
   readonly validForMs: number;
-  /**
-   * Present while the leader waits for its work to end before it hands over. The node asks the
-   * leader for this state every 10 s.
-   */
-  readonly handOver?: { readonly step: 'finishing' | 'stopping'; readonly waitingFor: string };
-  /** Present while the leader's program under `herald run` has not passed its health check. */
-  readonly awaitsCheck?: true;
 }
 
-/** The last answer of an elector. The node asks the leaders and up to 8 other electors. */
-export interface ElectorFacts {
-  readonly id: string;
-  readonly elections: readonly {
-    readonly election: string;
-    /** `waiting` means on standby. */
-    readonly state: 'joining' | 'waiting' | 'leading' | 'paused' | 'refusing' | 'stopped';
-    /** The elector's trouble in this election. Empty if it has none. */
-    readonly trouble: string;
-  }[];
+/** The verdict of `herald status`, as this node has found it. */
+export interface VerdictFacts {
+  readonly kind: 'well' | 'warning' | 'problem' | 'unknown';
+  readonly headline: string;
+  /** The most severe first. */
+  readonly findings: readonly Finding[];
+  /** What `herald status` checks, and this node does not. */
+  readonly unchecked?: string | undefined;
 }
 
-/** A present condition of the node, or of the electors that it asks. Members with the same one share an entry. */
-export interface ConditionFacts {
-  readonly code: string;
+export interface Finding {
   readonly severity: 'problem' | 'warning' | 'info';
-  readonly members: readonly string[];
-  /** Empty if it concerns whole members. */
-  readonly elections: readonly string[];
   /** It can contain a user's text. */
   readonly text: string;
-  readonly remedy: string;
-  /** How many other texts of this code the entry stands for. */
-  readonly otherTexts: number;
+  /** The text of a warning or an info includes its remedy. */
+  readonly remedy?: string | undefined;
 }
 
-export interface JobFacts {
+/** An entry of `reports`: what the electors have said of one election. */
+export interface ElectionReport {
   readonly election: string;
-  /** In milliseconds since 1970. In the past if the job is overdue. */
-  readonly nextDueMs?: number;
-  /** The operator who put the job on hold. Absent unless the job is on hold. */
-  readonly heldBy?: string;
-  readonly last?: {
-    readonly dueMs: number;
-    readonly electorId: string;
-    readonly result: 'running' | 'ok' | 'failed' | 'cut-off';
-  };
+  /** That of its worst finding. */
+  readonly severity?: Finding['severity'] | undefined;
+  /** The elector that has confirmed that it leads. */
+  readonly leaderId?: string | undefined;
+  /** The next to lead comes first. */
+  readonly standbys: readonly string[];
+  readonly paused: readonly string[];
+  /** The leader's program under `herald run` has not passed its health check. */
+  readonly awaitsCheck?: boolean | undefined;
+  /** The work that the leader waits for before it hands over. */
+  readonly waitingFor?: string | undefined;
+  readonly job?: JobFacts | undefined;
 }
+
+/** Times are in milliseconds since 1970. */
+export interface JobFacts {
+  readonly nextDueMs?: number | undefined;
+  readonly isOverdue: boolean;
+  /** The operator who put the job on hold. */
+  readonly heldBy?: string | undefined;
+  readonly last?:
+    | {
+        readonly dueMs: number;
+        readonly electorId: string;
+        readonly result: 'running' | 'ok' | 'failed' | 'cut-off';
+      }
+    | undefined;
+}
+
+/** What a member does in one election. `elector` means that nothing more is known. */
+export type Role = 'leader' | 'standby' | 'paused' | MemberSummary['role'];
 
 export interface MemberSummary {
   readonly id: string;
@@ -95,7 +104,8 @@ export interface MemberSummary {
 export interface PastEvent {
   /** ISO 8601. */
   readonly at: string;
-  readonly kind: 'leader' | 'vacant' | 'expired' | 'unreachable' | 'back' | 'joined' | 'left';
+  readonly kind:
+    'leader' | 'vacant' | 'expired' | 'unreachable' | 'back' | 'joined' | 'left' | 'frozen';
   readonly election?: string;
   readonly epoch?: string;
   readonly leaderId?: string;
@@ -107,7 +117,7 @@ export interface PastEvent {
   readonly withoutLeaderMs?: number;
   /**
    * Counts from the former leader's last own record, like `herald_leader_unheard_seconds_total`. After a lost machine
-   * it exceeds the true outage by up to one renewal interval.
+   * it exceeds the true outage by up to one renewal interval. With `frozen`, it is how long this node was frozen.
    */
   readonly unheardMs?: number;
   /**
@@ -160,6 +170,8 @@ export interface CensusEntry {
   /** How old the change was when it arrived. */
   readonly ageMs: number;
   readonly parent?: string;
+  /** It started after the change, or heard of it only by a renewal, so it took no part in the spread. */
+  readonly isLate?: boolean;
 }
 
 export interface Census {

@@ -26,6 +26,7 @@ export interface Dot {
   readonly standing: MemberSummary['standing'];
   readonly role: MemberSummary['role'] | 'group';
   readonly hops?: number;
+  readonly isLate?: boolean;
 }
 
 /**
@@ -56,6 +57,7 @@ export function dotsOf(
       angle,
       arrivalMs: entry.ageMs,
       hops: entry.hops,
+      isLate: entry.isLate === true,
       parent: parent && dots.get(parent),
       isAware: aware.has(entry.nodeId),
       ...appearanceOf(facts.get(entry.nodeId)),

@@ -38,9 +38,16 @@ export function describeEvent(event: PastEvent): EventText {
         detail: [...earlier, ...because].join(' · '),
       };
     case 'expired': {
-      const headline = `${leaderId} no longer renews its lease of ${election}`;
+      // A node that is cut off sees the same as with a leader that has failed.
+      const headline = `No renewal of ${election} arrived from ${leaderId}`;
       return { tone: 'bad', headline, detail: because.join() };
     }
+    case 'frozen':
+      return {
+        tone: 'plain',
+        headline: `This node was frozen for ${formatSpan(unheardMs ?? 0)}`,
+        detail: '',
+      };
     case 'unreachable':
       return { tone: 'bad', ...membersOf(event, 'cannot be reached') };
     case 'left':

@@ -3,13 +3,12 @@
  * module notices if it goes silent.
  */
 import type {
-  ConditionFacts,
   ElectionFacts,
-  ElectorFacts,
-  JobFacts,
+  ElectionReport,
   MemberSummary,
   NodeFacts,
   PastEvent,
+  VerdictFacts,
 } from './contract.ts';
 import { parseVisible } from './texts.ts';
 
@@ -27,24 +26,17 @@ const tryAgainMs = 2_000;
 const replaceSilentMs = 20_000;
 const asleepMs = 1_000;
 
-const parts = [
-  'node',
-  'elections',
-  'conditions',
-  'electors',
-  'jobs',
-  'members',
-  'timeline',
-] as const;
+const parts = ['node', 'verdict', 'reports', 'elections', 'members', 'timeline'] as const;
 
 export interface News {
   readonly node?: NodeFacts;
   readonly elections: readonly ElectionFacts[];
   /** When the elections were received, by this machine's monotonic clock. */
   readonly electionsAtMs: number;
-  readonly conditions: readonly ConditionFacts[];
-  readonly electors: readonly ElectorFacts[];
-  readonly jobs: readonly JobFacts[];
+  /** Added to this machine's monotonic clock, it gives the node's time of day. */
+  readonly dayOffsetMs: number;
+  readonly verdict: VerdictFacts;
+  readonly reports: readonly ElectionReport[];
   readonly members: readonly MemberSummary[];
   readonly timeline: readonly PastEvent[];
   /** Whether the node has yet to send its first state. Until then the empty lists must not be shown. */
@@ -56,9 +48,9 @@ export interface News {
 export const noNews: News = {
   elections: [],
   electionsAtMs: 0,
-  conditions: [],
-  electors: [],
-  jobs: [],
+  dayOffsetMs: 0,
+  verdict: { kind: 'unknown', headline: '', findings: [] },
+  reports: [],
   members: [],
   timeline: [],
   isConnecting: true,
@@ -90,12 +82,13 @@ export function followNode(onNews: (news: News) => void): () => void {
     for (const part of parts) {
       source.addEventListener(part, ({ data }: MessageEvent<string>) => {
         lastSignMs = lastEventMs = performance.now();
-        const at = part === 'elections' ? { electionsAtMs: lastSignMs } : {};
+        const value = parseVisible(data);
         // After connecting, the node sends the timeline last, so the page then has everything.
         const isConnecting = news.isConnecting && part !== 'timeline';
         update({
-          [part]: parseVisible(data),
-          ...at,
+          [part]: value,
+          ...(part === 'elections' && { electionsAtMs: lastSignMs }),
+          ...(part === 'node' && { dayOffsetMs: (value as NodeFacts).nowMs - lastSignMs }),
           isConnecting,
           lostSinceMs: undefined,
         });

@@ -8,23 +8,25 @@ import { useHistory } from './use-history.ts';
 
 const columns = Object.keys(historyTitles) as readonly (keyof HistoryRow)[];
 
-/** On a narrow screen each leadership takes six lines, so only this many are shown at first. */
+/** A leadership can take six lines, so only this many are shown at first. */
 const recentMax = 3;
 
 interface HistoryPanelProps {
   readonly election: string;
   /** Undefined if only electors know of the election. */
   readonly facts: ElectionFacts | undefined;
+  readonly isLost: boolean;
 }
 
-export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
+export function HistoryPanel({ election, facts, isLost }: HistoryPanelProps): VNode {
   const change = [facts?.version.lineage, facts?.version.epoch, facts?.status].join();
   const history = useHistory(election, change);
-  // An answer that could not be renewed does not show that its last leader still leads.
-  const openEnd = history?.problem === undefined ? 'now' : 'unknown';
+  // The history can be seconds old, so only a current record shows that its last leader still leads.
+  const isLeading =
+    facts?.status === 'current' && facts.version.epoch === history?.leaderships.at(-1)?.epoch;
+  const openEnd = isLeading && !isLost ? 'now' : 'unknown';
   const rows = historyRows(history?.leaderships ?? [], openEnd).toReversed();
   const [showsAll, setShowsAll] = useState(false);
-  const isFolded = (index: number): boolean => !showsAll && index >= recentMax;
   return (
     <section class="history" aria-label="History">
       <h2>History of {election}</h2>
@@ -49,11 +51,8 @@ export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
             </tr>
           </thead>
           <tbody>
-            {rows.map((row, index) => (
-              <tr
-                key={row.epoch}
-                class={row.to === 'now' ? 'leading' : isFolded(index) ? 'folded' : ''}
-              >
+            {rows.slice(0, showsAll ? undefined : recentMax).map((row) => (
+              <tr key={row.epoch} class={row.to === 'now' ? 'leading' : ''}>
                 {columns.map((column) => (
                   <td key={column} class={column} data-title={historyTitles[column]}>
                     {row[column] === '' ? null : keepUnits(row[column])}

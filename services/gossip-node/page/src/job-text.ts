@@ -4,8 +4,8 @@ import type { JobFacts } from './contract.ts';
 
 const results = { running: 'runs', ok: 'ran', failed: 'failed', 'cut-off': 'was cut off' } as const;
 
-/** @param nowMs Time of day in the browser. */
-export function jobText({ heldBy, last, nextDueMs }: JobFacts, nowMs: number): string {
+/** @param nowMs The node's time of day. */
+export function jobText({ heldBy, isOverdue, last, nextDueMs }: JobFacts, nowMs: number): string {
   const ran =
     last === undefined
       ? 'has not run yet'
@@ -13,6 +13,6 @@ export function jobText({ heldBy, last, nextDueMs }: JobFacts, nowMs: number): s
   if (heldBy !== undefined) return `Job ${ran}; held by ${heldBy}`;
   if (nextDueMs === undefined) return `Job ${ran}`;
   const waitMs = nextDueMs - nowMs;
-  const next = waitMs > 0 ? `next in ${formatSpan(waitMs)}` : `overdue for ${formatSpan(-waitMs)}`;
-  return `Job ${ran}; ${next}`;
+  if (isOverdue) return `Job ${ran}; overdue for ${formatSpan(-waitMs)}`;
+  return `Job ${ran}; next ${waitMs > 0 ? `in ${formatSpan(waitMs)}` : 'is due'}`;
 }

@@ -15,6 +15,18 @@ const labels: Readonly<Record<LabAction, string>> = {
   start: 'Start',
 };
 
+/** Each button keeps its place and its focus, whatever the state. It shows the action that is possible, or else the first. */
+const places = [
+  ['kill', 'start'],
+  ['stop', 'continue'],
+  ['cut-off', 'heal'],
+  ['step-down'],
+] as const;
+
+const wrongToken =
+  'This page lacks the token of this lab. Open the address that the lab has printed.';
+const noConnection = 'No connection to the lab.';
+
 interface LabButtonsProps {
   readonly token: string | undefined;
   readonly isLost: boolean;
@@ -22,35 +34,31 @@ interface LabButtonsProps {
 
 export function LabButtons({ token, isLost }: LabButtonsProps): VNode {
   const [targets, setTargets] = useState<readonly LabTarget[]>([]);
+  const [trouble, setTrouble] = useState<string>();
   const [message, setMessage] = useState('');
+  const look = (): void => {
+    void ask<readonly LabTarget[]>(token, 'lab/targets').then((answer) => {
+      setTrouble(typeof answer === 'string' ? answer : undefined);
+      if (typeof answer !== 'string') setTargets(answer);
+    });
+  };
   useEffect(() => {
-    if (token === undefined || isLost) return;
-    const look = (): void => {
-      void ask<readonly LabTarget[]>(token, 'lab/targets').then(setTargets, (error: unknown) =>
-        setMessage(String(error)),
-      );
-    };
     look();
     const timer = setInterval(look, askEveryMs);
     return () => clearInterval(timer);
-  }, [token, isLost]);
-  const act = (action: LabAction, target: string): void => {
-    const body = JSON.stringify({ action, target });
+  }, [token]);
+  const act = async (action: LabAction, target: string): Promise<void> => {
     setMessage(`${labels[action]}: ${target} …`);
-    void ask<{ readonly text: string }>(token ?? '', 'lab/actions', body).then(
-      ({ text }) => setMessage(text),
-      (error: unknown) => setMessage(String(error)),
-    );
+    const body = JSON.stringify({ action, target });
+    const answer = await ask<{ readonly text: string }>(token, 'lab/actions', body);
+    setMessage(typeof answer === 'string' ? `${labels[action]} failed: ${answer}` : answer.text);
+    look();
   };
-  const isReady = targets.some(({ actions }) => actions.length > 0);
+  const obstacle = isLost ? noConnection : trouble;
+  const waiting = targets.length === 0 ? 'The buttons come when the demonstration has ended.' : '';
   return (
     <section class="lab" aria-label="Break something">
       <h2>Break something</h2>
-      {token === undefined ? (
-        <p class="muted">Open the address that the lab has printed: its token is missing here.</p>
-      ) : (
-        !isReady && <p class="muted">The buttons come when the demonstration has ended.</p>
-      )}
       <ul>
         {targets.map(({ id, name, state, actions }) => (
           <li key={id} class={state}>
@@ -58,38 +66,45 @@ export function LabButtons({ token, isLost }: LabButtonsProps): VNode {
             {actions.includes('step-down') && <span class="leads">leads</span>}
             {state !== 'running' && <span class="state">{state.replace('-', ' ')}</span>}
             <span class="actions">
-              {actions.map((action) => (
-                <button
-                  key={action}
-                  disabled={isLost}
-                  aria-label={`${labels[action]} ${name}`}
-                  onClick={() => act(action, id)}
-                >
-                  {labels[action]}
-                </button>
-              ))}
+              {places.map((place) => {
+                const action = place.find((each) => actions.includes(each)) ?? place[0];
+                const isPossible = obstacle === undefined && actions.includes(action);
+                return (
+                  <button
+                    aria-disabled={!isPossible}
+                    aria-label={`${labels[action]} ${name}`}
+                    // The second click of a double click would undo the first.
+                    onClick={({ detail }) => isPossible && detail < 2 && void act(action, id)}
+                  >
+                    {labels[action]}
+                  </button>
+                );
+              })}
             </span>
           </li>
         ))}
       </ul>
-      <p role="status">{message}</p>
+      <p role="status">{obstacle ?? (waiting || message)}</p>
     </section>
   );
 }
 
-/** Why the lab refused an action, for people. */
-class ActionError extends Error {
-  override toString(): string {
-    return this.message;
+/** Resolves with the answer, or with a text that says why there is none. */
+async function ask<Answer extends object>(
+  token: string | undefined,
+  path: string,
+  body?: string,
+): Promise<Answer | string> {
+  if (token === undefined) return wrongToken;
+  try {
+    const response = await fetch(path, {
+      headers: { 'x-herald-token': token, ...(body && { 'content-type': 'application/json' }) },
+      ...(body && { method: 'POST', body }),
+    });
+    const answer = (await response.json()) as Answer & { readonly detail?: string };
+    if (response.ok) return answer;
+    return response.status === 403 && !body ? wrongToken : (answer.detail ?? response.statusText);
+  } catch {
+    return noConnection;
   }
-}
-
-async function ask<Answer>(token: string, path: string, body?: string): Promise<Answer> {
-  const response = await fetch(path, {
-    headers: { 'x-herald-token': token, ...(body && { 'content-type': 'application/json' }) },
-    ...(body && { method: 'POST', body }),
-  });
-  const answer = (await response.json()) as Answer & { readonly detail?: string };
-  if (!response.ok) throw new ActionError(answer.detail ?? response.statusText);
-  return answer;
 }

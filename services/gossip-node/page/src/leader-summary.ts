@@ -5,9 +5,10 @@
  * a connection to the node. Without a connection it also marks everything as old.
  */
 import { formatSpan } from '@herald/core/wording';
-import type { ElectionFacts } from './contract.ts';
+import type { ElectionFacts, ElectionReport } from './contract.ts';
 
 interface LeaderSummary {
+  /** That of the election's worst finding. Without one it is good only while the leader has a lease. */
   readonly tone: 'good' | 'warn' | 'bad' | 'unknown';
   /** Names the leader, or states that nobody leads. */
   readonly headline: string;
@@ -17,16 +18,26 @@ interface LeaderSummary {
   readonly leaseText: string;
 }
 
+const tones = { problem: 'bad', warning: 'warn', info: undefined } as const;
+
 /**
  * @param sinceUpdateMs Time since the node sent these facts.
  * @param isLost Whether the connection to the node is lost.
  */
 export function leaderSummary(
-  facts: ElectionFacts,
+  facts: ElectionFacts | undefined,
+  report: ElectionReport | undefined,
   sinceUpdateMs: number,
   isLost: boolean,
 ): LeaderSummary {
-  const { status, handOver, leader, unknownHolder } = facts;
+  const { awaitsCheck, leaderId, severity = 'info', waitingFor } = report ?? {};
+  const found = isLost ? undefined : tones[severity];
+  const nobody = { tone: found ?? 'unknown', leaseLeft: 0, leaseText: 'no lease' } as const;
+  if (facts === undefined) {
+    const headline = isLost || leaderId !== undefined ? 'Unknown who leads' : 'Nobody leads';
+    return { headline, detail: 'this node has heard of no leader', ...nobody };
+  }
+  const { status, leader, unknownHolder } = facts;
   const ageMs = facts.ageMs + sinceUpdateMs;
   const lasted =
     facts.isSinceKnown === false ? undefined : formatSpan(facts.sinceMs + sinceUpdateMs);
@@ -36,30 +47,32 @@ export function leaderSummary(
       ? undefined
       : `last heard ${formatSpan(facts.unheardMs + sinceUpdateMs)} ago`;
   const validForMs = Math.max(0, facts.validForMs - sinceUpdateMs);
-  const nobody = { leaseLeft: 0, leaseText: 'no lease' };
   if (isLost && (status !== 'current' || validForMs === 0)) {
     const headline = 'Unknown who leads';
     const known = leader === undefined ? 'nobody led' : `${leader.id} led`;
-    return { tone: 'unknown', headline, detail: `${known} ${formatSpan(ageMs)} ago`, ...nobody };
+    return { headline, detail: `${known} ${formatSpan(ageMs)} ago`, ...nobody };
   }
   if (status === 'vacant' || leader === undefined) {
     const detail =
       unknownHolder === true
         ? "a candidate that is not Herald's holds the election"
         : joined(lasted && `for ${lasted}`, heard && `former leader ${heard}`);
-    return { tone: 'bad', headline: 'Nobody leads', detail, ...nobody };
+    return { headline: 'Nobody leads', detail, ...nobody };
   }
   if (status === 'expired' || validForMs === 0) {
     const detail = joined(`${leader.id} led`, heard);
-    return { tone: 'bad', headline: 'No valid leader', detail, ...nobody };
+    return { headline: 'No valid leader', detail, ...nobody };
   }
   const leads = lasted === undefined ? 'leads' : `has led for ${lasted}`;
-  const state = facts.awaitsCheck ? `${leads}, but has not passed its check` : leads;
+  const isConfirmed = leaderId === leader.id;
+  const state = isConfirmed && awaitsCheck ? `${leads}, but has not passed its check` : leads;
   return {
-    tone: facts.awaitsCheck ? 'warn' : 'good',
+    tone: found ?? (report ? 'good' : 'unknown'),
     headline: leader.id,
     detail:
-      handOver === undefined ? state : `is handing over, and waits for ${handOver.waitingFor}`,
+      isConfirmed && waitingFor !== undefined
+        ? `is handing over, and waits for ${waitingFor}`
+        : state,
     leaseLeft: validForMs / (ageMs + validForMs),
     leaseText: `lease: ${formatSpan(validForMs, 'down')} left`,
   };

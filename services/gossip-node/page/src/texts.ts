@@ -36,3 +36,12 @@ export function listed(names: readonly string[], count = names.length, namedMax 
   const more = count - named.length;
   return named.join(', ') + (more > 0 ? ` and ${more.toLocaleString('en')} more` : '');
 }
+
+/** `node-2` before `node-10`. */
+export const byName = new Intl.Collator('en', { numeric: true }).compare;
+
+/** Whether one of the texts contains what a user has typed, in any letter case. */
+export function matches(search: string, ...texts: readonly (string | undefined)[]): boolean {
+  const wanted = search.trim().toLowerCase();
+  return texts.some((text) => text?.toLowerCase().includes(wanted));
+}

@@ -9,9 +9,11 @@ interface TimelineProps {
   readonly events: readonly PastEvent[];
   /** The chosen election. */
   readonly facts: ElectionFacts | undefined;
+  /** The node's time of day. */
+  readonly dayMs: number;
 }
 
-export function Timeline({ events, facts }: TimelineProps): VNode {
+export function Timeline({ events, facts, dayMs }: TimelineProps): VNode {
   const { election = '', status } = facts ?? {};
   // The sum leaves out a time without a leader that has not ended.
   const summary = status === 'current' ? describeLeaderships(events, election) : '';
@@ -25,7 +27,7 @@ export function Timeline({ events, facts }: TimelineProps): VNode {
           const { tone, headline, detail } = describeEvent(event);
           return (
             <li class={tone}>
-              <time dateTime={event.at}>{formatMoment(Date.parse(event.at), Date.now())}</time>
+              <time dateTime={event.at}>{formatMoment(Date.parse(event.at), dayMs)}</time>
               <span class="what">{headline}</span>
               {detail !== '' && <span class="detail">{keepUnits(detail)}</span>}
             </li>

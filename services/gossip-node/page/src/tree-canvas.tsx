@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { formatSpan } from '@herald/core/wording';
 import type { Dot } from './dots.ts';
-import type { Role } from './electors.ts';
+import type { Role } from './contract.ts';
 import { TreePainter } from './tree-painter.ts';
 import type { Wave } from './wave.ts';
 
@@ -11,7 +11,7 @@ interface TreeCanvasProps {
   readonly dots: readonly Dot[];
   readonly roles: ReadonlyMap<string, Role>;
   readonly zones: readonly string[];
-  readonly search: string;
+  readonly found: ReadonlySet<string> | undefined;
   readonly wave: Wave;
   /** Whenever this value changes, the spread of the news is replayed as a wave. */
   readonly playKey: string | undefined;
@@ -19,7 +19,7 @@ interface TreeCanvasProps {
 }
 
 export function TreeCanvas(props: TreeCanvasProps): VNode {
-  const { dots, roles, zones, search, wave, playKey, onTime } = props;
+  const { dots, roles, zones, found, wave, playKey, onTime } = props;
   const canvas = useRef<HTMLCanvasElement>(null);
   const painter = useRef<TreePainter>(undefined);
   const [focus, setFocus] = useState<string>();
@@ -39,8 +39,8 @@ export function TreeCanvas(props: TreeCanvasProps): VNode {
     };
   }, []);
   useEffect(
-    () => painter.current?.show({ dots, roles, zones, focus, search }),
-    [dots, roles, zones, focus, search],
+    () => painter.current?.show({ dots, roles, zones, focus, found }),
+    [dots, roles, zones, focus, found],
   );
   const asked = useRef(playKey);
   useEffect(() => {
@@ -87,7 +87,7 @@ function describe(dot: Dot, known: Role | undefined): string[] {
   if (role === 'group')
     return [`${count} members, the last knew after ${formatSpan(arrivalMs ?? 0)}`];
   const from = parent === undefined ? '' : `, from ${parent.id}`;
-  const after = `after ${formatSpan(arrivalMs ?? 0)}`;
+  const after = dot.isLate ? 'later' : `after ${formatSpan(arrivalMs ?? 0)}`;
   const way = hops === undefined ? after : `${after}, ${hops} ${hops === 1 ? 'hop' : 'hops'}`;
   const knowledge = arrivalMs === undefined ? 'does not know' : `knew ${way}${from}`;
   const state = standing !== 'up' ? standing : isAware || arrivalMs === undefined ? '' : 'silent';

@@ -3,7 +3,7 @@
  * while a wave is played.
  */
 import type { Dot } from './dots.ts';
-import type { Role } from './electors.ts';
+import type { Role } from './contract.ts';
 import {
   addLink,
   pointAt,
@@ -30,7 +30,8 @@ interface TreeScene {
   /** The dot that is pointed at. */
   readonly focus?: string | undefined;
   /** Members whose ids do not contain this text fade. */
-  readonly search: string;
+  /** The ids that a search has found. Undefined without a search. */
+  readonly found: ReadonlySet<string> | undefined;
 }
 
 interface Colours {
@@ -57,7 +58,7 @@ interface Playing {
 
 export class TreePainter {
   readonly #canvas: HTMLCanvasElement;
-  #scene: TreeScene = { dots: [], roles: new Map(), zones: [], search: '' };
+  #scene: TreeScene = { dots: [], roles: new Map(), zones: [], found: undefined };
   #playing: Playing | undefined;
   #rings = 1;
   #radius = 0;
@@ -211,21 +212,21 @@ export class TreePainter {
     nowMs: number,
     colours: Colours,
   ): void {
-    const { roles, search, zones, focus } = this.#scene;
+    const { roles, found, zones, focus } = this.#scene;
     const normal = this.#dotRadius();
     for (const [dot, { x, y }] of places) {
       const { id, ring, role, standing, zone, arrivalMs, isAware } = dot;
       const isLeader = ring === 0 && roles.get(id) === 'leader';
       const isSquare = role === 'elector' && !isLeader;
       const isFocus = id === focus;
-      const isFound = search !== '' && id.includes(search);
+      const isFound = found?.has(id) === true;
       const radius =
         (isLeader ? 10 : Math.max(groupRadius(dot), isFound || isSquare ? 5.5 : normal)) +
         (isFocus ? 2 : 0);
       const index = zones.indexOf(zone);
       const own = colours.zones[Math.min(index, zoneColours - 1)] ?? colours.muted;
       const knows = isAware && arrivalMs !== undefined && arrivalMs <= nowMs;
-      context.globalAlpha = search === '' || isFound ? 1 : 0.15;
+      context.globalAlpha = found === undefined || isFound ? 1 : 0.15;
       context.beginPath();
       if (standing === 'unreachable') {
         const arm = Math.max(radius * 0.8, 3);
@@ -264,7 +265,7 @@ export class TreePainter {
     places: ReadonlyMap<Dot, Point>,
     { text, muted, ground }: Colours,
   ): void {
-    const { roles, search } = this.#scene;
+    const { roles, found } = this.#scene;
     const font = getComputedStyle(this.#canvas).fontFamily;
     const isNamed = this.#isNamed();
     context.lineJoin = 'round';
@@ -289,7 +290,7 @@ export class TreePainter {
     context.fillStyle = muted;
     const names = [...places]
       .filter(([{ id, ring, role }]) => {
-        const isFound = search !== '' && id.includes(search);
+        const isFound = found?.has(id) === true;
         return ring > 0 && (isNamed || isFound || role !== 'node');
       })
       .slice(0, namedMax)

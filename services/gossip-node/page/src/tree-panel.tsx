@@ -1,12 +1,11 @@
 /** Which members know the newest change, and the path of the news. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { ElectionFacts, MemberSummary } from './contract.ts';
+import type { ElectionFacts, MemberSummary, Role } from './contract.ts';
 import { dotsOf, type Dot } from './dots.ts';
-import type { Role } from './electors.ts';
 import { changeOf, holds, knowledgeOf, type Knowledge } from './knowledge.ts';
 import { MemberTable } from './member-table.tsx';
-import { counted, listed } from './texts.ts';
+import { counted, listed, matches } from './texts.ts';
 import { TreeCanvas } from './tree-canvas.tsx';
 import type { CensusQuery } from './use-census.ts';
 import { describeReplay, describeWave, waveOf } from './wave.ts';
@@ -41,6 +40,14 @@ export function TreePanel({ members, roles, query, facts }: TreePanelProps): VNo
     [census],
   );
   const zones = useMemo(() => [...new Set(members.map(({ zone = '' }) => zone))].sort(), [members]);
+  const matching = useMemo(
+    () => members.filter(({ id, address }) => matches(search, id, address)),
+    [members, search],
+  );
+  const found = useMemo(
+    () => (search === '' ? undefined : new Set(matching.map(({ id }) => id))),
+    [matching],
+  );
   const change = census && changeOf(census.newest);
   const isOld = facts !== undefined && change !== changeOf(facts.version);
   const hasLeader = facts?.status === 'current';
@@ -84,13 +91,13 @@ export function TreePanel({ members, roles, query, facts }: TreePanelProps): VNo
         </button>
       </div>
       {isTable ? (
-        <MemberTable members={members} roles={roles} census={census} search={search} />
+        <MemberTable members={matching} roles={roles} census={census} />
       ) : (
         <TreeCanvas
           dots={dots}
           roles={roles}
           zones={zones}
-          search={search}
+          found={found}
           wave={wave}
           playKey={change && `${change} ${replays}`}
           onTime={(ms) => setWaveMs(ms && inSteps(ms, wave.allMs / stepsOfWave))}
@@ -170,21 +177,16 @@ function KnowledgeSummary({
   knowing,
   all,
   missing,
-  isSettled,
 }: Knowledge & { news: string; hasLeader: boolean }): VNode {
   const isAll = missing.length === 0;
   const reasons = [...new Set(missing.map(({ why }) => why))];
-  const tone = isAll ? 'good' : isSettled ? 'warn' : 'bad';
+  // A frozen member hides the answers of all that are behind it in the tree, although they may know.
+  const count = reasons.includes('no answer')
+    ? `Not all members have answered whether they know ${news}`
+    : `${isAll ? '✓ ' : ''}${knowing.toLocaleString('en')} of ${counted(all, 'member')} know ${news}`;
   return (
-    <div role="status" class={hasLeader ? tone : 'muted'}>
-      {hasLeader ? (
-        <strong>
-          {isAll ? '✓ ' : ''}
-          {knowing.toLocaleString('en')} of {counted(all, 'member')} know {news}
-        </strong>
-      ) : (
-        <p>The last update was {news}.</p>
-      )}
+    <div role="status" class={hasLeader ? '' : 'muted'}>
+      {hasLeader ? <strong>{count}</strong> : <p>The last update was {news}.</p>}
       {reasons.map((reason) => {
         const names = missing.filter(({ why }) => why === reason).map(({ id }) => id);
         return (

@@ -6,6 +6,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Census, CensusEntry, ElectionFacts, MemberSummary } from './contract.ts';
 import { changeOf, holds, knowledgeOf } from './knowledge.ts';
 import { parseVisible } from './texts.ts';
+import { waveOf } from './wave.ts';
 
 /** The delay before asking after a change of leader. By then nearly all members have the news. */
 const afterChangeMs = 500;
@@ -81,8 +82,11 @@ async function askAll(election: string): Promise<ElectionCensus> {
     const path = `v1/elections/${encodeURIComponent(election)}/convergence?details`;
     const response = await fetch(path);
     const answer = parseVisible(await response.text()) as Census & { readonly detail?: string };
-    if (response.ok) return { election, census: answer };
-    return { election, problem: answer.detail ?? response.statusText };
+    if (!response.ok) return { election, problem: answer.detail ?? response.statusText };
+    // A replay of the spread shows the members that came later at its end.
+    const { allMs } = waveOf(answer.entries);
+    const entries = answer.entries.map((each) => (each.isLate ? { ...each, ageMs: allMs } : each));
+    return { election, census: { ...answer, entries } };
   } catch {
     return { election, problem: 'the node does not answer' };
   }

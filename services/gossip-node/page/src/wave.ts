@@ -14,7 +14,7 @@ export interface Wave {
 
 /** @param entries Answers of members that have the change. */
 export function waveOf(entries: readonly CensusEntry[]): Wave {
-  const ages = entries.map(({ ageMs }) => ageMs).sort((a, b) => a - b);
+  const ages = entries.flatMap(({ ageMs, isLate }) => (isLate ? [] : ageMs)).sort((a, b) => a - b);
   const halfMs = ages[Math.ceil(ages.length / 2) - 1] ?? 0;
   const allMs = ages.at(-1) ?? 0;
   return { halfMs, allMs, slowedBy: Math.max(1, Math.round(playMs / Math.max(allMs, 1))) };

@@ -76,6 +76,10 @@ const censusEntrySchema = z.object({
     .string()
     .optional()
     .describe('The member that forwarded the change; absent for its publisher'),
+  isLate: z
+    .boolean()
+    .optional()
+    .describe('It started after the change, or heard of it only by a renewal'),
 });
 
 const convergenceSchema = z.object({
@@ -210,6 +214,6 @@ function convergenceFacts(answer: ConvergenceAnswer): object {
   };
 }
 
-function entryFacts({ ageMs, hops, nodeId, parent, version }: CensusEntry): object {
-  return { nodeId, version: version && versionReply(version), hops, ageMs, parent };
+function entryFacts({ ageMs, hops, isLate, nodeId, parent, version }: CensusEntry): object {
+  return { nodeId, version: version && versionReply(version), hops, ageMs, parent, isLate };
 }

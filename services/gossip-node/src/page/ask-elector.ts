@@ -15,37 +15,64 @@ export interface AskElector {
   history(address: Address, election: ElectionName): Promise<History>;
 }
 
-const timeoutMs = 2_000;
+/** With a second between two looks at the cluster, an elector that has frozen is reported within 3 s. */
+const timeoutMs = { status: 1_500, history: 2_000 } as const;
+const idleMs = 10_000;
 
 type Call<Answer> = (
-  client: ElectorClient,
   options: { readonly deadline: number },
   done: (error: Error | null, answer?: Answer) => void,
 ) => unknown;
 
+function ask<Answer>(withinMs: number, call: Call<Answer>): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    // gRPC takes the deadline as a time of day, and converts it into a timer.
+    call({ deadline: new Date().getTime() + withinMs }, (error, answer) => {
+      if (error === null && answer !== undefined) resolve(answer);
+      else reject(error ?? new Error('no answer'));
+    });
+  });
+}
+
 /**
- * Uses a new connection for each question, because an idle one would be closed before the next question.
+ * The status is asked for each second, so its connection is kept until it fails or is idle.
  *
  * @param tls Undefined: plain text
  */
 export function createAskElector(tls: TlsKeeper | undefined): AskElector {
-  const ask = <Answer>(address: Address, call: Call<Answer>): Promise<Answer> =>
-    new Promise((resolve, reject) => {
-      const client = new ElectorClient(address, tls?.channel('elector') ?? insecureChannel());
-      // gRPC takes the deadline as a time of day, and converts it into a timer.
-      const deadline = new Date().getTime() + timeoutMs;
-      call(client, { deadline }, (error, answer) => {
-        client.close();
-        if (error === null && answer !== undefined) resolve(answer);
-        else reject(error ?? new Error('no answer'));
-      });
-    });
+  const dial = (address: Address): ElectorClient =>
+    new ElectorClient(address, tls?.channel('elector') ?? insecureChannel());
+  const idle = new Map<
+    Address,
+    { readonly client: ElectorClient; readonly timer: NodeJS.Timeout }
+  >();
+  const take = (address: Address): ElectorClient | undefined => {
+    const kept = idle.get(address);
+    idle.delete(address);
+    clearTimeout(kept?.timer);
+    return kept?.client;
+  };
   return {
-    status: (address) =>
-      ask(address, (client, options, done) =>
+    status: async (address) => {
+      const client = take(address) ?? dial(address);
+      const status = await ask<StatusResponse>(timeoutMs.status, (options, done) =>
         client.status({ election: undefined }, options, done),
-      ),
-    history: (address, election) =>
-      ask(address, (client, options, done) => client.getHistory({ election }, options, done)),
+      ).catch((error: unknown) => {
+        client.close();
+        throw error;
+      });
+      take(address)?.close();
+      idle.set(address, {
+        client,
+        timer: setTimeout(() => take(address)?.close(), idleMs).unref(),
+      });
+      return status;
+    },
+    history: (address, election) => {
+      const client = dial(address);
+      return ask<History>(timeoutMs.history, (options, done) =>
+        client.getHistory({ election }, options, done),
+      ).finally(() => client.close());
+    },
   };
 }

@@ -4,7 +4,7 @@ import { addApiRoute, invalidRequest, type HttpRoutes } from '@herald/program/ht
 import { z } from 'zod';
 import { electionPath, knownLeaderIn, sendUnknownElection } from '../http/index.ts';
 import type { AskElector } from './ask-elector.ts';
-import type { ElectorReports } from './elector-reports.ts';
+import type { ClusterWatch } from './cluster-watch.ts';
 import { Histories, type HistorySource, type KnownHistory } from './histories.ts';
 import { reachableElectors, type OverviewSource } from './overview.ts';
 
@@ -41,15 +41,13 @@ export function addHistoryRoute(
   routes: HttpRoutes,
   member: OverviewSource,
   ask: AskElector | undefined,
-  reports: ElectorReports | undefined,
+  watch: ClusterWatch | undefined,
 ): void {
   const histories = ask && new Histories(sourceOf(member), ask);
   // After a restart of all members, an election without a leader has no record. Only its electors know of it.
   const isKnown = (election: ElectionName): boolean =>
     member.answer(election).carried !== undefined ||
-    reports?.electors.some(({ elections }) =>
-      elections.some((each) => each.election === election),
-    ) === true;
+    watch?.last?.state.elections.some((each) => each.election === election) === true;
   addApiRoute(routes, {
     path: '/v1/elections/:election/history',
     summary: 'The last leaderships and why they ended, as the web UI shows them',

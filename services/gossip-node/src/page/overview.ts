@@ -4,11 +4,12 @@
  */
 import { formatVersion, type Address } from '@herald/core';
 import type { AnsweringMember, Member } from '@herald/member';
-import { leaderReply, type KnownLeader, type ServerEvent } from '@herald/program/http';
+import { leaderReply, type ServerEvent } from '@herald/program/http';
 import { monotonicNowMs } from '@herald/program/clock';
-import { groupConditions, type ConditionGroup, type MemberInfo } from '@herald/wire';
+import type { MemberInfo } from '@herald/wire';
 import { knownLeaderIn, type LeaderSource } from '../http/index.ts';
-import type { ElectorReports } from './elector-reports.ts';
+import type { ClusterWatch, Look } from './cluster-watch.ts';
+import { noVerdict, pageVerdictOn, type PageVerdict } from './page-verdict.ts';
 import type { Timeline } from './timeline.ts';
 
 /**
@@ -19,7 +20,7 @@ const cpuShareMax = 0.02;
 
 /** The whole state of one part. */
 interface OverviewPart extends ServerEvent {
-  readonly event: 'conditions' | 'elections' | 'electors' | 'jobs' | 'members' | 'timeline';
+  readonly event: 'elections' | 'members' | 'reports' | 'timeline' | 'verdict';
   /**
    * Changes whenever the part has to be sent again. The key stays the same if only the ages in the
    * part have changed.
@@ -28,95 +29,100 @@ interface OverviewPart extends ServerEvent {
 }
 
 export interface OverviewSource
-  extends
-    LeaderSource,
-    Pick<AnsweringMember, 'members'>,
-    Pick<Member, 'conditions' | 'liveElectors' | 'nodeId'> {
+  extends LeaderSource, Pick<AnsweringMember, 'members'>, Pick<Member, 'liveElectors'> {
   nowMs(): number;
 }
 
 export class Overview {
   readonly #member: OverviewSource;
   readonly #timeline: Timeline;
-  readonly #reports: ElectorReports | undefined;
+  readonly #watch: ClusterWatch | undefined;
   #parts: readonly OverviewPart[] = [];
   #nextUpdateMs = 0;
+  #judged: { readonly look: Look | undefined; readonly parts: readonly OverviewPart[] } | undefined;
+  /** The elections of each listed elector, from its last answer. */
+  #electionsByElector = new Map<string, readonly string[]>();
 
-  constructor(member: OverviewSource, timeline: Timeline, reports?: ElectorReports) {
+  constructor(member: OverviewSource, timeline: Timeline, watch?: ClusterWatch) {
     this.#member = member;
     this.#timeline = timeline;
-    this.#reports = reports;
+    this.#watch = watch;
   }
 
   parts(): readonly OverviewPart[] {
+    const look = this.#watch?.current(monotonicNowMs());
+    if (this.#judged === undefined || this.#judged.look !== look) {
+      const { reports, verdict } = this.#judge(look);
+      this.#judged = { look, parts: [partOf('verdict', verdict), partOf('reports', reports)] };
+    }
     const startMs = monotonicNowMs();
-    if (startMs < this.#nextUpdateMs) return this.#parts;
-    const all = this.#member.members().members;
-    const members = all.map(memberFacts);
+    if (startMs >= this.#nextUpdateMs) {
+      this.#parts = [
+        this.#elections(look),
+        partOf('members', this.#member.members().members.map(memberFacts)),
+        partOf('timeline', this.#timeline.events(this.#member.nowMs())),
+      ];
+      const tookMs = monotonicNowMs() - startMs;
+      // Allow the next update a little early, so that a reader that returns after one interval always
+      // gets a fresh one.
+      this.#nextUpdateMs = startMs + Math.max(updateEveryMs / 2, tookMs / cpuShareMax);
+    }
+    return [...this.#judged.parts, ...this.#parts];
+  }
+
+  #judge(look: Look | undefined): PageVerdict {
+    if (this.#watch === undefined)
+      return noVerdict(
+        'This member does not ask the electors, so it cannot tell whether all is well.',
+      );
+    if (look === undefined) return noVerdict('Asking the electors …');
+    this.#electionsByElector = new Map(
+      look.state.electors.map(({ elections, electorId: id, silence }) => [
+        id,
+        silence === undefined
+          ? elections.map(({ election }) => election)
+          : (this.#electionsByElector.get(id) ?? []),
+      ]),
+    );
+    const electionsOf = (id: string): readonly string[] => this.#electionsByElector.get(id) ?? [];
+    return pageVerdictOn(look.state, electionsOf, new Date().getTime());
+  }
+
+  #elections(look: Look | undefined): OverviewPart {
+    const nowMs = this.#member.nowMs();
     const known = this.#member
       .elections()
       .flatMap((election) => knownLeaderIn(this.#member.answer(election)) ?? []);
-    const timeline = this.#timeline.events(this.#member.nowMs());
-    const isLeaderless = known.length === 0 || known.some(({ status }) => status !== 'current');
-    this.#reports?.refresh(startMs, reachableElectors(all), isLeaderless);
-    const electors = this.#reports?.electors ?? [];
-    const jobs = this.#reports?.jobs ?? [];
-    const conditions = groupConditions([
-      ...this.#member.conditions.list().map((each) => ({ member: this.#member.nodeId, ...each })),
-      ...(this.#reports?.conditions ?? []),
-    ]).map(conditionFacts);
-    this.#parts = [
-      this.#elections(known),
-      { event: 'conditions', data: conditions, key: JSON.stringify(conditions) },
-      { event: 'electors', data: electors, key: JSON.stringify(electors) },
-      { event: 'jobs', data: jobs, key: JSON.stringify(jobs) },
-      { event: 'members', data: members, key: JSON.stringify(members) },
-      { event: 'timeline', data: timeline, key: JSON.stringify(timeline) },
-    ];
-    const tookMs = monotonicNowMs() - startMs;
-    // Allow the next update a little early, so that a reader that returns after one interval always
-    // gets a fresh one.
-    this.#nextUpdateMs = startMs + Math.max(updateEveryMs / 2, tookMs / cpuShareMax);
-    return this.#parts;
-  }
-
-  #elections(known: readonly KnownLeader[]): OverviewPart {
-    const nowMs = this.#member.nowMs();
+    const states = new Map(look?.state.elections.map((each) => [each.election, each]));
     const data = known.map((each) => {
       const { election, version } = each.record;
-      const reports = each.status === 'current' ? this.#reports : undefined;
-      const { awaitsCheck, handOver, startedAtMs } =
-        reports?.leadershipOf(election, version.epoch) ?? {};
-      const ledForMs = startedAtMs === undefined ? undefined : monotonicNowMs() - startedAtMs;
-      const seenForMs = nowMs - (this.#timeline.sinceMs(election) ?? nowMs);
+      const { epoch, ledForMs } = states.get(election) ?? {};
+      const isTold = look && each.status === 'current' && epoch === version.epoch && ledForMs;
+      const sinceMs = isTold
+        ? ledForMs + monotonicNowMs() - look.atMs
+        : nowMs - (this.#timeline.sinceMs(election) ?? nowMs);
       return {
         ...leaderReply(each),
-        sinceMs: Math.max(0, Math.round(ledForMs ?? seenForMs)),
-        isSinceKnown: ledForMs !== undefined || this.#timeline.isSinceKnown(election),
+        sinceMs: Math.max(0, Math.round(sinceMs)),
+        isSinceKnown: Boolean(isTold) || this.#timeline.isSinceKnown(election),
         unheardMs: this.#timeline.unheardMs(election, nowMs),
-        handOver,
-        ...(awaitsCheck === true && { awaitsCheck }),
       };
     });
-    const key = known.map(({ record, status }) =>
-      [record.election, formatVersion(record.version), status].join(' '),
+    const key = data.map(({ election, isSinceKnown, status, version }) =>
+      [election, formatVersion(version), status, isSinceKnown].join(' '),
     );
-    const reported = JSON.stringify(
-      data.map(({ awaitsCheck, handOver, isSinceKnown }) => [awaitsCheck, handOver, isSinceKnown]),
-    );
-    return { event: 'elections', data, key: key.join() + reported };
+    return { event: 'elections', data, key: key.join() };
   }
+}
+
+function partOf(event: OverviewPart['event'], data: unknown): OverviewPart {
+  return { event, data, key: JSON.stringify(data) };
 }
 
 export function reachableElectors(members: readonly MemberInfo[]): readonly Address[] {
   return members
     .filter(({ contact, facts }) => contact.role === 'elector' && standingOf(facts) === 'up')
     .map(({ contact }) => contact.address);
-}
-
-function conditionFacts(group: ConditionGroup): object {
-  const { code, elections, members, otherTexts, remedy, severity, text } = group;
-  return { code, severity, members, elections, text, remedy, otherTexts };
 }
 
 function memberFacts({ contact, facts, linked }: MemberInfo): object {

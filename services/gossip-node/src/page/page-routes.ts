@@ -13,27 +13,28 @@ import { heraldVersion } from '@herald/program';
 import { z } from 'zod';
 import { tooManyStreams, sendEvents } from '../http/index.ts';
 import type { AskElector } from './ask-elector.ts';
-import { ElectorReports } from './elector-reports.ts';
+import { ClusterWatch, type WatchedMember } from './cluster-watch.ts';
 import { addHistoryRoute } from './history-route.ts';
 import { updateEveryMs, Overview, type OverviewSource } from './overview.ts';
 import { addPageFiles } from './page-files.ts';
-import { Timeline } from './timeline.ts';
+import { tickMs, Timeline } from './timeline.ts';
 
 export type PageMember = OverviewSource &
+  WatchedMember &
   Pick<Member, 'cluster' | 'leader' | 'nodeId' | 'observers'>;
 
 export interface PageOptions {
   readonly streams: EventStreams;
   /** Whether the page has buttons that break things. Only the lab has them. */
   readonly isLab: boolean;
-  /** Asks electors for their state. Without it, the page shows no history, no jobs, no standbys and no trouble with etcd. */
+  /** Asks electors for their state. Without it, the page has no verdict, no history and no jobs. */
   readonly askElector?: AskElector | undefined;
 }
 
 const eventStream = z
   .string()
   .describe(
-    'Events node, elections, conditions, electors, jobs, members and timeline; the data of each is the whole state of that part, as JSON',
+    'Events node, verdict, reports, elections, members and timeline; the data of each is the whole state of that part, as JSON',
   );
 
 export function addPageRoutes(
@@ -41,12 +42,12 @@ export function addPageRoutes(
   member: PageMember,
   { askElector, isLab, streams }: PageOptions,
 ): void {
-  const reports = askElector && new ElectorReports(member, askElector);
-  const overview = new Overview(member, observe(member), reports);
+  const watch = askElector && new ClusterWatch(member, askElector);
+  const overview = new Overview(member, observe(member, routes), watch);
   const { cluster, nodeId } = member;
   const node = { cluster, nodeId, version: heraldVersion, lab: isLab };
   addPageFiles(routes);
-  addHistoryRoute(routes, member, askElector, reports);
+  addHistoryRoute(routes, member, askElector, watch);
   addApiRoute(routes, {
     path: '/v1/overview',
     summary: 'Elections, members, and what happened lately, as server-sent events',
@@ -68,8 +69,10 @@ export function addPageRoutes(
 }
 
 /** Starts a timeline with the present leaders. */
-function observe(member: PageMember): Timeline {
+function observe(member: PageMember, routes: HttpRoutes): Timeline {
   const timeline = new Timeline((ms) => new Date(new Date().getTime() - (member.nowMs() - ms)));
+  const ticking = setInterval(() => timeline.tick(member.nowMs()), tickMs).unref();
+  routes.addHook('onClose', () => clearInterval(ticking));
   member.observers.add({
     applied: (held) => {
       timeline.applied(held);
@@ -91,7 +94,7 @@ async function* eventsOf(
   signal: AbortSignal,
 ): AsyncGenerator<ServerEvent, void, undefined> {
   const sent = new Map<string, string>();
-  yield { event: 'node', data: node };
+  yield { event: 'node', data: { ...node, nowMs: new Date().getTime() } };
   while (!signal.aborted) {
     for (const part of overview.parts()) {
       if (sent.get(part.event) === part.key) continue;

@@ -5,17 +5,11 @@ import { request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import {
-  parseAddress,
-  parseClusterName,
-  parseElectionName,
-  parseNodeId,
-  type LeaderRecord,
-} from '@herald/core';
+import { parseClusterName, parseElectionName, parseNodeId, type LeaderRecord } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { startOperationsServer, type OperationsServerOptions } from '@herald/program/http';
 import { temporaryFolder } from '@herald/testbed';
-import type { JobInfo } from '@herald/wire';
+import type { VerdictFacts } from '@herald/page/contract';
 import { createGossipNode, type GossipNode } from '../gossip-node.ts';
 import { addNodeRoutes } from '../node-routes.ts';
 import type { AskElector } from './ask-elector.ts';
@@ -47,7 +41,7 @@ function leader(id: string, epoch: bigint, validityMs: number): LeaderRecord {
 }
 
 interface Overview {
-  conditions?: readonly { readonly members: readonly string[]; readonly text: string }[];
+  verdict?: VerdictFacts;
   node?: { readonly cluster: string; readonly nodeId: string; readonly lab: boolean };
   elections?: readonly {
     readonly status: string;
@@ -55,10 +49,8 @@ interface Overview {
     readonly leader?: { readonly id: string };
     readonly sinceMs: number;
     readonly isSinceKnown: boolean;
-    readonly handOver?: object;
   }[];
   members?: readonly { readonly id: string; readonly standing: string; readonly linked: boolean }[];
-  jobs?: readonly { readonly election: string; readonly last?: { readonly result: string } }[];
   timeline?: readonly { readonly kind: string; readonly members?: readonly string[] }[];
 }
 
@@ -116,97 +108,29 @@ describe('the overview', () => {
     await joining;
   });
 
-  test("has the node's own conditions while they last", async () => {
+  test("has the node's own conditions in its verdict while they last", async () => {
+    await using node = await startNode('n1');
+    const askElector = { status: () => Promise.reject(new Error('unused')), history };
+    await using server = await serve((routes) =>
+      addNodeRoutes(routes, node.member, { askElector }),
+    );
+    const isNamed = ({ verdict }: Overview): boolean | undefined =>
+      verdict?.findings.some(({ text }) => text.startsWith('n1: soon; '));
+    node.member.conditions.set('CERTIFICATE_ENDS_SOON', { text: 'soon' });
+    await readUntil(server.url, isNamed);
+    node.member.conditions.clear('CERTIFICATE_ENDS_SOON');
+    await readUntil(
+      server.url,
+      (seen) => seen.verdict?.kind === 'problem' && isNamed(seen) === false,
+    );
+  });
+
+  test('P9.8: says that it cannot tell, if its node does not ask electors', async () => {
     await using node = await startNode('n1');
     await using server = await serve((routes) => addNodeRoutes(routes, node.member));
-    node.member.conditions.set('CERTIFICATE_ENDS_SOON', { text: 'soon' });
-    const { conditions } = await readUntil(server.url, (seen) => seen.conditions?.length === 1);
-    assert.deepEqual(
-      conditions?.map(({ members, text }) => [members, text]),
-      [[['n1'], 'soon']],
-    );
-    node.member.conditions.clear('CERTIFICATE_ENDS_SOON');
-    await readUntil(server.url, (seen) => seen.conditions?.length === 0);
+    const { verdict } = await readUntil(server.url, (seen) => seen.verdict !== undefined);
+    assert.equal(verdict?.kind, 'unknown');
   });
-});
-
-test('has the jobs of leading electors, and asks each elector once for all readers', async () => {
-  await using node = await startNode('n1');
-  const asked: string[] = [];
-  const electorId = parseNodeId('a');
-  const run = { dueMs: 1, attempt: 1, begunMs: 1, endedMs: 2, electorId, result: 'ok', detail: '' };
-  const job = { schedule: '0 3 * * *', timezone: 'UTC', nextDueMs: 3, runs: [run] } as JobInfo;
-  const status: AskElector['status'] = (address) => {
-    asked.push(address);
-    const election = parseElectionName('payments');
-    const standing = { state: 'leading', epoch: 17n, leadingForMs: 1, ledForMs: 1 } as const;
-    const best = node.member.answer(election);
-    const elections = [{ ...standing, election, job, best, place: 1, trouble: '' }];
-    return Promise.resolve({ electorId, elections });
-  };
-  await using server = await serve((routes) =>
-    addNodeRoutes(routes, node.member, { askElector: { status, history } }),
-  );
-  const record = leader('a', 17n, 60_000);
-  assert.ok(record.kind === 'leader');
-  const electorAddress = parseAddress('10.0.0.1:7400');
-  node.member.publish({ ...record, leader: { ...record.leader, electorAddress } });
-  const { jobs } = await readUntil(server.url, (seen) => (seen.jobs?.length ?? 0) > 0);
-  assert.deepEqual(jobs, [
-    { election: 'payments', nextDueMs: 3, last: { dueMs: 1, electorId: 'a', result: 'ok' } },
-  ]);
-  await readUntil(server.url, (seen) => (seen.jobs?.length ?? 0) > 0);
-  assert.deepEqual(asked, ['10.0.0.1:7400'], 'all readers share its answer');
-});
-
-test('P12: has the hand-over of a leader, but not for its successor', async () => {
-  await using node = await startNode('n1');
-  const shown = { step: 'stopping', waitingFor: 'a guarded call' } as const;
-  const status: AskElector['status'] = () => {
-    const election = parseElectionName('payments');
-    const standing = { state: 'leading', epoch: 17n, leadingForMs: 1, ledForMs: 1 } as const;
-    const [best, handOver] = [node.member.answer(election), { ...shown, leftMs: 1 }];
-    const elections = [{ ...standing, election, handOver, best, place: 1, trouble: '' }];
-    return Promise.resolve({ electorId: parseNodeId('a'), elections });
-  };
-  await using server = await serve((routes) =>
-    addNodeRoutes(routes, node.member, { askElector: { status, history } }),
-  );
-  const record = leader('a', 17n, 60_000);
-  assert.ok(record.kind === 'leader');
-  const electorAddress = parseAddress('10.0.0.1:7400');
-  node.member.publish({ ...record, leader: { ...record.leader, electorAddress } });
-  const during = await readUntil(server.url, (seen) => seen.elections?.[0]?.handOver !== undefined);
-  assert.deepEqual(during.elections?.[0]?.handOver, shown);
-  node.member.publish(leader('b', 18n, 60_000));
-  const later = await readUntil(server.url, (seen) => seen.elections?.[0]?.leader?.id === 'b');
-  assert.equal(later.elections?.[0]?.handOver, undefined);
-});
-
-test('a node that starts during a leadership takes its length from the leader', async () => {
-  await using node = await startNode('n1');
-  const status: AskElector['status'] = () => {
-    const election = parseElectionName('payments');
-    const standing = {
-      state: 'leading',
-      epoch: 17n,
-      leadingForMs: 1,
-      ledForMs: 3_600_000,
-    } as const;
-    const best = node.member.answer(election);
-    const elections = [{ ...standing, election, best, place: 1, trouble: '' }];
-    return Promise.resolve({ electorId: parseNodeId('a'), elections });
-  };
-  await using server = await serve((routes) =>
-    addNodeRoutes(routes, node.member, { askElector: { status, history } }),
-  );
-  const record = leader('a', 17n, 60_000);
-  assert.ok(record.kind === 'leader');
-  const electorAddress = parseAddress('10.0.0.1:7400');
-  const version = { ...record.version, renewal: 3_600 };
-  node.member.publish({ ...record, version, leader: { ...record.leader, electorAddress } });
-  const { elections } = await readUntil(server.url, (seen) => seen.elections?.[0]?.isSinceKnown);
-  assert.ok((elections?.[0]?.sinceMs ?? 0) >= 3_600_000);
 });
 
 test('the history of a known election names the problem if no elector can be asked', async () => {

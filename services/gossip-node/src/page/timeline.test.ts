@@ -244,3 +244,19 @@ describe('the timeline', () => {
     assert.equal(events.at(-1)?.epoch, '499');
   });
 });
+
+test('a member that was frozen blames no leader, unless no news follows', () => {
+  const kindsAfter = (...news: readonly HeldRecord[]): readonly string[] => {
+    const timeline = new Timeline((ms) => new Date(ms));
+    timeline.tick(0);
+    timeline.applied(leads(0, 'a', 1n, 10_000));
+    timeline.tick(500);
+    for (const each of news) timeline.applied(each);
+    for (let ms = 20_000; ms <= 26_000; ms += 500) timeline.tick(ms);
+    const events = timeline.events(26_000).slice(1);
+    return events.map(({ kind, withoutLeaderMs = '' }) => `${kind}${withoutLeaderMs}`);
+  };
+  assert.deepEqual(kindsAfter(leads(20_000, 'a', 1n, 10_000)), ['frozen']);
+  assert.deepEqual(kindsAfter(leads(20_000, 'b', 2n, 10_000)), ['frozen', 'leader']);
+  assert.deepEqual(kindsAfter(), ['frozen', 'expired']);
+});

@@ -31,7 +31,13 @@ const causeGapMsMax = 20_000;
 /** A leader that appears within this time of its predecessor's expiry has only just begun. */
 const takeoverMsMax = 2_000;
 
-type MemberKind = Exclude<PastEvent['kind'], 'leader' | 'vacant' | 'expired'>;
+export const tickMs = 500;
+/** A longer time between two ticks shows that this process was frozen. */
+const frozenMs = 2_000;
+/** How long the news of the leaders may take to arrive after a freeze, because links have to be made again. */
+const catchUpMs = 5_000;
+
+type MemberKind = Exclude<PastEvent['kind'], 'frozen' | 'leader' | 'vacant' | 'expired'>;
 
 interface TimelineEntry {
   readonly atMs: number;
@@ -65,14 +71,34 @@ export class Timeline {
   readonly #causesByMember = new Map<string, string>();
   readonly #deferred = new DeferredWork();
   readonly #toDate: (ms: number) => Date;
+  #tickedMs = Infinity;
+  #caughtUpMs = -Infinity;
 
   /** @param toDate Converts a reading of the member's clock. */
   constructor(toDate: (ms: number) => Date) {
     this.#toDate = toDate;
   }
 
+  /** To be called every `tickMs`. What this member has missed while it was frozen is no fault of the leaders. */
+  tick(nowMs: number): void {
+    this.#noticeFreeze(nowMs);
+    this.#tickedMs = nowMs;
+  }
+
+  #noticeFreeze(nowMs: number): void {
+    if (nowMs - this.#tickedMs < frozenMs) return;
+    this.#deferred.flush();
+    this.#add(this.#tickedMs, undefined, {
+      kind: 'frozen',
+      unheardMs: Math.round(nowMs - this.#tickedMs),
+    });
+    this.#tickedMs = nowMs;
+    this.#caughtUpMs = nowMs + catchUpMs;
+  }
+
   /** Newest last. */
   events(nowMs: number): readonly PastEvent[] {
+    this.#noticeFreeze(nowMs);
     this.#deferred.flush();
     for (const election of this.#leaderships.keys()) this.#addExpiry(election, nowMs);
     return this.#entries.map(({ event }) => event);
@@ -100,6 +126,7 @@ export class Timeline {
 
   /** To be called with each record that the member applies. */
   applied(held: HeldRecord): void {
+    this.#noticeFreeze(held.appliedAtMs);
     this.#deferred.add(() => this.#apply(held));
   }
 
@@ -167,7 +194,10 @@ export class Timeline {
     const wasSilent = this.#silences.get(election)?.isSilent(appliedAtMs) ?? true;
     const endedInTime = (!isSameEpoch && !wasSilent) || undefined;
     const wasMissed = (withoutLeaderMs !== undefined && (isSameEpoch || !sawStart)) || undefined;
-    const times = { withoutLeaderMs, unheardMs, endedInTime, beganEarlier, wasMissed };
+    const times =
+      appliedAtMs < this.#caughtUpMs
+        ? { beganEarlier: !sawStart || ageAtApplyMs > takeoverMsMax || undefined }
+        : { withoutLeaderMs, unheardMs, endedInTime, beganEarlier, wasMissed };
     const event = { ...this.#facts(election), kind: 'leader', ...times } as const;
     this.#add(appliedAtMs, isSameEpoch ? undefined : before?.leaderId, event);
   }
@@ -249,7 +279,7 @@ export class Timeline {
     const leadership = this.#leaderships.get(election);
     if (leadership === undefined || leadership.endedMs !== undefined) return;
     const { leaderId, untilMs } = leadership;
-    if (untilMs > nowMs) return;
+    if (untilMs > nowMs || nowMs < this.#caughtUpMs) return;
     leadership.endedMs = untilMs;
     this.#add(untilMs, leaderId, { ...this.#facts(election), kind: 'expired' });
   }

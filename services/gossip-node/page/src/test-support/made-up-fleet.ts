@@ -3,14 +3,16 @@ import type {
   Census,
   CensusEntry,
   ElectionFacts,
-  JobFacts,
+  ElectionReport,
+  VerdictFacts,
   MemberSummary,
   PastEvent,
 } from '../contract.ts';
 
 interface MadeUpFleet {
   readonly elections: readonly ElectionFacts[];
-  readonly jobs: readonly JobFacts[];
+  readonly verdict: VerdictFacts;
+  readonly reports: readonly ElectionReport[];
   readonly members: readonly MemberSummary[];
   readonly timeline: readonly PastEvent[];
   readonly census: Census;
@@ -53,11 +55,23 @@ export function madeUpFleet(size: number, epoch = 17, zones = ['a', 'b', 'c']): 
   const payments = { election: 'payments', epoch: version.epoch };
   return {
     members,
-    jobs: [
+    verdict: {
+      kind: 'problem',
+      headline: 'What is wrong:',
+      findings: [{ severity: 'problem', text: 'nobody leads nightly', remedy: 'wait' }],
+    },
+    reports: [
+      { election: 'payments', leaderId: 'elector-1', standbys: ['elector-3'], paused: [] },
       {
         election: 'nightly',
-        nextDueMs: nowMs + 40_000_000,
-        last: { dueMs: nowMs - 46_400_000, electorId: 'elector-2', result: 'ok' },
+        severity: 'problem',
+        standbys: [],
+        paused: [],
+        job: {
+          nextDueMs: nowMs + 40_000_000,
+          isOverdue: false,
+          last: { dueMs: nowMs - 46_400_000, electorId: 'elector-2', result: 'ok' },
+        },
       },
     ],
     census: { election: 'payments', newest: version, entries },

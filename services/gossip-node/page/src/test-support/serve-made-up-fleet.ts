@@ -20,7 +20,13 @@ export function serveMadeUpFleet(size: number) {
       const send = (event: string, data: unknown): void => {
         response.write(`event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
       };
-      send('node', { cluster: 'made-up', nodeId: 'node-1', version: '0', lab: false });
+      send('node', {
+        cluster: 'made-up',
+        nodeId: 'node-1',
+        version: '0',
+        lab: false,
+        nowMs: Date.now(),
+      });
       for (const [event, data] of Object.entries(parts)) send(event, data);
       const timer = setInterval(() => send('elections', parts.elections), renewEveryMs);
       response.on('close', () => clearInterval(timer));

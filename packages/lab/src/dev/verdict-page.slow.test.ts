@@ -1,0 +1,234 @@
+/** The page of a real node in a real browser, with real electors. `PAGE_PICTURES=FOLDER` also saves screenshots. */
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import type { Locator, Page } from 'playwright-core';
+import {
+  eventually,
+  runHerald,
+  startEtcd,
+  startHerald,
+  startProgram,
+  takeFreePorts,
+  temporaryFolder,
+  type Program,
+} from '@herald/testbed';
+import { howToGetBrowser, launchBrowser } from '../test-support/browser.ts';
+
+const timeout = 60_000;
+
+/** A node with a page, and a browser. Undefined if there is no browser. */
+async function sceneOf(t: TestContext) {
+  const browser = await launchBrowser();
+  if (browser === undefined) {
+    t.skip(`NOT RUN, since ${howToGetBrowser}`);
+    return undefined;
+  }
+  const etcd = await startEtcd();
+  const [port, httpPort] = await takeFreePorts(2);
+  const env = { HERALD_INSECURE: 'true', HERALD_ETCD: etcd.endpoint };
+  const seed = ['--join', `127.0.0.1:${port}`];
+  const programs: Program[] = [];
+  t.after(async () => {
+    await browser.close();
+    for (const each of programs) await each.kill();
+    await etcd[Symbol.asyncDispose]();
+  });
+  const start = async (command: string, id: string, ...words: string[]): Promise<Program> => {
+    const place =
+      id === 'web' ? ['--listen', `127.0.0.1:${port}`] : ['--listen', '127.0.0.1:0', ...seed];
+    const program = startHerald(
+      [command, '--id', id, '--log-level', 'info', ...place, ...words],
+      env,
+    );
+    programs.push(program);
+    await program.logged(command === 'node' ? 'node ready' : 'elector ready');
+    return program;
+  };
+  const order = async (...words: string[]): Promise<void> => {
+    const { exit, stderr } = await runHerald([...words, ...seed], env);
+    assert.equal(exit, 0, stderr);
+  };
+  const node = await start('node', 'web', '--http-listen', `127.0.0.1:${httpPort}`);
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  page.setDefaultTimeout(timeout);
+  const verdict = page.getByLabel('Verdict');
+  const row = (election: string, tone = ''): Locator =>
+    page.locator(`.election${tone}`).filter({ has: page.getByText(election, { exact: true }) });
+  return {
+    etcd,
+    node,
+    order,
+    page,
+    programs,
+    row,
+    start,
+    url: `http://127.0.0.1:${httpPort}/`,
+    verdict,
+  };
+}
+
+/** At each width, nothing may stick out of its box, the page or its column. */
+async function checkLayout(page: Page, name: string): Promise<void> {
+  for (const width of [390, 920, 1280]) {
+    await page.setViewportSize({ width, height: 800 });
+    const overflowing = await page.evaluate(`
+      [...document.querySelectorAll('html, section, .election, .election > *, .table, .tools')]
+        .filter((box) => box.scrollWidth > box.clientWidth + 1 || (box.matches('section') && box.scrollHeight > box.clientHeight + 1))
+        .map((box) => box.tagName + '.' + box.className)`);
+    const folder = process.env['PAGE_PICTURES'];
+    if (folder)
+      await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });
+    assert.deepEqual(overflowing, [], `${name} at ${width} px`);
+  }
+}
+
+const electing = (...names: string[]): string[] => [
+  '--check',
+  'off',
+  ...names.flatMap((name) => ['--election', name]),
+];
+
+test('P9.8: the page shows hidden trouble, and states nothing false', async (t) => {
+  const scene = await sceneOf(t);
+  if (scene === undefined) return;
+  const { etcd, node, order, page, row, start, url, verdict } = scene;
+  const electors: Program[] = [];
+  for (const id of ['a', 'b', 'c'])
+    electors.push(await start('elector', id, ...electing('payments')));
+  await page.clock.setFixedTime(new Date().getTime() + 400 * 86_400_000);
+  await page.goto(url);
+  await verdict.getByText('All is well.').waitFor();
+  await row('payments', '.good')
+    .getByText(/next: b/)
+    .waitFor();
+  await checkLayout(page, 'one');
+
+  await t.test('a member that joins does not lengthen the last change', async () => {
+    await page.getByText('4 of 4 members know').waitFor();
+    const spread = await page.getByText(/^The update spread/).textContent();
+    await start('node', 'Late');
+    await page.getByText('5 of 5 members know').waitFor();
+    assert.equal(await page.getByText(/^The update spread/).textContent(), spread);
+  });
+
+  await t.test('the search ignores case, and finds addresses', async () => {
+    await page.getByRole('button', { name: 'Table' }).click();
+    await checkLayout(page, 'table');
+    await page.getByLabel('Find a member').fill('lATE');
+    await page.getByText('1 member', { exact: true }).waitFor();
+    await page.getByRole('row', { name: /^Late up .* the others/ }).waitFor();
+    await page.getByLabel('Find a member').fill('127.0.0.1');
+    await page.getByText('5 members', { exact: true }).waitFor();
+  });
+
+  await t.test('paused standbys', async () => {
+    for (const id of ['b', 'c']) await order('pause', id);
+    await row('payments', '.bad')
+      .getByText(/next: none known/)
+      .waitFor();
+    await verdict.getByText(/nobody would take over.*herald resume/).waitFor();
+    for (const id of ['b', 'c']) await order('resume', id);
+    await verdict.getByText('All is well.').waitFor();
+  });
+
+  await t.test('a freeze of the node marks the page as old, and blames no leader', async () => {
+    await page.setViewportSize({ width: 390, height: 400 });
+    await page.getByLabel('What happened').scrollIntoViewIfNeeded();
+    node.pause();
+    await row('payments').getByText('Unknown who leads').waitFor();
+    const { y = -1 } = (await page.getByText(/page is out of date/).boundingBox()) ?? {};
+    assert.ok(y >= 0, 'the banner stays in view');
+    assert.equal(await page.getByText('All is well.', { exact: true }).count(), 0);
+    node.resume();
+    await verdict.getByText('All is well.', { exact: true }).waitFor();
+    await page.getByText(/This node was frozen/).waitFor();
+    assert.equal(await page.getByText(/No renewal|nobody led/).count(), 0);
+  });
+
+  await t.test('a job that fails, and is retired, with a wrong clock in the browser', async () => {
+    const job = ['--election', 'report', '--schedule', '@yearly', '--', 'false'];
+    const replicas = [await start('run', 'r1', ...job), await start('run', 'r2', ...job)];
+    await row('report', '.good')
+      .getByText(/next in/)
+      .waitFor();
+    await order('runs', 'report', '--now');
+    await row('report', '.warn')
+      .getByText(/^Job failed/)
+      .waitFor();
+    for (const each of replicas) each.signal('SIGTERM');
+    await verdict.getByText(/unless it was retired/).waitFor();
+    await verdict.getByText(/^No problem was found/).waitFor();
+    await row('report', '.warn').waitFor();
+  });
+
+  await t.test('an election that has never had a leader', async () => {
+    await start('elector', 'd', '--election', 'mail', '--check-command', 'false');
+    await row('mail', '.bad').getByText('Nobody leads').waitFor();
+    await row('payments', '.good').waitFor();
+  });
+
+  await t.test('dead standbys', async () => {
+    for (const each of electors.slice(1)) await each.kill();
+    await row('payments', '.bad').waitFor();
+    await verdict.getByText(/nobody would take over/).waitFor();
+    await checkLayout(page, 'trouble');
+  });
+
+  await t.test('an expired leader is not "now" in the history', async () => {
+    await page.getByRole('button', { name: 'payments' }).click();
+    const now = page.getByLabel('History').getByText('now', { exact: true });
+    await now.waitFor();
+    etcd.pause();
+    await page.getByText('The last update was').waitFor();
+    assert.equal(await now.count(), 0);
+    await etcd.resume();
+  });
+});
+
+for (const count of [5, 1_000]) {
+  test(`${count} elections are sorted, can be filtered, and fit the screen`, async (t) => {
+    const scene = await sceneOf(t);
+    if (scene === undefined) return;
+    const { page, row, start, url, verdict } = scene;
+    const long = 'payments_europe_west_1_primary';
+    const names = [
+      long,
+      ...Array.from({ length: count - 1 }, (_, index) => `job-${count - 1 - index}`),
+    ];
+    for (const id of ['a', 'b']) await start('elector', id, '--ttl', '30s', ...electing(...names));
+    await page.goto(url);
+    await verdict.getByText('All is well.').waitFor();
+    const shown = await page.locator('.election .name').allTextContents();
+    assert.deepEqual(shown.slice(0, 4), ['job-1', 'job-2', 'job-3', 'job-4']);
+    await page.getByLabel('Find an election').fill('EUROPE');
+    await row('job-1').waitFor({ state: 'detached' });
+    await page.getByRole('button', { name: long }).click();
+    await page.reload();
+    await page.getByRole('heading', { name: `History of ${long}` }).waitFor();
+    await row(long, '.good').waitFor();
+    await checkLayout(page, String(count));
+  });
+}
+
+test('the page works behind nginx, under a path of its own', async (t) => {
+  const scene = await sceneOf(t);
+  if (scene === undefined) return;
+  const { page, programs, start, url, verdict } = scene;
+  const [[port], { path }] = [await takeFreePorts(1), await temporaryFolder('herald-nginx')];
+  const folders = ['client_body', 'fastcgi', 'proxy', 'scgi', 'uwsgi'].map(
+    (name) => `${name}_temp_path ${name};`,
+  );
+  const server = `server { listen 127.0.0.1:${port}; location /herald/ { proxy_pass ${url}; } }`;
+  const config = `daemon off; master_process off; pid pid; events {} http { access_log off; ${folders.join(' ')} ${server} }`;
+  await writeFile(join(path, 'nginx.conf'), config);
+  programs.push(startProgram(['nginx', '-e', 'stderr', '-p', path, '-c', 'nginx.conf']));
+  await start('elector', 'a', ...electing('payments'));
+  await eventually('nginx', (note) => page.goto(`http://127.0.0.1:${port}/herald/`).catch(note));
+  await verdict.getByText(/nobody would take over/).waitFor();
+  await start('elector', 'b', ...electing('payments'));
+  await verdict.getByText('All is well.').waitFor();
+  await page.getByLabel('History').getByText('now', { exact: true }).waitFor();
+  await page.getByText('3 of 3 members know').waitFor();
+});

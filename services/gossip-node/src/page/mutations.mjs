@@ -1,0 +1,11 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'cluster-watch.ts',
+    tests: ['./overview'],
+    edits: [
+      ['P9.8', 'an old look still counts', 'nowMs < this.#dueMs + graceMs', 'true'],
+      ['P9.8', 'each reader asks the electors', '!this.#isLooking && nowMs >= this.#dueMs', 'true'],
+    ],
+  },
+];

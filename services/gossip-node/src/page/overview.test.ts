@@ -1,0 +1,110 @@
+/** The verdict of the page, from a member and electors that the test plays. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseElectionName } from '@herald/core';
+import { monotonicNowMs } from '@herald/program/clock';
+import { eventually } from '@herald/testbed';
+import type { StatusResponse } from '@herald/wire';
+import type { ElectionReport, VerdictFacts } from '@herald/page/contract';
+import { ClusterWatch, type WatchedMember } from './cluster-watch.ts';
+import { Overview, type OverviewSource } from './overview.ts';
+import { Timeline } from './timeline.ts';
+
+const election = parseElectionName('payments');
+const version = { lineage: 0, epoch: 7n, sequence: 7n, renewal: 3_600 };
+const leader = { id: 'a', address: 'a:80', metadata: {} };
+const record = { kind: 'leader', election, version, leader, validityMs: 5_000 };
+const best = { status: 'current', validForMs: 5_000, carried: { sealed: { record }, ageMs: 0 } };
+
+/** The node `n` with the leader `a`, and the standbys `b` and `c`. */
+function sceneOf() {
+  const scene = {
+    asked: [] as string[],
+    behind: [] as object[],
+    conditions: [] as object[],
+    fail: (_id: string): Promise<never> | undefined => undefined,
+  };
+  const members = ['n', 'a', 'b', 'c'].map((nodeId) => ({
+    contact: { nodeId, address: `${nodeId}:1`, role: nodeId === 'n' ? 'node' : 'elector' },
+    facts: { status: 'up', reachability: 'reachable' },
+    self: nodeId === 'n',
+  }));
+  const member = {
+    answer: () => best,
+    convergence: () =>
+      Promise.resolve({
+        applied: 4 - scene.behind.length,
+        behind: scene.behind,
+        counted: 4,
+        live: 4,
+      }),
+    elections: () => [election],
+    listMembers: () => ({ conditions: scene.conditions }),
+    members: () => ({ cluster: 'prod', members }),
+    nowMs: monotonicNowMs,
+  } as unknown as OverviewSource & WatchedMember;
+  const status = (address: string): Promise<StatusResponse> => {
+    const [electorId = ''] = address.split(':');
+    const place = 1 + 'acb'.indexOf(electorId);
+    const state = place === 1 ? 'leading' : 'waiting';
+    const own = { election, state, place, best, epoch: 7n, ledForMs: 3_600_000, trouble: '' };
+    scene.asked.push(electorId);
+    return scene.fail(electorId) ?? Promise.resolve({ electorId, elections: [own] } as never);
+  };
+  const watch = new ClusterWatch(member, { status });
+  const overview = new Overview(member, new Timeline((ms) => new Date(ms)), watch);
+  const part = (name: string): unknown =>
+    overview.parts().find(({ event }) => event === name)?.data;
+  const until = (kind: VerdictFacts['kind'], text = /^/): Promise<unknown> =>
+    eventually(`the verdict ${kind}`, () => {
+      const { findings, headline, kind: found } = part('verdict') as VerdictFacts;
+      return found === kind && text.test(`${headline} ${findings[0]?.text}`);
+    });
+  const report = (): ElectionReport | undefined => (part('reports') as ElectionReport[])[0];
+  return Object.assign(scene, { part, report, until, watch });
+}
+
+test('P9.8: all is well only after a recent look, which all readers share', async () => {
+  const { asked, part, report, until, watch } = sceneOf();
+  for (let reader = 0; reader < 100; reader++)
+    assert.equal((part('verdict') as VerdictFacts).kind, 'unknown');
+  assert.deepEqual(asked, ['a', 'b', 'c']);
+  await until('well', /^All is well/);
+  assert.deepEqual(report()?.standbys, ['c', 'b']);
+  await eventually(
+    "the leader's own time",
+    () => ((part('elections') as { sinceMs: number }[])[0]?.sinceMs ?? 0) >= 3_600_000,
+  );
+
+  const { atMs = 0 } = watch.last ?? {};
+  const count = asked.length;
+  watch.current(atMs + 999);
+  assert.equal(asked.length, count, 'a look is used for a second');
+  assert.equal(watch.current(atMs + 60_000), undefined);
+});
+
+test('P9.8: a silent standby colours the row of its election, and does not hold up later looks', async () => {
+  const scene = sceneOf();
+  await scene.until('well');
+  scene.fail = (id) => (id === 'c' ? Promise.reject(new Error('ECONNREFUSED')) : undefined);
+  await scene.until('problem', /c at c:1 could not be reached/);
+  assert.deepEqual([scene.report()?.severity, scene.report()?.standbys], ['problem', ['b']]);
+  scene.fail = (id) => (id === 'c' ? new Promise(() => undefined) : undefined);
+  scene.conditions = [
+    { code: 'NEW', severity: 'problem', elections: [], text: 'news', remedy: '' },
+  ];
+  await scene.until('problem', /n: news/);
+});
+
+test('a member that lacks the newest leader is a problem', async () => {
+  const scene = sceneOf();
+  scene.behind = [{ nodeId: 'b' }];
+  await scene.until('problem', /3 of 4 members know the newest leader of payments; behind: b/);
+});
+
+test('P9.8: a member that reaches nobody says that it cannot tell', async () => {
+  const scene = sceneOf();
+  scene.conditions = [{ code: 'ISOLATED', severity: 'info', elections: [], text: '', remedy: '' }];
+  scene.fail = () => Promise.reject(new Error('ECONNREFUSED'));
+  await scene.until('unknown', /reaches no other/);
+});
