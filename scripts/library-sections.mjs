@@ -10,14 +10,15 @@ const firstExports =
   WithLeaderOptions WorkContext CallOptions Client HeraldClientError`);
 const firstMembers = words('getLeader fetch withLeader leadership isLeader');
 
-/** Only a replacement for one of Herald's own parts needs these, so the page just names them. */
-const forAdapters =
+/** The page just names these. They serve a replacement for one of Herald's own parts, or repeat what it describes elsewhere. */
+const onlyNamed =
   words(`CallerKnowledge CallerLike GuardedCandidacy GuardedElector MetricsRegistry RecordCheck RecordObjection
   createClientOver ClientOverOptions Transport OperatorTransport TransportCall MemberSample HeardRecord
-  FetchDispatcher HttpResponseHead Clock CancelTimer`);
+  FetchDispatcher HttpResponseHead Clock CancelTimer systemClock
+  AllowUndefined GuardMiddleware HealthCheck LeaderFetch ProfileChange`);
 
 /** The same for members, by their type. */
-const membersForAdapters = {
+const membersOnlyNamed = {
   Election: words('hear'),
   MemoryEndpoint: words('seal electors answer confirm list convergence watch'),
   VirtualClock: words('nowMs startTimer'),
@@ -31,10 +32,10 @@ const membersForAdapters = {
 const nameIn = ([declaration]) => /^\w*/.exec(declaration)[0];
 
 export function sectionsOf(exported) {
-  const named = exported.filter(({ name }) => forAdapters.includes(name));
+  const named = exported.filter(({ name }) => onlyNamed.includes(name));
   const described = exported.filter((each) => !named.includes(each));
   const sections = withFirst(firstExports, described, ({ name }) => name).map(({ name, rows }) => {
-    const rare = rows.map(nameIn).filter((each) => membersForAdapters[name]?.includes(each));
+    const rare = rows.map(nameIn).filter((each) => membersOnlyNamed[name]?.includes(each));
     const usual = rows.filter((row) => !rare.includes(nameIn(row)));
     const items = withFirst(firstMembers, usual, nameIn).map(itemOf);
     if (rare.length > 0) items.push(itemOf([rare.join(', '), 'See the type declarations.']));
@@ -42,7 +43,7 @@ export function sectionsOf(exported) {
   });
   if (named.length > 0) {
     const names = named.map(({ name }) => `\`${name}\``).join(', ');
-    sections.push(`### For adapters\n\nThe package's type declarations describe ${names}.`);
+    sections.push(`### Other exports\n\nThe package's type declarations describe ${names}.`);
   }
   return `\n${sections.join('\n\n')}`;
 }
@@ -62,6 +63,8 @@ function itemOf([declaration, about]) {
     .split(/^- /m)
     .map((part) => part.replaceAll(/\s+/g, ' ').trim());
   // The question mark already says that the member may be undefined.
-  const short = declaration.replace(/^(\w+\?: (?!\().*) \| undefined$/, '$1');
+  const optional = declaration.replace(/^(\w+\?: (?!\().*) \| undefined$/, '$1');
+  // A list of a type's values follows, so the declaration need not have them too.
+  const short = meaning.length > 1 ? optional.replace(/^(type \w+) = .*/, '$1') : optional;
   return [`- \`${short}\`: ${meaning[0]}`.trim(), ...meaning.slice(1)].join('\n  - ');
 }

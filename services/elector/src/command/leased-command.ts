@@ -75,9 +75,8 @@ export const leasedOptions = defineOptions({
     ...campaignOptions.ttlMs,
     default: '10s',
     description:
-      'Lease time. If etcd does not answer, the command is stopped before the lease expires. A failed machine is ' +
-      'replaced when its lease has expired. The default is longer than the 3s of other electors, so that a short outage ' +
-      'of etcd does not stop the command',
+      'Lease time: a failed machine is replaced when its lease expires. If etcd does not answer, the command is ' +
+      'stopped before then',
   },
 });
 
