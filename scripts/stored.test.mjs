@@ -13,13 +13,13 @@ import { formatEntries, readEntries } from '../services/elector/dist/history/ent
 import { formatOrders, readOrders } from '../services/elector/dist/jobs/orders.js';
 import { formatJob, readJob } from '../services/elector/dist/jobs/record.js';
 import { formatMark, readMark } from '../services/elector/dist/lineage/judge.js';
-import { stampIn } from '../services/elector/dist/lineage/stamp.js';
+import { formatStamp, stampIn } from '../services/elector/dist/lineage/stamp.js';
 import { StateFile } from '../services/elector/dist/lineage/state-file.js';
 import { processClock } from '../services/elector/dist/time/clock.js';
 
 /** For each kind of key, reads a value as this build does, and writes back what it has understood. */
 const roundTrips = {
-  '.lineage.stamp': (value) => String(stampIn({ stampKey: { value } }, 0)),
+  '.lineage.stamp': (value) => formatStamp(stampIn({ stampKey: { value } }, 0)),
   '.lineage': (value) => formatMark(readMark(value)),
   '.jobs/nightly': (value) => formatJob({ ...readJob(value), laterFields: {} }),
   '.jobs/.orders/nightly': (value) => formatOrders({ ...readOrders(value), laterFields: {} }),
@@ -46,7 +46,8 @@ for (const { commit, version } of releases) {
       assert.ok(Object.keys(others).length >= (keyCounts[version] ?? 4));
       for (const [key, value] of Object.entries(others)) {
         const kind = Object.keys(roundTrips).find((each) => key.startsWith(`herald/prod/${each}`));
-        assert.deepEqual(JSON.parse(roundTrips[kind](value)), JSON.parse(value), key);
+        const parse = kind === '.lineage.stamp' ? String : JSON.parse;
+        assert.deepEqual(parse(roundTrips[kind](value)), parse(value), key);
       }
     });
 

@@ -145,11 +145,8 @@ export class Checks {
     );
   }
 
-  #checkLeader(
-    { id, life, network }: Machine,
-    { election, profile }: Candidacy,
-    leadership: Leadership,
-  ): void {
+  #checkLeader({ id, life, network }: Machine, candidacy: Candidacy, leadership: Leadership): void {
+    const { election, profile } = candidacy;
     const { gossip, guardedUntilMs, process } = life;
     const { token } = leadership;
     const fail = (code: PromiseCode, how: string): void => {
@@ -159,7 +156,10 @@ export class Checks {
     this.#checkToken(election, leadership, takenAtMs !== undefined, fail);
 
     const known = gossip.held(election)?.sealed.record.version;
-    if (known !== undefined && compareTokens(known, token) > 0) fail('P1', 'and knows a successor');
+    // P2.8: a leader that only a stamp outranks finishes its work, but takes no more.
+    const mayFinish = (known?.epoch ?? 0n) <= token.epoch && !candidacy.isLeader();
+    if (known !== undefined && compareTokens(known, token) > 0 && !mayFinish)
+      fail('P1', 'and knows a successor');
     const untilMs = process.nowMs() + leadership.leadingForMs();
     if (Math.abs(guardedUntilMs - untilMs) > roundingMs)
       fail('P1', 'with another deadline than its guardian');

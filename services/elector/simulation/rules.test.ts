@@ -6,7 +6,16 @@ import { encodeRecord } from '@herald/wire';
 import { Application } from './application.ts';
 import type { Machine } from './machine.ts';
 import { lost, type Call } from './network.ts';
-import { candidacyOf, election, join, reads, restore, threeInLine, untilLeads } from './scene.ts';
+import {
+  candidacyOf,
+  election,
+  join,
+  reads,
+  restore,
+  threeInLine,
+  untilLeads,
+  writes,
+} from './scene.ts';
 import { World } from './world.ts';
 import { ElectorError } from '#src/errors';
 
@@ -201,4 +210,21 @@ test('K1: an elector stays out of the election until every source of health has 
   await never(world, 'a leads', () => leads(a));
   report('check');
   await untilLeads(world, a);
+});
+
+test('P6.1: a hand-over by priority that etcd fails is not tried again in every round', async () => {
+  const world = new World({ ttlSeconds: 30 });
+  const a = await join(world, 'a', { preemptDelayMs: 1_000 });
+  await join(world, 'b');
+  let tries = 0;
+  a.network.disturb((call) => {
+    if (writes(call)) tries++;
+    return undefined;
+  });
+  await join(world, 'c', { priority: 1 });
+  await world.run(500);
+  tries = 0;
+  world.etcd.loseQuorum(5_000);
+  await world.run(4_500);
+  assert.ok(tries > 0 && tries < 10, `${tries} tries`);
 });

@@ -65,6 +65,15 @@ test('P2.7: a key whose request is overtaken by a higher stamp is created anew',
   assert.equal(compareTokens(tokenOf(slow), before), 1);
 });
 
+test('P2.7: electors that start together on a slow etcd create their keys together', async () => {
+  const world = new World({ ttlSeconds: 30 });
+  await join(world, 'first');
+  const all = Array.from({ length: 12 }, (_, index) => world.add(`e${index}`));
+  for (const { network } of all) network.disturb(() => ({ requestMs: 300, replyMs: 300 }));
+  await world.until('one is in line', () => world.lines.of(election).length > 1);
+  await world.until('all are in line', () => world.lines.of(election).length === 13, 2_000);
+});
+
 test('P2.4: a second restore of the same backup gets a higher lineage, and the addresses in it are not dialled', async () => {
   const world = new World({ ttlSeconds: 30 });
   const original = await join(world, 'original');

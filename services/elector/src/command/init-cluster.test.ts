@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd, temporaryFolder } from '@herald/testbed';
 import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
 import { Etcd } from '../etcd/etcd.ts';
@@ -26,12 +26,13 @@ const init = async (prefix: string, mayUpgrade = true) =>
   (await writeFounding(() => etcd, endpoints, `${prefix}/${cluster}`, mayUpgrade)).outcome;
 const markOf = async (prefix: string) =>
   (await etcd.readLineage(`${prefix}/${cluster}/.lineage`)).markKey?.value ?? '';
-const join = (prefix: string, insecure = true) =>
+const join = (prefix: string, insecure = true, state?: string) =>
   newContestant({
     name: 'a',
     endpoint,
     prefix,
     insecure,
+    state,
     gossip: new MemoryGossip(parseNodeId('a')),
   });
 
@@ -88,24 +89,51 @@ test('P2.4: only init ends the upgrade from 0.12.0, and it deposes nobody', asyn
   assert.ok(leadership.isLeader());
 });
 
+for (const installation of [undefined, 5]) {
+  test(`P2.4: a raise after a wipe and a restart leaves the upgrade ${installation ? 'ended' : 'open'}`, async () => {
+    await using folder = await temporaryFolder('herald-state');
+    const prefix = `wiped-${installation}`;
+    const key = `${prefix}/${cluster}/.lineage`;
+    await replaceMark(etcd, key, await etcd.readLineage(key), { lineage: 0, installation });
+    {
+      await using before = await join(prefix, false, folder.path);
+      await eventually('it leads', () => before.candidacy.isLeader());
+    }
+    await server.ctl('del', '--prefix', `${prefix}/`);
+    await using a = await join(prefix, false, folder.path);
+    await a.runtime.raiseLineage({ dryRun: false, knownLineage: 0, atLeast: 0 });
+    await eventually('it leads again', () => a.candidacy.isLeader());
+    assert.equal(readMark(await markOf(prefix))?.installation, installation);
+  });
+}
+
 test('P2.4: init accepts no loss', async () => {
   await server.ctl('put', `lost/${cluster}/.lineage`, '{"herald":1,"lineage":0,"clusterId":"1"}');
   await assert.rejects(init('lost'), /history was lost/);
   assert.equal(readMark(await markOf('lost'))?.clusterId, '1');
 });
 
-type Side = { readonly aheadSeconds?: number; readonly raisedTo?: number };
+interface Side {
+  readonly aheadSeconds?: number;
+  readonly raisedTo?: number;
+  /** Whether 0.12.0 has founded it, and nobody has ended the upgrade. */
+  readonly isOlder?: boolean;
+}
 
 /** Two leaders of one election, with an etcd each. The first has the higher epoch. */
 async function twoHistories(t: TestContext, sides: readonly [Side, Side]) {
   const etcds = await Promise.all([startEtcd(), startEtcd()]);
   await etcds[0].advance(30);
   const start = async (index: 0 | 1) => {
-    const { aheadSeconds = 0, raisedTo: lineage = 0 } = sides[index];
+    const { aheadSeconds = 0, isOlder, raisedTo: lineage = 0 } = sides[index];
     const key = 'herald/default/.lineage';
     using own = new Etcd({ ...shared, endpoints: etcds[index].endpoints });
-    await replaceMark(own, key, await own.readLineage(key), { lineage, installation: 1 });
-    await etcds[index].ctl('put', `${key}.stamp`, String(stampAt(Date.now()) + aheadSeconds));
+    await replaceMark(own, key, await own.readLineage(key), {
+      lineage,
+      installation: isOlder ? undefined : 1,
+    });
+    if (!isOlder)
+      await etcds[index].ctl('put', `${key}.stamp`, String(stampAt(Date.now()) + aheadSeconds));
     const elector = await createElector({
       ...{ elections: ['a'], etcd: etcds[index].endpoint, id: `e${index}`, insecure: true },
       ...{ listen: '127.0.0.1:0', ttlSeconds: 60, handleSignals: false },
@@ -126,10 +154,12 @@ async function expectToPrevail(right: Elector, wrong: Elector): Promise<void> {
   assert.equal(compareTokens(leadership.token, token), 1);
 }
 
-test('P2.8: a stray etcd with younger keys does not stop the cluster, whose leader passes its token', async (t) => {
-  const [right, stray] = await twoHistories(t, [{}, { aheadSeconds: 1_000 }]);
-  await expectToPrevail(right, stray);
-});
+for (const isOlder of [false, true]) {
+  test(`P2.8: a stray etcd with younger keys does not stop the cluster${isOlder ? ' before the end of its upgrade' : ''}`, async (t) => {
+    const [right, stray] = await twoHistories(t, [{ isOlder }, { aheadSeconds: 1_000 }]);
+    await expectToPrevail(right, stray);
+  });
+}
 
 test('P2.8: a raise prevails over an old etcd that returns with younger keys and higher epochs', async (t) => {
   const [old, raised] = await twoHistories(t, [{ aheadSeconds: 1_000 }, { raisedTo: 7 }]);

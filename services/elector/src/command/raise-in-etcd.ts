@@ -56,7 +56,7 @@ export function raiseInEtcd(
           'name one with --elector in place of --etcd, or give --alone if none runs',
       );
     }
-    const installation = installationAfter(read, undefined, Math.random);
+    const installation = installationAfter(read, false, Math.random);
     const origin = { lineage: found.raisedTo, installation, sinceMs: processClock.dayMs() };
     if (!(await replaceMark(etcd, key, read, origin))) {
       throw new ProcessError('FAILED', 'the lineage was changed at the same time; try again');

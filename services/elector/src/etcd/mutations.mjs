@@ -83,8 +83,8 @@ export const lists = [
       [
         'P2.4',
         'keys are created in an etcd with another mark',
-        '(stamp ? [mark, stamp] : [mark])',
-        '(stamp ? [stamp] : [mark])',
+        '[toCompare(mark), ...(stamp',
+        '[...(stamp',
       ],
       [
         'P1.12',

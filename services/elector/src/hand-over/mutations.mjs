@@ -129,4 +129,9 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'priority.ts',
+    tests: ['../../simulation/rules'],
+    edits: [['P6.1', 'a failing etcd is asked in every round', ' standbySince = new Map();', ';']],
+  },
 ];

@@ -80,6 +80,8 @@ export async function handOverToPreferred(
         await handOver(favourite).catch((error: unknown) => {
           const level = isElectorError(error) ? 'debug' : 'error';
           logger[level]({ favourite, reason: oneLineMessage(error) }, 'not handed over yet');
+          // P6.1: an etcd that fails is not asked in every round, by every election.
+          if (!isElectorError(error, 'HAND_OVER_REFUSED')) standbySince = new Map();
         });
       }
       await clock.sleep(pace.preferIntervalMs(delayMs), signal);

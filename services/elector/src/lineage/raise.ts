@@ -5,7 +5,7 @@
  * After a loss it is raised only when the last leader's record has expired, because the new etcd
  * does not know the old leases.
  */
-import { formatVersion, recordStatus, validForMs, type Random } from '@herald/core';
+import { formatVersion, recordStatus, validForMs } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
 import { ElectorError, isElectorError } from '../errors.ts';
@@ -13,7 +13,7 @@ import type { Etcd, LineageRead } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
 import type { Clock } from '../time/clock.ts';
 import { lineageAfter, stampIn } from './stamp.ts';
-import { installationAfter, replaceMark, type LineageTracker } from './tracker.ts';
+import { replaceMark, type LineageTracker } from './tracker.ts';
 import { lineageMax, readMark } from './judge.ts';
 
 export interface RaiseContext {
@@ -24,7 +24,6 @@ export interface RaiseContext {
   readonly openEach: () => readonly Etcd[];
   readonly gossip: Pick<Gossip, 'held' | 'nowMs'>;
   readonly clock: Clock;
-  readonly random: Random;
   readonly logger: Logger;
 }
 
@@ -77,12 +76,12 @@ async function raiseAt(
   request: RaiseLineageRequest,
   by: string | undefined,
 ): Promise<RaiseAnswer> {
-  const { clock, lineageTracker, logger, random } = context;
+  const { clock, lineageTracker, logger } = context;
   const found = describe(context, read, request);
   if (found.outcome !== 'would-raise' || request.dryRun) return found;
 
   const { lineageBefore, raisedTo, trouble } = found;
-  const installation = installationAfter(read, lineageTracker.origin, random);
+  const installation = lineageTracker.installationAfter(read);
   const origin = { lineage: raisedTo, installation, sinceMs: clock.dayMs() };
   if (!(await replaceMark(etcd, lineageTracker.markKey, read, origin))) {
     const { markKey } = await lineageTracker.look(etcd);

@@ -1,8 +1,8 @@
 /**
  * The *stamp* is the lineage of new keys. It follows the clock, and never falls while etcd keeps its history.
  *
- * Rule P2.7: The transaction that creates a key fails if the stamp has changed since it was read. It lifts the stamp to the
- * elector's clock, and writes it into the key. So tokens grow along the line of candidates whatever the clocks do.
+ * Rule P2.7: The transaction that creates a key lifts the stamp to the elector's clock, and writes it into the key.
+ * It fails if the stamp is higher by now. So tokens grow along the line of candidates whatever the clocks do.
  */
 import type { LineageRead } from '../etcd/etcd.ts';
 
@@ -15,6 +15,9 @@ export function stampAt(dayMs: number): number {
   const seconds = Math.floor((dayMs - originMs) / 1_000);
   return seconds > 0 && seconds <= clockStampMax ? seconds : 0;
 }
+
+/** Stamps have one width, because etcd compares them as text. */
+export const formatStamp = (lineage: number): string => String(lineage).padStart(10, '0');
 
 /** The highest lineage that this etcd has given to a key. */
 export function stampIn({ stampKey }: LineageRead, markedLineage: number): number {

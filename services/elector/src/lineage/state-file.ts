@@ -138,12 +138,14 @@ export class StateFile {
 
   async #readOne(path: string): Promise<KnownLineage | undefined> {
     try {
-      const { clusterId, herald, lineage, revision } = readFields(await this.#disk.read(path));
+      const fields = readFields(await this.#disk.read(path));
+      const { clusterId, herald, installation, lineage, revision } = fields;
       if (herald !== format) throw new Error('it has another format');
       return {
         clusterId: textIn(clusterId, /^[0-9]{1,20}$/),
         lineage: wholeNumberIn(lineage, 0),
         revision: BigInt(textIn(revision, /^[0-9]{1,19}$/)),
+        ...(installation !== undefined && { installation: wholeNumberIn(installation, 1) }),
       };
     } catch (error) {
       const fields = { path, reason: oneLineMessage(error) };
