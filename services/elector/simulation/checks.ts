@@ -156,8 +156,9 @@ export class Checks {
     this.#checkToken(election, leadership, takenAtMs !== undefined, fail);
 
     const known = gossip.held(election)?.sealed.record.version;
-    // P2.8: a leader that only a stamp outranks finishes its work, but takes no more.
-    const mayFinish = (known?.epoch ?? 0n) <= token.epoch && !candidacy.isLeader();
+    // P2.8: a leader that only a stamp outranks hands over, as after a failed check.
+    const mayFinish =
+      (known?.epoch ?? 0n) <= token.epoch && candidacy.term?.isEndingBy('outranked');
     if (known !== undefined && compareTokens(known, token) > 0 && !mayFinish)
       fail('P1', 'and knows a successor');
     const untilMs = process.nowMs() + leadership.leadingForMs();
