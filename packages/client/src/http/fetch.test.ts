@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
+import { openAsBlob } from 'node:fs';
+import { truncate, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
@@ -8,7 +11,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf, temporaryFolder } from '@herald/testbed';
 import type { ClientOverOptions } from '../client.ts';
 import { createTestTier } from '../memory/test-tier.ts';
 import { VirtualClock } from '../memory/virtual-clock.ts';
@@ -197,6 +200,45 @@ test('a streamed upload is not held in memory', async (t) => {
   assert.ok(grown < 24, `${grown} MiB of 48 are held`);
 });
 
+test('a file is not held in memory, alone or in a form', async (t) => {
+  const megabyte = 2 ** 20;
+  const heldMegabytes = (): number => {
+    collect();
+    collect();
+    return process.memoryUsage().arrayBuffers / megabyte;
+  };
+  const server = createServer((request, response) =>
+    request.resume().on('end', () => response.end(String(heldMegabytes()))),
+  );
+  await listenOnLoopback(server);
+  t.after(() => server.close().closeAllConnections());
+  const { client, tier } = await setUp(t, () => undefined);
+  tier.elect({ address: `127.0.0.1:${portOf(server)}` });
+  await using folder = await temporaryFolder('herald-upload');
+  const path = join(folder.path, 'file');
+  await writeFile(path, '');
+  await truncate(path, 48 * megabyte);
+  const form = new FormData();
+  form.append('file', await openAsBlob(path));
+  for (const body of [await openAsBlob(path), form]) {
+    const before = heldMegabytes();
+    const grown = Number(await (await client.fetch('/', { method: 'POST', body })).text()) - before;
+    assert.ok(grown < 24, `${grown} MiB of 48 are held`);
+  }
+});
+
+test("a file's request ends with its call, also after a garbage collection", async (t) => {
+  let open: ServerResponse | undefined;
+  const { client, fetch } = await setUp(t, (_request, response) => (open = response));
+  const failed = assert.rejects(fetch('/', { ...post, body: new Blob(['order']) }), {
+    code: 'CLOSED',
+  });
+  await eventually('the request', () => open !== undefined);
+  collect();
+  await Promise.all([client.close(), failed]);
+  await eventually('the connection closes', () => open?.destroyed);
+});
+
 test('a 425 or 503 without NOT_LEADER headers is returned to the caller', async (t) => {
   const { fetch } = await setUp(t, ({ url }, response) =>
     response.writeHead(Number(url?.slice(1))).end(),
@@ -357,16 +399,18 @@ test('a body stays readable after a change of leader, until the caller’s signa
 });
 
 test(
-  'the response to a streamed upload can still be aborted after a garbage collection',
+  'the response to a streamed upload or a file can still be aborted after a garbage collection',
   { timeout: patienceMs },
   async (t) => {
     const { fetch } = await setUp(t, (_request, response) => response.write('a'));
-    const caller = new AbortController();
-    const response = await fetch('/', { ...post, body: streamOf('order'), signal: caller.signal });
-    await nextTurn();
-    collect();
-    caller.abort();
-    await assert.rejects(response.text());
+    for (const body of [streamOf('order'), new Blob(['order'])]) {
+      const caller = new AbortController();
+      const response = await fetch('/', { ...post, body, signal: caller.signal });
+      await nextTurn();
+      collect();
+      caller.abort();
+      await assert.rejects(response.text());
+    }
   },
 );
 

@@ -272,7 +272,8 @@ function createDispatchWatch(
   { body, dispatcher, isForLeader }: LeaderRequest,
   named?: NamedRequest,
 ): DispatchWatch {
-  return new DispatchWatch(dispatcher, body instanceof ReplayBody, isForLeader, named);
+  const isInMemory = body === null || typeof body === 'string' || body instanceof Uint8Array;
+  return new DispatchWatch(dispatcher, !isInMemory, isForLeader, named);
 }
 
 async function send(

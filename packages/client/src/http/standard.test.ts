@@ -138,6 +138,10 @@ test('client.fetch follows redirects like the global fetch', async () => {
         // Skip the cases in which `client.fetch` differs from the standard. The README lists them.
         if (redirect !== 'follow' || status < 307)
           await compare(`POST, ${name}`, () => [url, { ...init, method: 'POST' }]);
+        await compare(`a Blob, ${name}`, () => [
+          url,
+          { ...init, method: 'PUT', body: new Blob(['order']) },
+        ]);
         if (redirect !== 'follow' || status === 303)
           await compare(`a stream, ${name}`, () => [
             url,
