@@ -6,7 +6,7 @@ kind: Service
 metadata: { name: payments }
 spec:
   clusterIP: None
-  # While etcd or the database is down, no pod is ready. Replicas and callers still have to find them.
+  # Replicas and callers also have to find a pod that is not ready yet.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: payments }
   ports:
@@ -64,7 +64,7 @@ spec:
           ports:
             - { name: herald, containerPort: 7400 }
             - { name: http, containerPort: 8080 }
-          # The leader and the standbys are ready, so an update stops at a pod that could not take over.
+          # A pod is ready once it has been able to lead, so an update stops at one that could not take over.
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
@@ -72,7 +72,7 @@ spec:
             # The cluster's DNS may keep addresses for 30 s. If all pods were replaced sooner, new callers would find
             # none. Unlike minReadySeconds, this delay also paces drains. It does not keep a replica from leading.
             initialDelaySeconds: 15
-          # These restart only a process that hangs. With /readyz, an outage of etcd would restart all replicas.
+          # These restart only a process that hangs.
           startupProbe:
             { httpGet: { path: /livez, port: http }, periodSeconds: 2, failureThreshold: 30 }
           livenessProbe:
@@ -96,6 +96,6 @@ kind: PodDisruptionBudget
 metadata: { name: payments }
 spec:
   maxUnavailable: 1
-  unhealthyPodEvictionPolicy: AlwaysAllow # an outage of etcd or the database does not block a drain
+  unhealthyPodEvictionPolicy: AlwaysAllow # a pod that cannot start does not block a drain
   selector:
     matchLabels: { app.kubernetes.io/name: payments }

@@ -63,7 +63,9 @@ export async function addService(app: FastifyInstance, store: Store, sendToBank:
   async function campaign(elector: Elector): Promise<void> {
     const election = elector.election('payments');
     guard = leaderGuard(elector, 'payments');
-    isReady = () => election.state === 'leading' || election.state === 'waiting';
+    // It stays ready in an outage of etcd or the database. Kubernetes would give a stalled release to all unready pods.
+    let hasJoined = false;
+    isReady = () => (hasJoined ||= election.state === 'leading' || election.state === 'waiting');
     election.schedule('0 3 * * *', ({ token, due }) => store.closeDay(token, due), { retry: true });
 
     for await (const { isLeader, signal, token } of election.leadership()) {

@@ -28,12 +28,16 @@ describe('--survive-outage', { concurrency: 3 }, () => {
     const leader = await replicas.leader();
     await replicas.untilPrinted(/All is well/, 'status');
 
+    const forRollout = async () => (await replicas.get('b', '/readyz?for=rollout')).status;
+    assert.equal(await forRollout(), 200);
     replicas.etcd.pause();
     await outlastTtl(async () => {
+      assert.equal(await forRollout(), 200);
       const { status, text } = await replicas.get('a', '/readyz');
       assert.equal(status, 200, text);
     });
     assert.equal((await replicas.get('b', '/readyz')).status, 503);
+    assert.equal(await forRollout(), 200);
     assert.ok((await replicas.metric('a', 'herald_elector_pledge_rounds_total{outcome="ok"}')) > 0);
     const status = await replicas.untilPrinted(
       /leads on the pledges of its backers, for at most \d+ s more/,

@@ -15,6 +15,7 @@ import {
   startProgram,
   takeFreePorts,
   temporaryFolder,
+  type EtcdServer,
   type Program,
 } from '@herald/testbed';
 import { withPostgres } from './postgres.ts';
@@ -60,6 +61,7 @@ export interface PaymentsFleet {
   readonly copies: readonly Copy[];
   readonly client: ReturnType<typeof createClient>;
   readonly database: pg.Pool;
+  readonly etcd: EtcdServer;
   /** The folder that `herald certs` wrote. */
   readonly keys: string;
 }
@@ -112,7 +114,7 @@ export async function withFleet(
     const seeds = copies.map(({ electorAddress }) => electorAddress);
     const client = createClient({ seeds, election: 'payments', keys: join(keys, 'client') });
     try {
-      await use({ client, copies, database, keys });
+      await use({ client, copies, database, etcd, keys });
     } finally {
       await client.close();
       await Promise.all(copies.flatMap(({ programs }) => programs).map((each) => each.kill()));

@@ -29,15 +29,20 @@ class Load {
   readonly failures: string[] = [];
   readonly #fleet: PaymentsFleet;
   readonly #calling: Promise<void>[];
+  slowestMs = 0;
   #isStopped = false;
 
-  constructor(fleet: PaymentsFleet) {
+  constructor(fleet: PaymentsFleet, name = '') {
     this.#fleet = fleet;
-    this.#calling = Array.from({ length: callers }, (_, caller) => this.#keepPaying(caller));
+    this.#calling = Array.from({ length: callers }, (_, caller) =>
+      this.#keepPaying(`${name}${caller}`),
+    );
   }
 
   async pay(id: string, limit?: { timeoutMs: number }): Promise<void> {
+    const startedMs = performance.now();
     const outcome = await pay(this.#fleet, id, limit).then(({ status }) => status, messageOf);
+    this.slowestMs = Math.max(this.slowestMs, performance.now() - startedMs);
     if (outcome === 201) this.paid.push(id);
     else this.failures.push(`${id}: ${outcome}`);
   }
@@ -47,7 +52,7 @@ class Load {
     await Promise.all(this.#calling);
   }
 
-  async #keepPaying(caller: number): Promise<void> {
+  async #keepPaying(caller: string): Promise<void> {
     for (let count = 0; !this.#isStopped; count++) {
       await this.pay(`${caller}-${count}`);
       await delay(300);
@@ -178,6 +183,55 @@ describe('examples/payments', () => {
       assert.equal(late.status, 421);
       assert.equal((await database.query('TABLE payment')).rowCount, load.paid.length);
     }),
+  );
+});
+
+describe('examples/payments with only keys and etcd set', () => {
+  it(
+    'fails no call in a deployment or 10 s without etcd, and only sent calls if its leader is lost',
+    { skip },
+    (t) =>
+      withFleet({ postgres: postgres! }, async (fleet) => {
+        const { copies, etcd } = fleet;
+        await Promise.all(copies.map((copy) => copy.start()));
+        await leaderOf(fleet);
+        const failuresIn = async (what: string, event: () => unknown): Promise<string[]> => {
+          const load = new Load(fleet, what);
+          try {
+            await eventually('the first payments', () => load.paid.length >= callers);
+            await event();
+            const paid = load.paid.length;
+            await eventually(
+              `payments after the ${what}`,
+              () => load.paid.length > paid + 2 * callers,
+            );
+          } finally {
+            await load.stop();
+          }
+          t.diagnostic(
+            `${what}: ${load.paid.length} paid, ${load.failures.length} failed, the slowest in ${Math.round(load.slowestMs)} ms`,
+          );
+          return load.failures;
+        };
+        const deploy = async (): Promise<void> => {
+          for (const copy of copies) await restart(copy);
+        };
+        assert.deepEqual(await failuresIn('deployment', deploy), []);
+        const outage = async (): Promise<void> => {
+          etcd.pause();
+          await delay(10_000);
+          for (const { address } of copies) assert.ok((await fetch(`http://${address}/readyz`)).ok);
+          await etcd.resume();
+        };
+        assert.deepEqual(await failuresIn('outage', outage), []);
+        // A frozen process stands for a lost machine: it closes no connection, and its last will does nothing.
+        for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
+          const { program } = await leaderOf(fleet);
+          const failures = await failuresIn(signal, () => program.signal(signal));
+          assert.ok(failures.length <= callers, failures.join());
+          for (const failure of failures) assert.match(failure, /may have run/);
+        }
+      }),
   );
 });
 

@@ -37,8 +37,9 @@ import {
   type WatchLeaderOptions,
   type WithLeaderOptions,
 } from './options/client-options.ts';
+import { quotas } from './base/quota.ts';
 import type { CancelTimer } from './base/clock.ts';
-import { checked, HeraldClientError } from './errors.ts';
+import { checked, HeraldClientError, refuseMore } from './errors.ts';
 import { createFetch } from './http/fetch.ts';
 import type { LeaderFetch } from './http/request.ts';
 import { safeHook, type CallStart } from './hooks.ts';
@@ -188,6 +189,7 @@ export class FollowedElection implements Election {
       'listener',
       checked(() => takeFunction(listener, 'listener')),
     );
+    const release = quotas.listeners.take() ?? refuseMore('listeners', quotas.listeners.max);
     let cancelExpiry: CancelTimer = () => undefined;
     const startExpiryTimer = (): void => {
       const leftMs = cache.known === undefined ? 0 : validForMs(cache.known, clock.nowMs());
@@ -202,6 +204,7 @@ export class FollowedElection implements Election {
     };
     startExpiryTimer();
     const cleanups = [monitor.follow(), cache.onChange(onUpdate), onAbort(closing, onUpdate)];
+    cleanups.push(release, onAbort(closing, release));
     return () => {
       cancelExpiry();
       for (const cleanUp of cleanups.splice(0)) cleanUp();
@@ -216,10 +219,7 @@ export class FollowedElection implements Election {
     const { signal } = parseCall(options, defaults.timeoutMs);
     const onTrouble = checked(() => ifAny(options.onTrouble, 'onTrouble', takeFunction));
     const { watchesMax } = clientLimits;
-    if (this.#watches >= watchesMax) {
-      throw new HeraldClientError('REJECTED', `more than ${String(watchesMax)} watches are open`);
-    }
-    this.#watches++;
+    if (this.#watches >= watchesMax) refuseMore('open watches', watchesMax);
     const watch = new LeaderWatch(this, includeRenewals);
     const end = (): void => {
       watch.end();
@@ -231,6 +231,7 @@ export class FollowedElection implements Election {
       }),
       onTrouble ? reportTrouble(this.#followed, onTrouble) : this.#warnIfNoRecord(),
     ];
+    this.#watches++;
     watch.onEnd = () => {
       this.#watches--;
       for (const cleanUp of cleanups) cleanUp();
@@ -346,9 +347,8 @@ export class FollowedElection implements Election {
   ): PendingCall {
     const { clock, closing, hooks } = this.#parts;
     const { waitingCallsMax } = clientLimits;
-    if (this.#followed.monitor.waiting >= waitingCallsMax) {
-      throw new HeraldClientError('REJECTED', `too many pending calls (limit ${waitingCallsMax})`);
-    }
+    if (this.#followed.monitor.waiting >= waitingCallsMax)
+      refuseMore('pending calls', waitingCallsMax);
     const { signal, timeoutMs } = parseCall(options, this.#parts.delays.timeoutMs);
     return new PendingCall({
       clock,

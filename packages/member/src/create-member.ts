@@ -29,13 +29,13 @@ export interface MemberOptions extends MemberSettings {
  *   cluster, role or node id.
  */
 export async function createMember(options: MemberOptions): Promise<Member> {
-  const { connectionsPerAddressMax: perAddressMax, listen, tls } = options;
+  const { connectionsPerAddressMax: perAddressMax, connectionsMax: max, listen, tls } = options;
   requireNodeSignals();
   const logger = options.logger ? safeLogger(options.logger) : silentLogger;
   if (tls !== undefined) checkOwnIdentity(tls, options);
   const listener = await listenOn(listen);
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);
-  const admission = new Admission({ perAddressMax }, logger, nowMs);
+  const admission = new Admission({ perAddressMax, max }, logger, nowMs);
   // Without TLS, callers have no role, so all of them count as clients.
   const requestQueue = new RequestQueue(
     (call) => gatekeeper?.isClient(call) ?? true,

@@ -10,5 +10,6 @@ export type { MemberLogger, MemberObserver } from './base/options.ts';
 export { MemberError } from './base/errors.ts';
 export { listenOn } from './server/listen.ts';
 export { stoppingError, tooManyError } from './base/refusals.ts';
+export { connectionsWithin } from './server/admission.ts';
 export { nodeServiceHandlers, nodeWatchesMax } from './node-service.ts';
 export type { AnsweringMember, NodeServiceOptions } from './node-service.ts';

@@ -80,7 +80,7 @@ capabilities: { drop: [ALL] }
 {{- define "herald.probes" -}}
 startupProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 2, failureThreshold: 30 }
 livenessProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 10, timeoutSeconds: 5 }
-readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 5, timeoutSeconds: 2 }
+readinessProbe: { httpGet: { path: '/readyz?for=rollout', port: http }, periodSeconds: 5, timeoutSeconds: 2 }
 {{- end }}
 
 {{- /*

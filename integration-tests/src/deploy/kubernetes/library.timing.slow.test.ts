@@ -105,7 +105,7 @@ test('on Kubernetes, with the library', { skip: !cluster && withoutCluster }, as
             (await namespace.tryKubectl('logs', 'payments-0'))?.includes('waiting for etcd');
           await eventually('the new pod to wait for etcd', waits, rolloutLimits);
           await traffic.next(callsDuringOutage);
-          assert.deepEqual((await pods()).filter(isReady), []);
+          assert.deepEqual((await pods()).map(isReady), [false, true, true]);
           // The cluster's DNS answers with these, but its cache can still hold an earlier answer.
           const published = '--output=jsonpath={.items[*].endpoints[*].conditions.ready}';
           assert.equal(

@@ -5,9 +5,10 @@
  */
 import { abort, onAbort } from '@herald/wire/wait';
 import { AttemptLog } from '../base/attempts.ts';
+import { quotas } from '../base/quota.ts';
 import type { Requirement } from '../leader/leader-cache.ts';
 import type { CancelTimer, Clock } from '../base/clock.ts';
-import { HeraldClientError, type ClientErrorCode } from '../errors.ts';
+import { HeraldClientError, refuseMore, type ClientErrorCode } from '../errors.ts';
 import type { CallObserver, CallStart, ClientHooks } from '../hooks.ts';
 import { WorkTrace } from './may-have-run.ts';
 import type { LeaderResult } from '../leader/results.ts';
@@ -66,8 +67,10 @@ export class PendingCall implements Disposable {
   #abortController: AbortController | undefined;
   #leader: LeaderResult | undefined;
 
+  /** @throws HeraldClientError `REJECTED` if the process has too many calls. */
   constructor(plan: CallPlan) {
     const { clock, closing, hooks, signal } = plan;
+    this.#cleanups = [quotas.calls.take() ?? refuseMore('pending calls', quotas.calls.max)];
     this.#clock = clock;
     this.log = new AttemptLog(hooks.onAttempt);
     this.observer = hooks.onCall?.(plan.start);
@@ -78,7 +81,6 @@ export class PendingCall implements Disposable {
     const endWith = (reason: EndReason) => () => {
       this.#end(reason);
     };
-    this.#cleanups = [];
     this.#startDeadlineTimer(this.startedAtMs);
     this.#cleanups.push(onAbort(closing, endWith('closed')));
     if (signal !== undefined) this.#cleanups.push(onAbort(signal, endWith('aborted')));

@@ -7,6 +7,7 @@
  */
 import { experimental, type Metadata, type StatusObject } from '@grpc/grpc-js';
 import { systemClock, type CancelTimer } from '../base/clock.ts';
+import { quotas } from '../base/quota.ts';
 
 /** The key of the wait among the options of a call's metadata, which grpc-js passes to the picker and does not send. */
 const waitKey = Symbol('wait');
@@ -18,6 +19,7 @@ export class LeaderWait {
   readonly #untilMs: number;
   readonly #giveUp: (obstacle: StatusObject) => void;
   #cancelTimer: CancelTimer | undefined;
+  #releasePlace: (() => void) | undefined;
 
   constructor(limitMs: number, giveUp: (obstacle: StatusObject) => void) {
     this.#untilMs = systemClock.nowMs() + limitMs;
@@ -32,6 +34,8 @@ export class LeaderWait {
   hold(obstacle: StatusObject): boolean {
     const leftMs = this.#untilMs - systemClock.nowMs();
     if (leftMs <= 0) return false;
+    this.#releasePlace ??= quotas.calls.take();
+    if (this.#releasePlace === undefined) return false;
     this.obstacle = obstacle;
     this.#cancelTimer ??= systemClock.startTimer(leftMs, () =>
       this.#giveUp(this.obstacle ?? obstacle),
@@ -41,7 +45,8 @@ export class LeaderWait {
 
   release(): void {
     this.#cancelTimer?.();
-    this.#cancelTimer = this.obstacle = undefined;
+    this.#releasePlace?.();
+    this.#cancelTimer = this.#releasePlace = this.obstacle = undefined;
   }
 }
 

@@ -1,5 +1,13 @@
 /** The option `addressMap`, for callers that have no route to the addresses that a cluster advertises. */
-import { refuse, takeAddress, takeList, takeObject, takeText, type Address } from '@herald/core';
+import {
+  limits,
+  refuse,
+  takeAddress,
+  takeList,
+  takeObject,
+  takeText,
+  type Address,
+} from '@herald/core';
 import { checked } from '../errors.ts';
 
 /** Maps each advertised `host:port` to the address to dial instead. The string form is `FROM=TO,FROM=TO`. */
@@ -22,11 +30,13 @@ export function parseAddressMap(
 }
 
 function pairsIn(given: AddressMap): Iterable<Pair> {
+  const max = limits.membersMax;
   if (given === '') return [];
   if (typeof given === 'string' || Array.isArray(given))
-    return takeList(given, 'addressMap', takePair, { max: Infinity });
+    return takeList(given, 'addressMap', takePair, { max });
   takeObject(given, 'addressMap', "an object such as { 'elector-1:7400': '127.0.0.1:7401' }");
-  return Symbol.iterator in given ? given : Object.entries(given);
+  const pairs = Symbol.iterator in given ? given : Object.entries(given);
+  return takeList(pairs, 'addressMap', (pair) => pair as Pair, { max });
 }
 
 function takePair(given: unknown, field: string): Pair {

@@ -10,7 +10,7 @@ import { limits, type LinkId } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import { fc } from '@herald/testbed/properties';
 import type { IncomingFrame } from '@herald/wire';
-import { Admission, addressOfPeer, peerLimits } from './admission.ts';
+import { Admission, addressOfPeer, connectionsWithin, peerLimits } from './admission.ts';
 import type { FrameStream } from '../links/link-stream.ts';
 import { silentLogger, type MemberLogger } from '../base/options.ts';
 import { listenPortOf, startMember } from '../test-support/members.ts';
@@ -236,4 +236,9 @@ test('a flood of unfinished handshakes from one address does not block links fro
   const other = await startMember('other', { seeds: [member.address] });
   await eventually('the other is linked', () => other.links().length === 1);
   await Promise.all([member.close(), other.close()]);
+});
+
+test('P6.4: a memory limit lowers the number of connections, and a large or missing one does not', () => {
+  const within = [32, 192, 512, 1_024, 2 ** 44, 0].map((mib) => connectionsWithin(mib * 2 ** 20));
+  assert.deepEqual(within, [256, 1_474, 4_751, 8_192, 8_192, 8_192]);
 });

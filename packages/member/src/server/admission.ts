@@ -42,6 +42,18 @@ export interface ConnectionBounds {
   readonly max?: number | undefined;
 }
 
+/**
+ * The connections that fit into the memory limit of a process that is only a member. A caller with TLS and a watch takes
+ * about 90 KiB, and the rest of the process about 40 MiB.
+ *
+ * @param limitBytes 0 or undefined if there is no limit.
+ */
+export function connectionsWithin(limitBytes: number | undefined): number {
+  if (!limitBytes) return limits.connectionsMax;
+  const fitting = Math.floor((limitBytes - 48 * 2 ** 20) / (100 * 2 ** 10));
+  return Math.min(limits.connectionsMax, Math.max(limits.greetingLinksMax, fitting));
+}
+
 /** The open connections, unfinished link handshakes and link rate limiter of one address. */
 interface AddressUsage {
   connections: number;

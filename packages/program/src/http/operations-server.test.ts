@@ -88,6 +88,16 @@ describe('operations server', () => {
     assert.equal((body as { status: string }).status, 'ready');
   });
 
+  test('an outage of etcd changes neither a good nor a bad answer for a rollout', async () => {
+    const reason = '';
+    const outage = { ready: false, reason, isUnknown: true };
+    const states = [outage, { ready: true, reason }, outage, { ready: false, reason }, outage];
+    await using server = await start({ checks: { elections: () => states.shift()! } });
+    const seen = [];
+    while (states.length > 0) seen.push((await get(`${server.url}/readyz?for=rollout`)).status);
+    assert.deepEqual(seen, [503, 200, 200, 503, 503]);
+  });
+
   test('a check that throws is not ready, with the reason', async () => {
     await using server = await start({
       checks: {

@@ -24,6 +24,8 @@ import type { ListenAddress } from '../listen-address.ts';
 export interface Readiness {
   readonly ready: boolean;
   readonly reason: string;
+  /** An outage of etcd hides whether this process works. */
+  readonly isUnknown?: boolean;
 }
 
 export interface OperationsServerOptions {
@@ -163,21 +165,30 @@ function addHealth(app: FastifyInstance, options: OperationsServerOptions): void
     answers: { 200: { description: 'It does', schema: z.object({ status: z.literal('live') }) } },
     handle: (_asked, reply) => reply.send({ status: 'live' }),
   });
+  // Since version 1.37, Kubernetes gives a pending release to all unready pods of a `Parallel` StatefulSet at once
+  // (`updateStatefulSetAfterInvariantEstablished`). So an outage must not change the answer to its probe.
+  let lastAnswer = false;
   addApiRoute(app, {
     path: '/readyz',
     summary: 'Whether this process is ready, with the result of each check',
     params: noParameters,
-    query: noParameters,
+    query: z.object({
+      for: z.string().optional().describe('`rollout` keeps its last answer while etcd is down'),
+    }),
     answers: {
       200: { description: 'All checks pass', schema: readinessSchema },
       503: { description: 'At least one check fails', schema: readinessSchema },
     },
-    handle: (_asked, reply) => {
+    handle: ({ query }, reply) => {
       const checks: Record<string, Readiness> = {};
       for (const [name, check] of Object.entries(options.checks ?? {}))
         checks[name] = runCheck(check);
       if (options.signal !== undefined) checks['shutdown'] = describeShutdown(options.signal);
-      const isReady = Object.values(checks).every(({ ready }) => ready);
+      const keeps = query.for === 'rollout';
+      const isReady = Object.values(checks).every(({ isUnknown, ready }) =>
+        keeps && isUnknown ? lastAnswer : ready,
+      );
+      if (keeps) lastAnswer = isReady;
       const status = isReady ? 'ready' : 'not ready';
       return reply.code(isReady ? 200 : 503).send({ status, checks });
     },

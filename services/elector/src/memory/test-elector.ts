@@ -15,6 +15,7 @@ import type { Profile } from '../candidates/candidate.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { PauseKey } from '../admission/pause-key.ts';
 import { processClock } from '../time/clock.ts';
+import { electorLimits } from '../config.ts';
 import { warnerOf } from '../create-elector.ts';
 import { Elector } from '../elector.ts';
 import { checked, invalidArgument } from '../errors.ts';
@@ -81,8 +82,11 @@ export class TestElector implements AsyncDisposable {
     );
     const { id, logger, ttlSeconds } = settings;
     const dayMs = ifGiven(now, 'now', takeTime) ?? processClock.dayMs();
-    const standbys = takeList(others, 'standbys', (each, field) =>
-      profileOf(takeName(each, field, parseNodeId), ttlSeconds),
+    const standbys = takeList(
+      others,
+      'standbys',
+      (each, field) => profileOf(takeName(each, field, parseNodeId), ttlSeconds),
+      { max: electorLimits.addressesMax },
     );
     if (new Set([id, ...standbys.map((each) => each.id)]).size <= standbys.length) {
       throw invalidArgument('standbys', `must differ from each other, and from ${id}`);
