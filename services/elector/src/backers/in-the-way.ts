@@ -2,8 +2,8 @@
  * Tells operators whose long lease keeps an election without a leader, and for how long. Every standby does that, also
  * one without the option, but it asks etcd only while such a lease is first in an election that nobody leads.
  */
-import type { Campaign } from '../campaign/campaign.ts';
 import type { LoopContext } from '../campaign/context.ts';
+import type { ControlLoop } from '../campaign/control-loop.ts';
 import type { LeaseTimeToLive } from '../etcd/etcd.ts';
 
 const lookEveryMs = 1_000;
@@ -11,13 +11,13 @@ const lookEveryMs = 1_000;
 const slackSeconds = 2;
 
 export async function watchLeasesInTheWay(
-  campaigns: readonly Campaign[],
+  loop: Pick<ControlLoop, 'campaigns' | 'hasSeenLongLease'>,
   { clock, conditions, etcd, gossip }: LoopContext,
   closing: AbortSignal,
 ): Promise<void> {
   while (!closing.aborted) {
     const leases = new Map<bigint, LeaseTimeToLive | undefined>();
-    for (const campaign of campaigns) {
+    for (const campaign of loop.hasSeenLongLease ? loop.campaigns : []) {
       const { candidates, election } = campaign;
       const [first] = candidates;
       const isLong = first?.proposal.longLeaseSeconds !== undefined && campaign.state === 'waiting';

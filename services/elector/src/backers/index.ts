@@ -11,5 +11,5 @@
  */
 export { watchLeasesInTheWay } from './in-the-way.ts';
 export { longLeaseSecondsOf } from './long-lease.ts';
-export { Backer } from './backer.ts';
+export { Survival } from './survival.ts';
 export { openPledgeCalls, type PledgeCalls } from './pledge-calls.ts';

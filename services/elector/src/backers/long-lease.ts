@@ -14,7 +14,7 @@ import { ElectorError, isElectorError, oneLineMessage } from '../errors.ts';
 import { isEarlierTerm, type GrantedLease } from '../etcd/lease-calls.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import { Lease } from '../term/lease.ts';
-import { BackerList, chooseBackers, type Holder } from './list.ts';
+import { BackerList, chooseBackers, decideList, type Backers, type Holder } from './list.ts';
 
 const usableShare = 0.9;
 
@@ -24,6 +24,12 @@ export function longLeaseSecondsOf(ttlSeconds: number, outageMs: number): number
 }
 
 type Granted = Readonly<Record<'long' | 'pulse', GrantedLease>>;
+
+interface Answer {
+  readonly pledged: boolean;
+  /** Why the backer has not pledged. */
+  readonly why?: string;
+}
 
 export class BackedLease implements LongLease {
   readonly lease: Lease;
@@ -35,9 +41,9 @@ export class BackedLease implements LongLease {
   readonly #extraMs: number;
   #hasPulse = true;
   #isNaming = false;
-  #triedAtMs: number;
-  /** Until when backers stay on the list without a standby, if they still pledge. They may have lost etcd first. */
-  #keptUntilMs = -Infinity;
+  /** See `ListFacts`. */
+  #triedAtMs: number | undefined;
+  #keptUntilMs: number | undefined;
 
   constructor({ long, pulse }: Granted, sentAtMs: number, holder: Holder) {
     const { clock, conditions } = holder.context;
@@ -78,11 +84,11 @@ export class BackedLease implements LongLease {
     this.shortfall ??= 'its backers did not answer in time';
     const answers = await this.#ask(lease.ttlMs);
     // The list may have changed meanwhile.
-    const [lacking] = [...list.needed.keys()].filter((each) => answers.get(each) !== '');
+    const lacking = [...list.needed.keys()].find((each) => answers.get(each)?.pledged !== true);
     const isEnough = lacking === undefined && !list.isOpen;
     const limitMs = lease.endsAtMs + this.#extraMs - (1 - usableShare) * this.#granted.long.ttlMs;
     meter.askedForPledges(isEnough ? 'ok' : 'failed');
-    if (lacking !== undefined) this.shortfall = answers.get(lacking);
+    if (lacking !== undefined) this.shortfall = answers.get(lacking)?.why;
     if (!isEnough || !lease.pledged(Math.min(untilMs, limitMs))) return false;
     this.shortfall = untilMs > limitMs ? 'the outage outlasted --survive-outage' : undefined;
     const leftSeconds = Math.ceil((limitMs - clock.nowMs()) / 1_000);
@@ -98,48 +104,61 @@ export class BackedLease implements LongLease {
     this.shortfall = undefined;
     if (this.lease.isPledged || this.#isNaming) return;
     this.#isNaming = true;
-    void this.#nameBackers().finally(() => (this.#isNaming = false));
+    void this.#tendList().finally(() => (this.#isNaming = false));
   }
 
-  async #nameBackers(): Promise<void> {
-    const { clock, logger } = this.#holder.context;
-    const { id, ttlMs } = this.lease;
+  async #tendList(): Promise<void> {
+    const { clock } = this.#holder.context;
     const wanted = chooseBackers(this.#holder);
-    if (wanted.size > 0) this.#keptUntilMs = clock.nowMs() + this.#granted.long.ttlMs;
-    if (wanted.size === 0 && clock.nowMs() < this.#keptUntilMs) return void this.#tryBackers(true);
-    const failed = (err: unknown): void => logger.debug({ err }, 'backers were not named');
-    if (await this.#list.write(wanted, id, this.#holder).catch(failed)) {
-      logger.info({ backers: [...wanted.values()] }, 'backers named');
-      this.#holder.calls.close();
-      // A standby that has just left gets one TTL to return before it is reported.
-      this.#triedAtMs = wanted.size === 0 ? clock.nowMs() : -Infinity;
-    }
-    if (clock.nowMs() - this.#triedAtMs >= ttlMs && this.lease.isHeld()) void this.#tryBackers();
+    const hasStandby = wanted.size > 0;
+    if (hasStandby) this.#keptUntilMs = clock.nowMs() + this.#granted.long.ttlMs;
+    const decide = (isOutdated: boolean) => {
+      const times = {
+        keptUntilMs: this.#keptUntilMs,
+        triedAtMs: this.#triedAtMs,
+        nowMs: clock.nowMs(),
+      };
+      return decideList({ ...times, hasStandby, isOutdated, ttlMs: this.lease.ttlMs });
+    };
+    if (decide(!this.#list.names(wanted)) === 'write') await this.#name(wanted);
+    // A failed write waits for the next renewal.
+    const step = decide(false);
+    if (step !== 'wait' && this.lease.isHeld()) void this.#tryBackers(step === 'keep');
   }
 
-  /** A pledge for no time shows a blocked path before an outage does, and keeps the connections open. */
-  async #tryBackers(areKept = false): Promise<void> {
+  async #name(wanted: Backers): Promise<void> {
+    const { calls, context } = this.#holder;
+    const failed = (err: unknown): void => context.logger.debug({ err }, 'backers were not named');
+    if (!(await this.#list.write(wanted, this.lease.id, this.#holder).catch(failed))) return;
+    context.logger.info({ backers: [...wanted.values()] }, 'backers named');
+    calls.close();
+    // A standby that has just left gets one TTL to return before it is reported.
+    this.#triedAtMs = wanted.size === 0 ? context.clock.nowMs() : undefined;
+  }
+
+  async #tryBackers(areKept: boolean): Promise<void> {
     const { clock, conditions } = this.#holder.context;
     const { needed } = this.#list;
     this.#triedAtMs = clock.nowMs();
-    const answers = [...(await this.#ask(0)).values()];
+    const refusal = [...(await this.#ask(0)).values()].find(({ pledged }) => !pledged);
     if (needed !== this.#list.needed) return;
-    const why = needed.size === 0 ? 'it has no standby with the option' : answers.find(Boolean);
+    const why = needed.size === 0 ? 'it has no standby with the option' : refusal?.why;
     const leads = this.#holder.campaigns.some(({ term }) => term !== undefined);
-    if (areKept && (why !== undefined || !leads)) this.#keptUntilMs = -Infinity;
+    if (areKept && (why !== undefined || !leads)) this.#keptUntilMs = undefined;
     else if (why === undefined || !leads) conditions.clear('NO_BACKER');
     else conditions.set('NO_BACKER', { text: `it cannot lead through an outage of etcd: ${why}` });
   }
 
-  /** Resolves to why each backer has not pledged, by its process. The reason is empty if it has. */
-  async #ask(forMs: number): Promise<ReadonlyMap<string, string>> {
+  /** Resolves to the answer of each backer, by its process. */
+  async #ask(forMs: number): Promise<ReadonlyMap<string, Answer>> {
     const { id: leaseId, ttlMs } = this.lease;
     const askOne = async ([backer, address]: readonly [string, Address]) => {
+      const no = (what: string) => ({ pledged: false, why: `its backer at ${address} ${what}` });
       const answer = await this.#holder.calls.ask(address, { backer, forMs, leaseId }, ttlMs).then(
-        (hasPledged) => (hasPledged ? '' : 'refuses to pledge'),
-        (error: unknown) => `does not answer (${oneLineMessage(error)})`,
+        (pledged): Answer => (pledged ? { pledged } : no('refuses to pledge')),
+        (error: unknown) => no(`does not answer (${oneLineMessage(error)})`),
       );
-      return [backer, answer && `its backer at ${address} ${answer}`] as const;
+      return [backer, answer] as const;
     };
     return new Map(await Promise.all([...this.#list.needed].map(askOne)));
   }

@@ -22,7 +22,7 @@ export const lists = [
         'P1.16',
         'one pledge is enough',
         'lacking === undefined && !list.isOpen',
-        "[...answers.values()].includes('') && !list.isOpen",
+        '[...answers.values()].some((each) => each.pledged) && !list.isOpen',
       ],
       [
         'P1.16',
@@ -46,20 +46,14 @@ export const lists = [
       [
         'P1.17',
         'a round is judged by the backers at its start',
-        '[...list.needed.keys()].filter(',
-        '[...answers.keys()].filter(',
+        '[...list.needed.keys()].find(',
+        '[...answers.keys()].find(',
       ],
       [
         'P1.17',
         'the list changes while pledges count',
         'this.lease.isPledged || this.#isNaming',
         'this.#isNaming',
-      ],
-      [
-        'P15.11',
-        'a leader without a standby empties its list at once',
-        'clock.nowMs() < this.#keptUntilMs',
-        'false',
       ],
       [
         'P15.12',
@@ -105,10 +99,16 @@ export const lists = [
         '',
       ],
       ['P1.17', 'the list is written without a condition', '[{ key, modRevision }]', '[]'],
+      [
+        'P15.11',
+        'a leader without a standby empties its list at once',
+        'nowMs < keptUntilMs',
+        'false',
+      ],
     ],
   },
   {
-    file: 'backer.ts',
+    file: 'survival.ts',
     tests,
     edits: [
       [
@@ -124,9 +124,22 @@ export const lists = [
         'etcd.edit(created, mark).catch(() => undefined);',
       ],
       [
+        'P1.19',
+        'backers are named by id',
+        'formatLeaseId(long.leaseId)',
+        'campaigns[0].profile.id',
+      ],
+      ['P15.13', "the option is used behind etcd's proxy", 'if (isProxy)', 'if (false)'],
+    ],
+  },
+  {
+    file: 'backer.ts',
+    tests,
+    edits: [
+      [
         'P1.18',
         'an elector revokes without being named',
-        'peer.backers.some((each) => each === this.process)',
+        'peer.backers.includes(this.process)',
         'true',
       ],
       [
@@ -150,23 +163,16 @@ export const lists = [
       [
         'P1.19',
         'a backer pledges during the deciding read',
-        'if (this.peers.get(leaseId)?.hasPulse !== true) return false;',
+        'if (this.livingHolderOf(leaseId) === undefined) return false;',
         '',
       ],
       ['P1.19', 'another process may answer for a backer', 'backer !== this.process || ', ''],
-      [
-        'P1.19',
-        'backers are named by id',
-        '||= formatLeaseId(long.leaseId)',
-        '||= this.campaigns[0].profile.id',
-      ],
       [
         'P1.19',
         'a backer pledges after etcd has lost its history',
         ' || lineageTracker.accepted?.lineage !== this.#lineage',
         '',
       ],
-      ['P15.13', "the option is used behind etcd's proxy", 'if (isProxy)', 'if (false)'],
     ],
   },
   {

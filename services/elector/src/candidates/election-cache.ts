@@ -67,6 +67,8 @@ export class ElectionCache {
   /** Revision of the last change that was reported. */
   #reportedRevision = 0n;
   #proof: Proof | undefined;
+  /** Whether any candidate has had the option `surviveOutageMs`. */
+  hasSeenLongLease = false;
 
   /** @param elections The elections, indexed by the prefix of their candidates' keys. */
   constructor(elections: ReadonlyMap<string, ElectionName>) {
@@ -219,7 +221,9 @@ export class ElectionCache {
     const isSame = createRevision === key.createRevision && modRevision === key.modRevision;
     // Compare the value too, because a restored or wiped etcd reuses revision numbers.
     if (isSame && value === key.value) return;
-    keys.set(key.key, { ...key, proposal: readProposal(key.value, key.leaseId) });
+    const proposal = readProposal(key.value, key.leaseId);
+    this.hasSeenLongLease ||= proposal.longLeaseSeconds !== undefined;
+    keys.set(key.key, { ...key, proposal });
     this.#touch(election);
   }
 
