@@ -1,5 +1,5 @@
 /**
- * Decides what a leader does about its job, from the record of its runs. Pure: `job.ts` reads the
+ * Decides what a leader does about its job, from the record of its runs. Pure: `job-runner.ts` reads the
  * record, calls this, and carries out the step.
  *
  * | the last run                                | the time                       | then                            |

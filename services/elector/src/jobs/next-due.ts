@@ -1,4 +1,6 @@
-/** When a job is due next, from its record. */
+/** When a job is due next, and the wait for that time. */
+import { pace } from '../config.ts';
+import type { Clock } from '../time/clock.ts';
 import { noOrders, type Orders } from './orders.ts';
 import type { JobRecord } from './record.ts';
 import { storedSchedule, type DueTimes } from './schedule.ts';
@@ -21,4 +23,17 @@ export function nextDueMs(
   const isKnown = known?.text === schedule && known.timezone === timezone;
   const dueMs = (isKnown ? known : storedSchedule(schedule, timezone))?.next(doneMs);
   return dueMs === Infinity ? undefined : dueMs;
+}
+
+/**
+ * Sleeps in short steps, because the clock may be set, or the machine suspended. If the clock is
+ * set back, `dueMs` no longer follows from it, so the sleep ends.
+ */
+export async function untilDue(clock: Clock, dueMs: number, signal: AbortSignal): Promise<void> {
+  const fromMs = clock.dayMs();
+  const isBefore = (nowMs: number): boolean => fromMs <= nowMs && nowMs < dueMs;
+  while (!signal.aborted && isBefore(clock.dayMs())) {
+    const stepMs = Math.min(dueMs - clock.dayMs(), pace.dayClockStepMs);
+    await clock.sleep(stepMs, signal);
+  }
 }

@@ -130,7 +130,7 @@ export async function runOnce(
         failures.push(error);
       }
       done.abort();
-      job.rest();
+      job.runner.rest();
     },
   });
   await job.drive(AbortSignal.any([signal, done.signal]));

@@ -1,0 +1,86 @@
+/** What a job tells the log, the program, the metrics and `herald status`, on the leader and on a standby alike. */
+import type { JobInfo } from '@herald/wire';
+import { Trouble } from '../report/trouble.ts';
+import { toJobInfo } from './job-info.ts';
+import type { EndedRun } from './job-snapshot.ts';
+import type { JobParts } from './job.ts';
+import { nextDueMs } from './next-due.ts';
+import type { JobRecord, RunResult } from './record.ts';
+
+/** For metrics. */
+export interface JobProgress {
+  /** See the function `nextDueMs`. Undefined until the first read, because the job may be overdue. */
+  readonly nextDueMs: number | undefined;
+  /** Runs that ended while this elector led. */
+  readonly ended: Readonly<Record<RunResult, number>>;
+}
+
+export class JobReport {
+  /** What keeps runs from beginning. */
+  readonly trouble: Trouble;
+  readonly #job: JobParts;
+  readonly #sinceMs: () => number;
+  readonly #ended = { ok: 0, failed: 0, 'cut-off': 0 };
+  /** Until the first read, the snapshot is that of the previous schedule. */
+  #hasRead = false;
+  /** Whether the log last told of a hold. */
+  #wasHeld = false;
+
+  constructor(job: JobParts, sinceMs: () => number) {
+    const { conditions, election, logger } = job;
+    this.trouble = new Trouble({ activity: 'running a job', election }, conditions, logger);
+    this.#job = job;
+    this.#sinceMs = sinceMs;
+  }
+
+  /** The last run and the next one, as far as this elector knows. */
+  get info(): JobInfo {
+    const isAlive = (epoch: bigint): boolean =>
+      this.#job.line().some(({ createRevision }) => createRevision === epoch);
+    const info = toJobInfo(
+      this.#record,
+      this.#job.state.snapshot.held.orders,
+      isAlive,
+      this.#job.schedule,
+    );
+    const [before, last] = [info.runs.at(-2), info.runs.at(-1)];
+    const isBad = before?.result === 'failed' || before?.result === 'cut-off';
+    return {
+      ...info,
+      runs: info.runs.slice(-1),
+      ...(last?.result === 'running' && isBad && { followsFailure: true }),
+    };
+  }
+
+  get progress(): JobProgress {
+    return { nextDueMs: this.#hasRead ? this.nextDueMs : undefined, ended: this.#ended };
+  }
+
+  /**
+   * Reports what is new in the snapshot. That includes a hold, because an order that an operator
+   * writes directly to etcd passes through no elector.
+   */
+  note(ended: readonly EndedRun[]): void {
+    const { logger, onEnd } = this.#job;
+    this.#hasRead = true;
+    for (const run of ended) {
+      this.#ended[run.result]++;
+      onEnd(run);
+    }
+    const { hold, release } = this.#job.state.snapshot.held.orders;
+    if (hold && !this.#wasHeld) logger.info({ by: hold.by }, 'job is held');
+    if (!hold && this.#wasHeld) logger.info({ by: release?.by }, 'job was released');
+    this.#wasHeld = hold !== undefined;
+  }
+
+  get nextDueMs(): number | undefined {
+    return nextDueMs(this.#record, this.#job.state.snapshot.held.orders, this.#job.schedule);
+  }
+
+  /** The stored record, or the one that this elector would write. */
+  get #record(): JobRecord {
+    const { text: schedule, timezone } = this.#job.schedule;
+    const stored = this.#hasRead ? this.#job.state.snapshot.held.record : undefined;
+    return stored ?? { schedule, timezone, lineage: 0, sinceMs: this.#sinceMs(), runs: [] };
+  }
+}
