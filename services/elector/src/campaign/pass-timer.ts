@@ -4,24 +4,20 @@ import { pace } from '../config.ts';
 import type { Lease } from '../term/lease.ts';
 import { Changes } from '../time/wait.ts';
 import type { LoopContext } from './context.ts';
+import type { Vouching } from './vouching.ts';
 
 type TimerContext = Pick<LoopContext, 'clock' | 'etcd' | 'random' | 'ttlSeconds'>;
 
 export class PassTimer {
   readonly #context: TimerContext;
-  readonly #vouchAtMs: () => number;
   readonly #backoff: Backoff;
   /** The latest time at which the control loop runs again. */
   #nextPassAtMs = 0;
   readonly #changes = new Changes();
   #hasFailed = false;
 
-  /**
-   * @param vouchAtMs Returns the earliest time at which a leader's record is overdue. Each new record can change it.
-   */
-  constructor(context: TimerContext, vouchAtMs: () => number) {
+  constructor(context: TimerContext) {
     this.#context = context;
-    this.#vouchAtMs = vouchAtMs;
     this.#backoff = new Backoff({ ...pace.retryBackoff, random: context.random });
   }
 
@@ -54,12 +50,12 @@ export class PassTimer {
     this.request(Math.min(this.#backoff.nextMs(), delayMsMax));
   }
 
-  async untilDue(closing: AbortSignal): Promise<void> {
+  async untilDue(vouching: Pick<Vouching, 'nextDueAtMs'>, closing: AbortSignal): Promise<void> {
     const { clock, ttlSeconds } = this.#context;
     while (!closing.aborted) {
       // After a failure, ignore overdue leader records. They stay overdue until a read succeeds, so they would wake the
       // loop continuously and defeat the back-off.
-      const vouchAtMs = this.#hasFailed ? Infinity : this.#vouchAtMs();
+      const vouchAtMs = this.#hasFailed ? Infinity : vouching.nextDueAtMs;
       const waitMs = Math.min(this.#nextPassAtMs, vouchAtMs) - clock.nowMs();
       if (waitMs <= 0) return;
       // A new record can make `vouchAtMs` earlier, so sleep for at most one publish interval.
@@ -73,11 +69,4 @@ export class PassTimer {
     this.#nextPassAtMs = nextPassAtMs;
     this.#changes.notify();
   }
-}
-
-/** Returns the smallest `timeOf(item)`; Infinity if there are no items. */
-export function earliest<T>(items: Iterable<T>, timeOf: (item: T) => number): number {
-  let earliestMs = Infinity;
-  for (const item of items) earliestMs = Math.min(earliestMs, timeOf(item));
-  return earliestMs;
 }

@@ -20,7 +20,6 @@ import type { LoopContext } from './context.ts';
 import { canPublishAsLeader, contradiction, versionOf } from './decide.ts';
 import type { ElectionView, Situation } from './decide.ts';
 import type { ElectionReader } from './election-reader.ts';
-import { earliest } from './pass-timer.ts';
 
 /** The last read of an election that has a leader. Times are on the elector's clock. */
 export interface LeaderRead {
@@ -102,7 +101,7 @@ export class Vouching {
   }
 
   get nextDueAtMs(): number {
-    return earliest(this.#watched.keys(), (campaign) => this.dueAtMs(campaign));
+    return Math.min(...Array.from(this.#watched.keys(), (campaign) => this.dueAtMs(campaign)));
   }
 
   /** Vouches for the leaders of these elections. Returns one promise per lease, so that every failure is reported. */

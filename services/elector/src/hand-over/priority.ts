@@ -5,8 +5,8 @@
  * that time, and never to a candidate that is crash-looping.
  */
 import type { NodeId } from '@herald/core';
-import type { Logger } from '@herald/program/log';
-import type { Clock } from '../time/clock.ts';
+import type { Campaign } from '../campaign/campaign.ts';
+import type { ElectorContext } from '../campaign/context.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage, isElectorError } from '../errors.ts';
 import type { CandidateKey } from '../candidates/election-cache.ts';
@@ -52,26 +52,22 @@ export function prefer(
   return { standbySince, favourite: topCandidate?.proposal.leader.id };
 }
 
-interface LeadingCandidacy {
-  readonly priority: number;
-  /** Yields each leadership. Its `open.signal` aborts when the leadership stops admitting work. */
-  readonly terms: AsyncIterable<{ readonly open: { readonly signal: AbortSignal } }>;
-  readonly line: () => readonly CandidateKey[];
-  /** Rejects with an `ElectorError` if the hand-over is not possible now. */
-  readonly handOver: (to: NodeId) => Promise<unknown>;
-}
-
-/** Hands over whenever another candidate is preferred, until there are no more leaderships. */
+/**
+ * Hands over whenever another candidate is preferred, until there are no more leaderships.
+ *
+ * @param handOver Rejects with an `ElectorError` if the hand-over is not possible now.
+ */
 export async function handOverToPreferred(
-  { priority, terms, line, handOver }: LeadingCandidacy,
-  delayMs: number,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  campaign: Campaign,
+  handOver: (to: NodeId) => Promise<unknown>,
+  { clock, logger, preemptDelayMs: delayMs }: ElectorContext,
 ): Promise<void> {
-  for await (const { open } of terms) {
+  const own = { priority: campaign.profile.priority, delayMs };
+  for await (const { open } of campaign.terms()) {
     const { signal } = open;
     let standbySince: StandbySince = new Map();
     while (!signal.aborted) {
-      const preference = prefer(line(), { priority, delayMs }, standbySince, clock.nowMs());
+      const preference = prefer(campaign.candidates, own, standbySince, clock.nowMs());
       standbySince = preference.standbySince;
       const { favourite } = preference;
       if (favourite !== undefined) {
