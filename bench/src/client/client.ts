@@ -46,6 +46,11 @@ const comparisons = {
     start: startVerified,
     shows: { caller: '`verify`, caller', server: '`verify`, leader' },
   },
+  'verify-1': {
+    start: startVerified,
+    shows: { caller: '`verify`, 1 call, caller', server: '`verify`, 1 call, leader' },
+    atOnce: 1,
+  },
   'verify-64': {
     start: startVerified,
     shows: { caller: '`verify`, 64 calls, caller', server: '`verify`, 64 calls, leader' },

@@ -40,6 +40,12 @@ export const etcd: Store = {
   },
 };
 
+/** etcd grants no lease below 1.5 times its election timeout, so a lease of 1 s needs this. */
+export const quickEtcd: Store = {
+  ...etcd,
+  member: (host, members) => [...etcd.member(host, members), '--election-timeout=500'],
+};
+
 export const kubernetes: Store = {
   ...etcd,
   front(host, members) {

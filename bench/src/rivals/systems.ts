@@ -4,7 +4,7 @@ import type * as Etcd3 from './recipes/etcd3.ts';
 import type * as Herald from './recipes/herald.ts';
 import type * as Kubernetes from './recipes/kubernetes.ts';
 import type * as ZooKeeper from './recipes/zookeeper.ts';
-import { consul, etcd, kubernetes, zookeeper, type Store } from './stores.ts';
+import { consul, etcd, kubernetes, quickEtcd, zookeeper, type Store } from './stores.ts';
 
 export type Usage =
   | { readonly recipe: 'herald'; readonly tuning: Herald.Tuning }
@@ -21,8 +21,18 @@ export interface System {
   readonly usage: Usage;
 }
 
-function herald(title: string, tuning: Herald.Tuning): System {
-  return { title: `Herald, ${title}`, store: etcd, usage: { recipe: 'herald', tuning } };
+function herald(title: string, tuning: Herald.Tuning, store = etcd): System {
+  return { title: `Herald, ${title}`, store, usage: { recipe: 'herald', tuning } };
+}
+
+function tunedEtcd3(title: string, ttlSeconds: number, store = etcd): System {
+  const grpcOptions = {
+    'grpc.keepalive_time_ms': 6_000,
+    'grpc.keepalive_timeout_ms': 1_000,
+    'grpc.max_reconnect_backoff_ms': 1_000,
+  };
+  const tuning = { ttlSeconds, callMs: 1_000, grpcOptions };
+  return { title: `\`etcd3\`, ${title}`, store, usage: { recipe: 'etcd3', tuning } };
 }
 
 const surviveOutageMs = 30_000;
@@ -36,23 +46,14 @@ export const systems = {
     elector: { surviveOutageMs, lastWill: true },
     call: { verify: true },
   }),
+  'herald-second': herald(
+    'lease of 1 s',
+    { elector: { ttlSeconds: 1, surviveOutageMs, lastWill: true }, call: { verify: true } },
+    quickEtcd,
+  ),
   etcd3: { title: '`etcd3`, defaults', store: etcd, usage: { recipe: 'etcd3', tuning: {} } },
-  'etcd3-tuned': {
-    title: '`etcd3`, tuned',
-    store: etcd,
-    usage: {
-      recipe: 'etcd3',
-      tuning: {
-        ttlSeconds: 3,
-        callMs: 1_000,
-        grpcOptions: {
-          'grpc.keepalive_time_ms': 6_000,
-          'grpc.keepalive_timeout_ms': 1_000,
-          'grpc.max_reconnect_backoff_ms': 1_000,
-        },
-      },
-    },
-  },
+  'etcd3-tuned': tunedEtcd3('tuned', 3),
+  'etcd3-second': tunedEtcd3('lease of 1 s', 1, quickEtcd),
   consul: { title: 'Consul, defaults', store: consul(), usage: { recipe: 'consul', tuning: {} } },
   'consul-tuned': {
     title: 'Consul, tuned',

@@ -8,7 +8,7 @@ export const trialMs = 10_500;
 export interface Scene {
   readonly raftLeader: EtcdMember;
   readonly followers: readonly EtcdMember[];
-  readonly worker: Worker<LeaderWorker>;
+  readonly workers: readonly Worker<LeaderWorker>[];
   /** Changes the network between the leaders and all members of etcd. */
   readonly setNetwork: (condition: NetworkCondition) => void;
   readonly wait: (ms: number) => Promise<void>;
@@ -19,6 +19,10 @@ export interface SteadinessEvent {
   /** It concerns only leaders that share the service's event loop. */
   readonly isInProcess?: boolean;
   readonly play: (scene: Scene) => Promise<void> | void;
+}
+
+async function work(workers: Scene['workers'], pieceMs: number): Promise<void> {
+  await Promise.all(workers.map((each) => each.call('work', pieceMs, trialMs)));
 }
 
 export const events: Readonly<Record<string, SteadinessEvent>> = {
@@ -54,18 +58,18 @@ export const events: Readonly<Record<string, SteadinessEvent>> = {
   pieces: {
     title: 'work in pieces of 650 ms',
     isInProcess: true,
-    play: ({ worker }) => worker.call('work', 650, trialMs),
+    play: ({ workers }) => work(workers, 650),
   },
   turns: {
     title: 'turns of 160 ms, connections close once',
     isInProcess: true,
-    play: async ({ setNetwork, wait, worker }) => {
+    play: async ({ setNetwork, wait, workers }) => {
       const close = async (): Promise<void> => {
         await wait(1_000);
         setNetwork({ kind: 'cut' });
         setNetwork({ kind: 'clear' });
       };
-      await Promise.all([worker.call('work', 160, trialMs), close()]);
+      await Promise.all([work(workers, 160), close()]);
     },
   },
 };

@@ -1,5 +1,5 @@
 /**
- * Counts what became of the leaders. Each prints lines of the form `KIND TTL INDEX WHAT`:
+ * Counts what became of the leaders. Each prints lines of the form `KIND TTL INDEX WHAT`, to which Herald adds a reason:
  *
  * - `leads`: its leadership has begun.
  * - `lost`: its leadership has ended.
@@ -30,4 +30,12 @@ export function cellOf(
     `${count('lost')} of ${outcomes.length}`,
     ...others.map((what) => `${count(what)} ${what}`),
   ].join(', ');
+}
+
+/** Whether any leader with this lease has ended or was late. */
+export function hasTrouble(trials: readonly (readonly string[])[], ttlSeconds: number): boolean {
+  return trials.flat().some((line) => {
+    const [, ttl, , what] = line.split(' ');
+    return Number(ttl) === ttlSeconds && what !== 'leads';
+  });
 }

@@ -1,9 +1,10 @@
 /** Each role imports only its own library, because its memory is measured. */
 import { createServer } from 'node:http';
+import type { ElectorOptions } from '@herald/elector';
 import { election, port, post, timeoutMs, type Handler, type Place } from './recipe.ts';
 
 export interface Tuning {
-  readonly elector?: { readonly surviveOutageMs?: number; readonly lastWill?: boolean };
+  readonly elector?: Pick<ElectorOptions, 'lastWill' | 'surviveOutageMs' | 'ttlSeconds'>;
   readonly call?: { readonly verify?: boolean };
 }
 
