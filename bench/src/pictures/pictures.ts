@@ -13,6 +13,8 @@ import { drawWave } from './draw-wave.ts';
 const timeoutMs = 60_000;
 const patience = { timeoutMs };
 const viewport = { width: 1280, height: 800 };
+/** Down to the legend of the tree. */
+const clip = { x: 0, y: 0, width: viewport.width, height: 1030 };
 
 /**
  * The picture shows the first change that spreads within this time, or else the fastest of
@@ -50,7 +52,7 @@ async function takePage(): Promise<void> {
   for (const [index, page] of pages.entries()) {
     await page.getByText(`${left} of 29 members know`).waitFor({ timeout: timeoutMs });
     await page.getByText('The update spread').waitFor({ timeout: timeoutMs });
-    await page.screenshot({ path: `docs/page-${schemes[index] ?? ''}.png` });
+    await page.screenshot({ path: `docs/page-${schemes[index] ?? ''}.png`, fullPage: true, clip });
   }
 }
 

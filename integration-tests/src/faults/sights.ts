@@ -6,6 +6,8 @@ export const passing: Sight = { kind: 'passing' };
 export const electorGone: Sight = {
   kind: 'problem',
   names: /^elector-\d at \S+ could not be reached: .*refused/,
+  // The page's node dials through its line, which accepts each connection first.
+  onPage: /^elector-\d at \S+ could not be reached/,
 };
 
 export const electorFrozen: Sight = {

@@ -29,8 +29,8 @@ const patience = { timeoutMs: 120_000, pollMs: 500 };
 
 /** What `herald status` has to show while a fault lasts. A problem is matched as one line, `problem -> remedy`. */
 export type Sight =
-  /** It ends with 5. */
-  | { readonly kind: 'problem'; readonly names: RegExp }
+  /** It ends with 5. `onPage` replaces `names` for the web UI. */
+  | { readonly kind: 'problem'; readonly names: RegExp; readonly onPage?: RegExp }
   /** It ends with 0, but without "All is well." */
   | { readonly kind: 'note'; readonly names: RegExp }
   /** It prints "All is well." This is checked too, so that the list of such faults stays true. */
@@ -95,10 +95,15 @@ export class StatusObserver {
       (answer) => shows(answer, sight, this.#unplannedChanges),
       join,
     );
-    if (sight.kind !== 'unseen')
-      await this.#untilPage(describeSight(sight), (answer) =>
-        shows(answer, sight, this.#unplannedChanges),
+    if (sight.kind !== 'unseen') {
+      const onPage = {
+        ...sight,
+        names: sight.kind === 'problem' ? (sight.onPage ?? sight.names) : sight.names,
+      };
+      await this.#untilPage(describeSight(onPage), (answer) =>
+        shows(answer, onPage, this.#unplannedChanges),
       );
+    }
     const isUnjudged = (trouble: Trouble): boolean =>
       trouble.endMs === Infinity && !liesIn(last, trouble, unreportedMsMax);
     for (let trouble; (trouble = this.#observed.troubles().find(isUnjudged));) {
