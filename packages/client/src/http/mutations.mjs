@@ -1,6 +1,24 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'leader-body.ts',
+    tests: ['./leader-body'],
+    edits: [
+      [
+        'P5.12',
+        'a former leader that keeps sending keeps its stream',
+        'graceLeftMs -= clock.nowMs() - sinceMs;',
+        '',
+      ],
+      [
+        'P5.12',
+        'a slow reader stays at a former leader',
+        'clock.nowMs() > ending.latestMs',
+        'false',
+      ],
+    ],
+  },
+  {
     file: 'connect-queue.ts',
     tests: ['./connect-queue'],
     edits: [

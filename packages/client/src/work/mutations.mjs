@@ -1,6 +1,18 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: '../followed-election.ts',
+    tests: ['../http/last-answer'],
+    edits: [
+      [
+        'P5.8',
+        'work without a deadline stays at a former leader',
+        'hasNoTimeout ? delays.timeoutMs : Infinity',
+        'Infinity',
+      ],
+    ],
+  },
+  {
     file: 'work.ts',
     tests: ['../discovery/recovery'],
     edits: [
