@@ -32,7 +32,7 @@ interface HostState {
   readonly host: string;
   /** The addresses from the last successful DNS lookup; empty before the first. */
   cached: Addresses;
-  /** Set when the DNS lookup for a connection attempt succeeds. Cleared when any lookup fails with ENOTFOUND. */
+  /** Whether DNS has answered for a connection since it last denied the name. Only then is the first address trusted. */
   isDialled: boolean;
   /** The addresses that connections have used, the most recent last. */
   used: Addresses;

@@ -93,7 +93,8 @@ export function guardInterceptor(
       },
       sendStatus: (ending, next) => {
         guarded.answer();
-        // A handler may end its stream at the signal only to clean up, and callers go on after ABORTED.
+        // A handler that ends its stream at the signal sends OK, which a caller would take for the end of the data.
+        // ABORTED tells the caller to continue at the next leader.
         next(aborted ?? ending);
       },
     });

@@ -69,7 +69,7 @@ export async function revokeLeases(will: Will): Promise<void> {
   }
 }
 
-/** One for each member behind an endpoint, as in `etcd/addresses.ts`. Each begins with another address. */
+/** Each address of a name may be another member (P15.7). So each gets a lookup that puts it first, and is tried in turn. */
 function lookupsFor(kept: Addresses | undefined): readonly LookupFunction[] {
   if (kept === undefined) return [socketLookup()];
   const usable = ofOwnFamilies(kept);

@@ -37,8 +37,8 @@ import { hasHandler, hasOwnHandler } from './signal-handlers.ts';
 import { noticeOf, prepareStandby, type Standby } from './standby.ts';
 
 /**
- * A run's background processes are ended this long before a hand-over would cut the run off, so
- * that the command's result still counts.
+ * A run lasts until its command's background processes have ended, and loses its result if a hand-over cuts it off. So
+ * they are ended this long before the hand-over's time is up.
  */
 const backgroundMarginMs = 1_000;
 /**

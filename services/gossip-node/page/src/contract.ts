@@ -31,7 +31,7 @@ export interface ElectionFacts {
   readonly sinceMs: number;
   /** False if the node missed the start, so that `sinceMs` is only how long it has known of this state. */
   readonly isSinceKnown?: boolean;
-  /** The time since the last leader's last own record. Absent if the node has seen none. */
+  /** How long the last leader has been silent. Records that others published for it do not count. Absent if unknown. */
   readonly unheardMs?: number;
   readonly ageMs: number;
   readonly validForMs: number;
