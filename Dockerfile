@@ -17,7 +17,7 @@ RUN npm ci --ignore-scripts --omit=dev --workspace herald \
  && npm ci --ignore-scripts
 COPY . .
 RUN npm run generate --workspace @herald/wire && npm run compile -- packages/cli && npm run build --workspace @herald/page \
- && node scripts/options.mjs && node scripts/pack.mjs \
+ && node scripts/pack.mjs \
  && mkdir /package && tar -xzf dist-packages/herald-[0-9]*.tgz -C /package --strip-components=1
 
 FROM ${NODE_IMAGE}

@@ -18,6 +18,7 @@ import {
 } from '@herald/wire';
 import { showCluster } from '../integration-tests/dist/test-support/shown-cluster.js';
 import { createProgram } from '../packages/cli/dist/program.js';
+import { withLogOptions } from '../packages/program/dist/log/service-logger.js';
 import { flagName, valueName } from '../packages/program/dist/command.js';
 import { nodeWatchesMax } from '../packages/member/dist/node-service.js';
 import { peerLimits } from '../packages/member/dist/server/admission.js';
@@ -26,8 +27,14 @@ import { scheduleCharactersMax } from '../services/elector/dist/jobs/schedule.js
 import { dnsLimits } from '../services/gossip-node/dist/dns/dns-server.js';
 import { referencePages } from '../site/reference-pages.mjs';
 import { sectionsOf } from './library-sections.mjs';
-import { optionsByCommand } from './options.mjs';
 import { describeErrorCodes, describeLibraries } from './reference-of-libraries.mjs';
+
+const optionsByCommand = new Map();
+for (const { name, load } of createProgram().commands) {
+  const command = await load();
+  const { options } = command.service === undefined ? command : withLogOptions(command);
+  optionsByCommand.set(name, Object.values(options));
+}
 
 /** A table ends with its last row, and a library's sections at the next heading of the page itself. */
 const generated =

@@ -22,13 +22,6 @@ const MESSAGES = {
   output: 'packages/wire/generated',
   stamp: 'dist/stamps/messages',
 };
-const VARIABLES = {
-  inputs: ['cli', 'certs', 'lab', 'program']
-    .map((name) => `packages/${name}/src`)
-    .concat('services/elector/src', 'services/gossip-node/src', 'scripts/options.mjs'),
-  output: 'packages/cli/dist/option-variables.js',
-  stamp: 'dist/stamps/variables',
-};
 const PAGE = {
   inputs: ['services/gossip-node/page', 'tsconfig.base.json'],
   output: 'services/gossip-node/dist/page/static',
@@ -63,9 +56,6 @@ await buildIfOutdated(MESSAGES, () =>
 // The compiler keeps its own record of what has changed.
 const compiler = 'node_modules/typescript-native/bin/tsc';
 await step('building', process.execPath, compiler, '--build', '--noCheck');
-await buildIfOutdated(VARIABLES, () =>
-  step('listing the variables', process.execPath, 'scripts/options.mjs'),
-);
 await buildIfOutdated(PAGE, () =>
   step('building the page', ...inWorkspace, '@herald/page', 'build'),
 );

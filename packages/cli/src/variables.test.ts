@@ -7,7 +7,7 @@ import type { Environment } from '@herald/program';
 import { runHere } from '@herald/program/test-support';
 import { temporaryFolder } from '@herald/testbed';
 import { createProgram } from './program.ts';
-import { variables } from './variables.ts';
+import { ofOptions, variables } from './variables.ts';
 
 const program = createProgram();
 const commands = await Promise.all(program.commands.map((listed) => listed.load()));
@@ -82,9 +82,10 @@ test('the settings of docker-compose.yml are not taken for typos', async () => {
 });
 
 test('the list of variables is complete, and a typo still gets a warning', async () => {
-  const ofOptions = commands.flatMap(({ options }) => Object.values(options));
-  const missing = ofOptions.flatMap(({ env }) => (env && !variables.includes(env) ? env : []));
-  assert.deepEqual(missing, []);
+  const options = commands.flatMap((command) => Object.values(command.options));
+  const names = options.flatMap(({ env }) => env?.replace('HERALD_', '') ?? []);
+  // Every service also gets the options of its log.
+  assert.deepEqual(new Set(ofOptions.split(/\s+/)), new Set([...names, 'LOG_FORMAT', 'LOG_LEVEL']));
   const { stderr } = await read('status', { HERALD_INSECURE: 'true', HERALD_JION: 'a:1' });
   assert.match(stderr, /HERALD_JION is ignored; did you mean HERALD_JOIN\?/);
 });
