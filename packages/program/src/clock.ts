@@ -9,6 +9,10 @@ export function monotonicNowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
+/** The time of day, for dates and gRPC's deadlines. It can jump, so no lease may depend on it (P1). */
+// eslint-disable-next-line no-restricted-syntax -- the one place that reads it
+export const timeOfDayMs = (): number => new Date().getTime();
+
 /** A time limit. Disposing it clears its timer, and leaves its signal as it is. */
 export interface Timeout extends Disposable {
   readonly signal: AbortSignal;

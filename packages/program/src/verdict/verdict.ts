@@ -8,6 +8,7 @@
  */
 import { counted } from '@herald/core';
 import { kindOf } from '@herald/wire';
+import { timeOfDayMs } from '../clock.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { notesOf } from './notes.ts';
 import type { Note, Problem } from './problem.ts';
@@ -21,7 +22,7 @@ export interface Verdict {
 }
 
 /** @param nowMs The wall clock, for overdue jobs and for certificates. */
-export function verdictOn(state: ClusterState, nowMs = new Date().getTime()): Verdict {
+export function verdictOn(state: ClusterState, nowMs = timeOfDayMs()): Verdict {
   const problems = problemsOf(state, nowMs);
   const notes = notesOf(state, nowMs);
   const warnings = notes.filter(({ severity }) => severity === 'warning');

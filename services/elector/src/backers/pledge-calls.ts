@@ -2,6 +2,7 @@
 import type { ClientUnaryCall } from '@grpc/grpc-js';
 import type { Address } from '@herald/core';
 import { ElectorClient, insecureChannel, type PledgeRequest, type TlsKeeper } from '@herald/wire';
+import { timeOfDayMs } from '@herald/program/clock';
 
 export interface PledgeCalls {
   /** Resolves to whether the backer has pledged, and rejects if it does not answer. */
@@ -21,7 +22,7 @@ export function openPledgeCalls(tls: TlsKeeper | undefined): PledgeCalls {
           clients.get(address) ??
           new ElectorClient(address, tls?.channel('elector') ?? insecureChannel());
         clients.set(address, client);
-        const deadline = new Date().getTime() + timeoutMs;
+        const deadline = timeOfDayMs() + timeoutMs;
         const call = client.pledge(request, { deadline }, (error, answer) => {
           calls.delete(call);
           if (error === null) resolve(answer?.pledged === true);

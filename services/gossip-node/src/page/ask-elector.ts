@@ -7,6 +7,7 @@ import {
   type StatusResponse,
   type TlsKeeper,
 } from '@herald/wire';
+import { timeOfDayMs } from '@herald/program/clock';
 
 export interface AskElector {
   /** The status of all the elector's elections. */
@@ -27,7 +28,7 @@ type Call<Answer> = (
 function ask<Answer>(withinMs: number, call: Call<Answer>): Promise<Answer> {
   return new Promise((resolve, reject) => {
     // gRPC takes the deadline as a time of day, and converts it into a timer.
-    call({ deadline: new Date().getTime() + withinMs }, (error, answer) => {
+    call({ deadline: timeOfDayMs() + withinMs }, (error, answer) => {
       if (error === null && answer !== undefined) resolve(answer);
       else reject(error ?? new Error('no answer'));
     });

@@ -5,7 +5,7 @@
 import { formatVersion, type Address } from '@herald/core';
 import type { AnsweringMember, Member } from '@herald/member';
 import { leaderReply, type ServerEvent } from '@herald/program/http';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs, timeOfDayMs } from '@herald/program/clock';
 import type { MemberInfo } from '@herald/wire';
 import { knownLeaderIn, type LeaderSource } from '../http/index.ts';
 import type { ClusterWatch, Look } from './cluster-watch.ts';
@@ -85,7 +85,7 @@ export class Overview {
       ]),
     );
     const electionsOf = (id: string): readonly string[] => this.#electionsByElector.get(id) ?? [];
-    return pageVerdictOn(look.state, electionsOf, new Date().getTime());
+    return pageVerdictOn(look.state, electionsOf, timeOfDayMs());
   }
 
   #elections(look: Look | undefined): OverviewPart {

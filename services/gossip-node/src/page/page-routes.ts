@@ -10,6 +10,7 @@ import {
   type ServerEvent,
 } from '@herald/program/http';
 import { heraldVersion } from '@herald/program';
+import { timeOfDayMs } from '@herald/program/clock';
 import { z } from 'zod';
 import { tooManyStreams, sendEvents } from '../http/index.ts';
 import type { AskElector } from './ask-elector.ts';
@@ -70,7 +71,7 @@ export function addPageRoutes(
 
 /** Starts a timeline with the present leaders. */
 function observe(member: PageMember, routes: HttpRoutes): Timeline {
-  const timeline = new Timeline((ms) => new Date(new Date().getTime() - (member.nowMs() - ms)));
+  const timeline = new Timeline((ms) => new Date(timeOfDayMs() - (member.nowMs() - ms)));
   const ticking = setInterval(() => timeline.tick(member.nowMs()), tickMs).unref();
   routes.addHook('onClose', () => clearInterval(ticking));
   member.observers.add({
@@ -94,7 +95,7 @@ async function* eventsOf(
   signal: AbortSignal,
 ): AsyncGenerator<ServerEvent, void, undefined> {
   const sent = new Map<string, string>();
-  yield { event: 'node', data: { ...node, nowMs: new Date().getTime() } };
+  yield { event: 'node', data: { ...node, nowMs: timeOfDayMs() } };
   while (!signal.aborted) {
     for (const part of overview.parts()) {
       if (sent.get(part.event) === part.key) continue;
