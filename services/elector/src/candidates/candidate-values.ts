@@ -13,15 +13,9 @@ const concurrentCalls = 4;
 export class CandidateValues {
   readonly #etcd: Pick<Etcd, 'readValues'>;
   readonly #isCandidate: (key: string) => boolean;
-  /**
-   * The values fetched so far. They survive a failed read, so that the next read need not fetch
-   * them again.
-   */
+  /** The values fetched so far. They survive a failed read, so that the next read need not fetch them again. */
   #fetched = new Map<string, EtcdKey>();
-  /**
-   * Identifies the etcd that the values came from, because a restored or wiped etcd uses the same
-   * revisions again.
-   */
+  /** Identifies the etcd that the values came from, because a restored or wiped etcd uses the same revisions again. */
   #source = '';
   /** How many values one call fetches. Halved whenever a response is too large or times out. */
   #keysPerCall: number = electorLimits.rangesPerReadMax;

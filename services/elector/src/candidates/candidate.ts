@@ -25,10 +25,7 @@ import { formatLeaseId, type KeyHead } from '../etcd/etcd.ts';
 import { readFields, textIn, textsIn, wholeNumberIn } from '../etcd/stored-json.ts';
 import { lineageMax } from '../lineage/index.ts';
 
-/**
- * The prefix of all clusters. It has no slash at either end, and no characters that are unsafe to
- * print.
- */
+/** The prefix of all clusters. It has no slash at either end, and no characters that are unsafe to print. */
 const prefixPattern = /^[A-Za-z0-9._-]+(?:\/[A-Za-z0-9._-]+)*$/;
 const prefixLengthMax = 256;
 
@@ -85,10 +82,7 @@ export interface Profile {
 export interface Proposal {
   readonly kind: 'herald' | 'foreign';
   readonly leader: Leader;
-  /**
-   * How long the candidate's lease lives without a renewal; undefined if the candidate is not
-   * Herald's.
-   */
+  /** How long the candidate's lease lives without a renewal; undefined if the candidate is not Herald's. */
   readonly ttlSeconds: number | undefined;
   /** See `Profile.longLeaseSeconds`. */
   readonly longLeaseSeconds?: number;

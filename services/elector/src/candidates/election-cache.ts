@@ -101,9 +101,7 @@ export class ElectionCache {
     );
   }
 
-  /**
-   * Forces the next read to fetch all keys, because a different etcd may answer after a failure.
-   */
+  /** Forces the next read to fetch all keys, because a different etcd may answer after a failure. */
   invalidate(): void {
     this.#proof = undefined;
   }
@@ -177,9 +175,7 @@ export class ElectionCache {
     return true;
   }
 
-  /**
-   * Only keys directly below an election belong to it. Deeper keys belong to other users of etcd.
-   */
+  /** Only keys directly below an election belong to it. Deeper keys belong to other users of etcd. */
   electionOf(key: string): ElectionName | undefined {
     return this.#elections.get(key.slice(0, key.lastIndexOf('/') + 1));
   }

@@ -22,9 +22,7 @@ import { Schedule } from './schedule.ts';
 import type { Obstacle } from './work-check.ts';
 
 export interface ScheduleOptions {
-  /**
-   * The schedule's time zone, such as `Europe/Berlin`. Default: UTC, so that all machines agree.
-   */
+  /** The schedule's time zone, such as `Europe/Berlin`. Default: UTC, so that all machines agree. */
   readonly timezone?: string | undefined;
   /**
    * Lets the next leader repeat a run that was cut off, up to three attempts in all. A run that

@@ -21,10 +21,7 @@ export interface JobDependencies extends Omit<EtcdJobStoreOptions, 'election' | 
   readonly warn: Warn;
 }
 
-/**
- * Everything that a job needs: its elector, its election, and the parts that all jobs of the
- * elector share.
- */
+/** Everything that a job needs: its elector, its election, and the parts that all jobs of the elector share. */
 export interface JobContext extends JobDependencies, Pick<EtcdJobStoreOptions, 'election'> {
   readonly id: NodeId;
   readonly line: () => readonly CandidateKey[];

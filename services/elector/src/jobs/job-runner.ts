@@ -70,10 +70,7 @@ export class JobRunner {
     this.#work = undefined;
   }
 
-  /**
-   * Repeats the job's loop as long as new runs may begin, and after that only until a pending
-   * result is recorded.
-   */
+  /** Repeats the job's loop as long as new runs may begin, and after that only until a pending result is recorded. */
   async lead(term: Term, signal: AbortSignal): Promise<void> {
     const { clock, lineageTracker, onRound, random } = this.#job;
     const { held, open } = term;

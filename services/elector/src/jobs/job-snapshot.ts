@@ -9,10 +9,7 @@ import type { Run, RunResult } from './record.ts';
 
 export type EndedRun = Run & { readonly result: RunResult };
 
-/**
- * Reads and writes return the runs that have ended since the current leadership last saw them in
- * progress.
- */
+/** Reads and writes return the runs that have ended since the current leadership last saw them in progress. */
 export class JobSnapshot {
   readonly #context: JobContext;
   readonly #store: EtcdJobStore;
@@ -55,10 +52,7 @@ export class JobSnapshot {
     return this.#replace(held, by);
   }
 
-  /**
-   * Never go back to an older record within a leadership, because the leader could then begin a run
-   * a second time.
-   */
+  /** Never go back to an older record within a leadership, because the leader could then begin a run a second time. */
   #keep(held: HeldJob, under: Leadership | undefined): readonly EndedRun[] {
     // A key that was deleted has the revision 0.
     const isOld = (['revision', 'ordersRevision'] as const).some(

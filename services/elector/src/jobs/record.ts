@@ -62,9 +62,7 @@ export const valueBytesMax = 64 * 1_024;
 
 const results: readonly unknown[] = ['ok', 'failed', 'cut-off'] satisfies RunResult[];
 
-/**
- * The key cannot be mistaken for a candidate's key, because no election's name begins with a dot.
- */
+/** The key cannot be mistaken for a candidate's key, because no election's name begins with a dot. */
 export function jobsPrefix(clusterPath: string): string {
   return `${clusterPath}/.jobs/`;
 }

@@ -33,10 +33,7 @@ export interface OnceOptions {
   readonly onSkip: (last: Run | undefined, hold: Order | undefined) => void;
   /** See `ScheduleOptions`. */
   readonly finishTimeoutMs?: number | undefined;
-  /**
-   * How long the process waits to become the leader, and then how long it waits for its result to
-   * be recorded.
-   */
+  /** How long the process waits to become the leader, and then how long it waits for its result to be recorded. */
   readonly waitMs: number;
   readonly signal: AbortSignal;
 }
