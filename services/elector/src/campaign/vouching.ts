@@ -17,8 +17,13 @@ import { pace } from '../config.ts';
 import type { LeaseTimeToLive } from '../etcd/etcd.ts';
 import type { Campaign } from './campaign.ts';
 import type { LoopContext } from './context.ts';
-import { canPublishAsLeader, contradiction, versionOf } from './decide.ts';
-import type { ElectionView, Situation } from './decide.ts';
+import {
+  canPublishAsLeader,
+  contradiction,
+  versionOf,
+  type ElectionView,
+  type Situation,
+} from './decide.ts';
 import type { ElectionReader } from './election-reader.ts';
 
 /** The last read of an election that has a leader. Times are on the elector's clock. */
