@@ -3,7 +3,7 @@ import type { JobInfo } from '@herald/wire';
 import { Trouble } from '../report/trouble.ts';
 import { toJobInfo } from './job-info.ts';
 import type { EndedRun } from './job-snapshot.ts';
-import type { JobParts } from './job.ts';
+import type { JobParts } from './job-plan.ts';
 import { nextDueMs } from './next-due.ts';
 import type { JobRecord, RunResult } from './record.ts';
 

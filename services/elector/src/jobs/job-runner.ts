@@ -19,7 +19,7 @@ import { RunRemark } from './command-outcome.ts';
 import { decideRun, futureRunError, type RunEnd, type JobLeader } from './decide-run.ts';
 import type { HeldJob, JobChange } from './etcd-job-store.ts';
 import type { JobReport } from './job-report.ts';
-import type { JobParts } from './job.ts';
+import type { JobParts } from './job-plan.ts';
 import { untilDue } from './next-due.ts';
 import type { Run } from './record.ts';
 import { WorkCheck } from './work-check.ts';

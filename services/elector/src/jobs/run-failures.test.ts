@@ -5,7 +5,7 @@ import { parseElectionName } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { CommandFailed } from './command-outcome.ts';
-import type { DueRun } from './job.ts';
+import type { DueRun } from './job-plan.ts';
 import { jobLogger, withReports } from './run-failures.ts';
 
 class SetClock extends ManualClock {

@@ -17,7 +17,7 @@ import { silentLogger } from '@herald/program/embedding';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
 import { CommandFailed } from './command-outcome.ts';
-import type { DueRun } from './job.ts';
+import type { DueRun } from './job-plan.ts';
 import { formatTime } from './record.ts';
 
 /** How often a run checks that the event loop is turning. */
