@@ -52,7 +52,7 @@ test('the client warns once of each unknown option, and names the nearest', asyn
   const warnings = listen(context);
   const tier = createTestTier({ election: 'payments' });
   tier.elect(wrong({ address: '10.0.0.7:8080', validity: 1 }));
-  await using client = tier.createClient(wrong({ port: 80, ttl: undefined }));
+  await using client = tier.createClient(wrong({ ttl: undefined }));
   await client.getLeader(wrong({ verfy: true }));
   await client.getLeader(wrong({ verfy: true }));
   await client.withLeader(() => undefined, wrong({ idempotant: true }));
@@ -75,7 +75,7 @@ test('the client warns once of each unknown option, and names the nearest', asyn
   ]);
 });
 
-test('an elector starts with a wider configuration, and its methods warn of each unknown option', async (context) => {
+test('the methods of an elector warn of each unknown option', async (context) => {
   await using etcd = await startEtcd();
   const warnings = listen(context);
   const elector = await createElector(
@@ -85,8 +85,6 @@ test('an elector starts with a wider configuration, and its methods warn of each
       insecure: true,
       listen: '127.0.0.1:0',
       ttl: undefined,
-      port: 8080,
-      databaseUrl: 'postgres://db',
     }),
   );
   const election = elector.election('payments');

@@ -55,13 +55,11 @@ test('known options, undefined values and non-objects cause no warning', () => {
   }
 });
 
-test('a function that creates something refuses a typo, but not the rest of a wider configuration', () => {
+test('a function that creates something refuses every unknown option that has a value', () => {
   const create = creationCheck('start', { election: true, transport: true, timeoutMs: true });
-  assert.throws(() => create({ port: 80, timeout: 1, timeoutMs: undefined }, () => undefined), {
+  assert.throws(() => create({ timeout: 1, timeoutMs: undefined }, () => undefined), {
     message: 'start: the option "timeout" is unknown. Did you mean timeoutMs?',
   });
-  const ignored: unknown[] = [];
-  const wide = { port: 80, databaseUrl: '', elections: ['a'], election: 'a', timeout: undefined };
-  create(wide, (_, text) => ignored.push(text.split('"')[1]));
-  assert.deepEqual(ignored, ['port', 'databaseUrl', 'elections']);
+  assert.throws(() => create({ leaseDuration: 5 }), /is unknown. The options are election, /);
+  assert.doesNotThrow(() => create({ election: 'a', timeout: undefined }));
 });

@@ -29,7 +29,7 @@ const synonyms = new Map([
 export function optionCheck<Options>(
   owner: string,
   known: OptionNames<Options>,
-  refusesTypos = false,
+  refuses = false,
 ): OptionCheck {
   const warned = new Set<string>();
   const names = Object.keys(known);
@@ -37,12 +37,11 @@ export function optionCheck<Options>(
     if (typeof given !== 'object' || given === null || Array.isArray(given)) return;
     for (const name of Object.keys(given)) {
       if (Object.hasOwn(known, name) || Reflect.get(given, name) === undefined) continue;
-      if (!refusesTypos && warned.has(name)) continue;
+      if (!refuses && warned.has(name)) continue;
       const nearest = nearestOption(name, names);
       const unknown = `the option ${JSON.stringify(name.slice(0, 64))} is unknown`;
       const hint = nearest ? `Did you mean ${nearest}?` : `The options are ${names.join(', ')}`;
-      if (refusesTypos && nearest && Reflect.get(given, nearest) === undefined)
-        throw new InvalidValueError(owner, `${unknown}. ${hint}`);
+      if (refuses) throw new InvalidValueError(owner, `${unknown}. ${hint}`);
       const text = `${unknown}, and is ignored. ${hint}`;
       if (warn !== undefined) warn(owner, text);
       else if (!warned.has(name) && warned.size < warningsMax) {
@@ -57,10 +56,7 @@ export function optionCheck<Options>(
   };
 }
 
-/**
- * The check of a function that creates something. It throws an `InvalidValueError` for a name that is near an option
- * that is not given. Other names only get a warning, because a program may spread its whole configuration.
- */
+/** The check of a function that creates something, which throws an `InvalidValueError`. */
 export function creationCheck<Options>(owner: string, known: OptionNames<Options>): OptionCheck {
   return optionCheck(owner, known, true);
 }
