@@ -269,8 +269,8 @@ export const lists = [
       [
         'P1.11',
         'a candidate begins to lead although its successor is known',
-        ' && !this.#laterRecord;',
-        ';',
+        'hasSuccessor(ticket, record.version)',
+        "ticket.phase === 'leading' && hasSuccessor(ticket, record.version)",
       ],
     ],
   },
