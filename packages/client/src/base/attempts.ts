@@ -10,7 +10,7 @@ import { clientLimits } from './tuning.ts';
  * - `answered`: any other answer.
  * - `untrusted`: the answer carried a record that no trusted key has signed.
  * - `unreachable`, `timeout`, `rejected`: there was no usable answer.
- * - `not-listed`: no request was sent, because the endpoint is neither a member nor an allowed target.
+ * - `not-listed`: a redirect was not followed, because its target is neither a member nor an allowed target.
  * - `cancelled`: the request was no longer needed, because another one was answered first.
  * - `pending`: the request was still open when the call ended.
  * - `lost`: the connection was lost. The work may have run.
@@ -98,6 +98,3 @@ export class AttemptLog {
     if (this.attempts.length > clientLimits.attemptsKeptMax) this.attempts.shift();
   }
 }
-
-/** The `detail` of a `not-listed` attempt when the membership check got no answer at all. */
-export const unansweredCheckDetail = 'nobody answered when asked whether the elector is a member';

@@ -6,16 +6,6 @@ import { WatchedFleet } from '../test-support/fleet.ts';
 
 const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
 
-/** Runs work with a timeout of `limitMs`, and returns the epoch of the leader at which it ran. */
-async function workWithin(fleet: WatchedFleet, limitMs: number): Promise<bigint | undefined> {
-  let ranAt: bigint | undefined;
-  const options = { minEpoch: BigInt(fleet.epoch ?? 0), timeoutMs: limitMs };
-  const call = fleet.client.withLeader(({ epoch }) => (ranAt = epoch), options).catch(() => 0n);
-  await fleet.time.advance(limitMs);
-  await call;
-  return ranAt;
-}
-
 test('P5.10: a watch with a slow first answer is reopened promptly, even after failed searches', async () => {
   for (const seed of [1, 2, 3]) {
     await using fleet = new WatchedFleet({ ...oneSeed, electors: 1, seed });
@@ -50,39 +40,6 @@ test('P5.10: the client finds a recovered seed within 1 s while all other member
     fleet.electors[0]!.behaviour = 'answers';
     assert.ok((await fleet.informedAfterMs(1_000)) < Infinity, `seed ${seed}`);
   }
-});
-
-test('P2: work that was delayed by a membership check receives the newest leader record', async () => {
-  await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
-  await fleet.start();
-  const { client, watched } = fleet;
-  for (const each of [...fleet.electors, ...fleet.nodes]) {
-    if (each !== watched) fleet.stop(each, 'hangs');
-  }
-  fleet.addElector();
-  fleet.elect(2);
-  const call = client.withLeader(({ version }) => [version, client.leader?.version], {
-    minEpoch: 2n,
-  });
-  await fleet.time.advance(3_000);
-  const [given, known] = await call;
-  assert.deepEqual(given, known);
-});
-
-test('P5.10: the watched member is used for a membership check even if it failed recently', async () => {
-  await using fleet = new WatchedFleet(oneSeed);
-  await fleet.start();
-  const { watched } = fleet;
-  for (const each of fleet.electors.slice(1)) fleet.stop(each, 'hangs');
-  watched.behaviour = 'hangs';
-  const seed = () => fleet.client.stats().endpoints.find(({ isSeed }) => isSeed);
-  await fleet.time.advance(60_000);
-  for (let step = 0; step < 600 && seed()?.ejected !== true; step++) await fleet.time.advance(100);
-  assert.equal(seed()?.ejected, true);
-  watched.behaviour = 'answers';
-  fleet.addElector();
-  fleet.elect(2);
-  assert.equal(await workWithin(fleet, 200), 2n);
 });
 
 test('P13.2: extra connections opened to find the leader are closed even while the leader is healthy', async () => {
@@ -150,17 +107,6 @@ test('P5.10: the client tries a seed in time even if an earlier outage has used 
   fleet.elect(3);
   await fleet.time.advance(260_000);
   assert.ok(fleet.isInformed);
-});
-
-test('P5.10: a membership check restarts at another member if the seed hangs', async () => {
-  await using fleet = new WatchedFleet({ ...oneSeed, electors: 2, attemptTimeoutMs: 8_000 });
-  await fleet.start();
-  const { watched } = fleet;
-  fleet.addElector();
-  fleet.elect(2);
-  await fleet.time.advance(10);
-  fleet.stop(watched, 'hangs');
-  assert.equal(await workWithin(fleet, 3_000), 2n);
 });
 
 test('P13.2: while all members refuse connections, only channels to seeds, the watched member and its backup stay open', async () => {

@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
-import { HeraldClientError } from '../errors.ts';
-import { MemoryNetwork } from '../memory/memory-network.ts';
-import { VirtualClock } from '../memory/virtual-clock.ts';
 import { claim, electorOf, failureOf, fixture, type Fixture } from '../test-support/fixture.ts';
 import { Targets, parseAllowTargets } from './targets.ts';
 
@@ -133,66 +130,7 @@ test("P13.4: the client follows a seed's redirect only if the seed lists the tar
   }
 });
 
-test("verify and withLeader fail with REJECTED if the leader's elector is not a member", async () => {
-  await using f = fixture({ seeds: ['a:1', 'b:1'] });
-  // The fake network lists only the electors of stored records as members, so `evil:70` below is not a member.
-  f.network.at('b:1').hold(claim(7, { validityMs: 60_000 }));
-  f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
-  await f.client.getLeader();
-  await f.clock.advance(1);
-  const evil = claim(9, { electorAddress: 'evil:70', validityMs: 60_000 });
-  for (const node of ['a:1', 'b:1']) {
-    f.network.at(node).lie = (honest) => ({
-      ...honest,
-      behind: false,
-      carried: {
-        sealed: { record: evil, bytes: new Uint8Array(), keyId: '', signature: new Uint8Array() },
-        ageMs: 0,
-        hops: 0,
-      },
-    });
-  }
-  f.network.at('evil:70').leadsUntilMs = 60_000;
-  await f.clock.advance(1_500);
-  const verify = failureOf(f.client.getLeader({ verify: true, timeoutMs: 1_000 }));
-  const work = failureOf(
-    f.client.withLeader(async () => assert.fail('the work must not run'), { timeoutMs: 1_000 }),
-  );
-  await f.clock.advance(1_000);
-  assert.equal((await verify).code, 'REJECTED');
-  assert.equal((await work).code, 'REJECTED');
-  assert.match((await work).message, /leader-9:80.*its elector evil:70 is not among the members/);
-  assert.ok(f.network.questions.every(({ endpoint }) => endpoint !== 'evil:70'));
-});
-
-test('P13.4: the REJECTED message mentions an unanswered membership check', async () => {
-  const clock = new VirtualClock();
-  const network = new MemoryNetwork(clock);
-  const transport = network.transport();
-  const members: typeof transport.members = (endpoint, call, sample) =>
-    sample?.addresses === undefined
-      ? transport.members(endpoint, call, sample)
-      : Promise.reject(new HeraldClientError('UNREACHABLE', 'no answer'));
-  await using f = fixture({ seeds: ['a:1'], clock, transport: { ...transport, members } });
-  network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
-  await f.client.getLeader();
-  await clock.advance(1);
-  network.at('a:1').hold(claim(9, { validityMs: 60_000 }));
-  await clock.advance(1);
-  const failures = [
-    failureOf(f.client.getLeader({ verify: true, timeoutMs: 1_000 })),
-    failureOf(
-      f.client.withLeader(() => assert.fail('the work must not run'), { timeoutMs: 1_000 }),
-    ),
-  ];
-  await clock.advance(1_000);
-  for (const { code, message } of await Promise.all(failures)) {
-    assert.equal(code, 'REJECTED');
-    assert.match(message, /nobody answered when asked whether the elector is a member$/);
-  }
-});
-
-test('the list of members is read again for an elector that has just joined', async () => {
+test('verify asks an elector that has just joined', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   await f.client.getLeader();

@@ -66,8 +66,7 @@ export interface ClientOptions extends SecurityOptions {
    */
   readonly lastAnswerMs?: number;
   /**
-   * The addresses that a leader may have. Records of leaders elsewhere are ignored. Default: any address, as long as the
-   * leader's elector is a member.
+   * The addresses that a leader may have. Records of leaders elsewhere are ignored. Default: any address.
    */
   readonly allowTargets?: AllowTargets;
   /**

@@ -15,14 +15,7 @@ export const lists = [
   {
     file: 'work.ts',
     tests: ['../discovery/recovery'],
-    edits: [
-      [
-        'P2.3',
-        'work gets the renewal from before its wait',
-        ') return awaitMembershipCheck(followed, call, unlisted, leader);',
-        ' && (await awaitMembershipCheck(followed, call, unlisted, leader)) === retry) return retry;',
-      ],
-    ],
+    edits: [],
   },
   {
     file: 'work.ts',

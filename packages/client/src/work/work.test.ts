@@ -563,25 +563,6 @@ test('P5.3: an overloaded leader gets a retry only for idempotent work, and only
   }
 });
 
-test('P13.4: the membership check is skipped if the leader has no elector or matches allowTargets', async () => {
-  for (const [electorAddress, options] of [
-    [undefined, {}],
-    ['stranger:70', { allowTargets: ['leader-9:80'] }],
-  ] as const) {
-    await using f = start({ seeds: ['a:1'], ...options });
-    const node = f.network.at('a:1');
-    const list = node.list();
-    node.list = () => list;
-    node.hold(vacancy(7));
-    f.client.follow(() => undefined);
-    await f.clock.advance(100);
-    node.hold(claim(9, { electorAddress }));
-    const call = f.client.withLeader(({ epoch }) => epoch, { timeoutMs: 100 });
-    await f.clock.advance(100);
-    assert.equal(await call, 9n);
-  }
-});
-
 test('P5: the back-off after NOT_LEADER continues when a renewal or a vacancy record arrives', async () => {
   for (const update of [claim(7, { renewal: 1 }), vacancy(7)]) {
     await using f = start({ backoffCapMs: 400 });

@@ -67,7 +67,6 @@ class Run implements GuestRun, Stage {
       },
       onRequest: (kind) => this.#noting(() => this.#cost.onRequest(kind)),
       onHandshake: () => this.#noting(() => this.#cost.onHandshake()),
-      onDenial: () => this.#recovery.onDenial(),
       onUpdate: (gapMs) => this.#recovery.onUpdate(gapMs),
     });
     this.#client = createClientOver({

@@ -14,8 +14,6 @@ interface NetworkObserver {
   /** A request has reached a member. */
   onRequest(kind: RequestKind): void;
   onHandshake(): void;
-  /** A member has not listed a running member that the client asked about. */
-  onDenial(): void;
   /** A watch has delivered an answer, `gapMs` after its previous one. */
   onUpdate(gapMs: number): void;
 }
@@ -71,14 +69,7 @@ export class Network implements Transport {
     );
 
   members: Transport['members'] = (address, call, sample = { sampleSize: Infinity }) =>
-    this.#once('members', address, call, (member) => {
-      const list = member.list(sample);
-      const isMissing = (asked: Address): boolean =>
-        !list.members.some(({ contact }) => contact.address === asked) &&
-        this.#cluster.running().some((each) => each.address === asked);
-      if (sample.addresses?.some(isMissing) === true) this.#observer.onDenial();
-      return list;
-    });
+    this.#once('members', address, call, (member) => member.list(sample));
 
   watch: Transport['watch'] = (address, { election, minVersion }, call) =>
     this.#stream<LeaderAnswer>('watch', address, call, (served) => {

@@ -49,12 +49,6 @@ export class RecoveryCheck {
     cluster.listeners.add(() => this.#onChange());
   }
 
-  /** P13.4: while members deny that the leader's elector is a member, only the long limit holds. */
-  onDenial(): void {
-    this.#prompt.clear();
-    this.#seedReturnedAtMs = undefined;
-  }
-
   /** P4.4 allows more time if the member that the client asks is in trouble too. */
   onDial(address: Address): void {
     const members = this.#cluster.behind(address);
