@@ -10,9 +10,7 @@ import { startCluster } from './window-cluster.ts';
 
 export function testConvergenceWindow(etcd: string): void {
   it('getLeader({ minEpoch }) follows the redirect of a node that is behind', async (t) => {
-    const { attempts, changeLeader, client } = await startCluster(t, etcd, {
-      stopsClientClock: true,
-    });
+    const { attempts, changeLeader, client } = await startCluster(t, etcd);
     const { epoch } = await changeLeader();
 
     const leader = await client.getLeader({

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { TestContext } from 'node:test';
 import { createClient, type Attempt, type Client } from '@herald/client';
-import { VirtualClock } from '@herald/client/testing';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
 import { createGossipNode } from '@herald/gossip-node';
 import { startLaggingNode } from '@herald/lab';
@@ -28,14 +27,11 @@ interface WindowCluster {
   readonly attempts: () => readonly string[];
 }
 
-/**
- * @param ttlSeconds The lease of `former`. By default, its record outlasts the test.
- * @param stopsClientClock Keeps the client from asking its seed again, which it does if a redirect takes 250 ms.
- */
+/** @param ttlSeconds The lease of `former`. By default, its record outlasts the test. */
 export async function startCluster(
   t: TestContext,
   etcd: string,
-  { ttlSeconds = 600, stopsClientClock = false } = {},
+  { ttlSeconds = 600 } = {},
 ): Promise<WindowCluster> {
   const cluster = parseClusterName(`window-${++clusterCount}`);
   const owned: AsyncDisposable[] = [];
@@ -93,7 +89,6 @@ export async function startCluster(
     // A busy machine must not add attempts.
     attemptTimeoutMs: patienceMs,
     hedgeDelayMs: patienceMs,
-    clock: stopsClientClock ? new VirtualClock() : undefined,
     hooks: { onCall: () => ({ onEnd: (end) => void (attempts = end.attempts) }) },
   });
   owned.push(client);

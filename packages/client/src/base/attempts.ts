@@ -55,6 +55,10 @@ export interface Attempt {
   readonly detail?: string;
 }
 
+export function isAnswer({ outcome }: Attempt): boolean {
+  return !(withoutAnswer as readonly string[]).includes(outcome);
+}
+
 /** The newest attempts of a call, and counters that cover all of its attempts. */
 export class AttemptLog {
   readonly attempts: Attempt[] = [];
@@ -81,19 +85,9 @@ export class AttemptLog {
     this.#onAttempt?.(attempt);
   }
 
-  /** Copies the attempts and counters of a search that several calls share. */
-  append(shared: AttemptLog): void {
-    // If the call has sent requests before, the first request of this search counts as a retry.
-    if (this.attempts.length > 0) this.retries++;
-    this.redirects += shared.redirects;
-    this.retries += shared.retries;
-    for (const attempt of shared.attempts) this.note(attempt);
-    for (const pending of shared.open) this.note(pending());
-  }
-
   /** Records an attempt without calling `onAttempt`, for example one that several calls share. */
   note(attempt: Attempt): void {
-    this.isAnswered ||= !(withoutAnswer as readonly string[]).includes(attempt.outcome);
+    this.isAnswered ||= isAnswer(attempt);
     this.attempts.push(attempt);
     if (this.attempts.length > clientLimits.attemptsKeptMax) this.attempts.shift();
   }

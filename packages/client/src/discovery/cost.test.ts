@@ -19,7 +19,7 @@ test('P13.2: an idle client opens two connections, regardless of network latency
   }
 });
 
-test('P13.2: the client keeps its backup connection alive with periodic requests', async () => {
+test('P13.2: the client keeps its spare connection alive with periodic requests', async () => {
   await using fleet = new WatchedFleet({ nodes: 3 });
   await fleet.start();
   const spare = fleet.network.questions.findLast(({ what }) => what === 'lookup');
@@ -211,8 +211,8 @@ test('P13.3: explicit attemptTimeoutMs and hedgeDelayMs values are not adapted',
     roundTripMs: 0,
   });
   for (const node of fleet.nodes) node.behaviour = 'hangs';
-  const call = fleet.client.getLeader({ timeoutMs: 750 }).catch((error: unknown) => error);
-  await fleet.costOf(750);
+  const call = fleet.client.getLeader({ timeoutMs: 720 }).catch((error: unknown) => error);
+  await fleet.costOf(720);
   const asked = fleet.network.questions.map(({ atMs }) => atMs);
   assert.deepEqual(asked, [0, 100, 200]);
   const { attempts } = (await call) as { attempts: { outcome: string; durationMs: number }[] };
@@ -288,13 +288,42 @@ test('P13.2: while no member answers, a client of 20 elections limits its total 
   }
 });
 
+test('P13.2: a client that rejects every answer does not dial the members again and again', async () => {
+  let isAllowed = true;
+  await using fleet = new WatchedFleet({ nodes: 10, allowTargets: () => isAllowed });
+  await fleet.start();
+  isAllowed = false;
+  await fleet.costOf(10_000);
+  const { handshakes, questions } = await fleet.costOf(20_000);
+  assert.ok(questions > 20);
+  assert.equal(handshakes, 0);
+});
+
+test('P4: if all members are busy, getLeader returns the valid cached record', async () => {
+  await using fleet = new WatchedFleet({ cacheMs: 0, nodes: 1, roundTripMs: 0 });
+  await fleet.start();
+  Object.assign(fleet.watched, { behaviour: 'busy', pushbackMs: 5_000 });
+  for (let call = 0; call < 3; call++) {
+    assert.equal((await fleet.client.getLeader({ signal: AbortSignal.timeout(5_000) })).epoch, 1n);
+    await fleet.time.advance(600);
+  }
+});
+
+test('P13.1: while nobody leads, a client keeps one stream for each election', async () => {
+  await using fleet = new WatchedFleet({ elections: 3, nodes: 10 });
+  await fleet.start();
+  fleet.vacate();
+  await fleet.costOf(60_000);
+  assert.equal(fleet.client.stats().watches, 3);
+});
+
 test('P13.3: after two members report overload, the client waits before it dials a third', async () => {
   await using fleet = new WatchedFleet();
   for (const node of fleet.nodes) node.behaviour = 'busy';
   assert.equal((await fleet.start(900)).handshakes, 2);
 });
 
-test('P13.3: the client keeps its backup connection open when that member reports overload', async () => {
+test('P13.3: the client keeps its spare connection open when that member reports overload', async () => {
   await using fleet = new WatchedFleet({ seeds: 'electors', electors: 2, nodes: 0 });
   await fleet.start();
   fleet.epoch = undefined;
@@ -355,7 +384,7 @@ test('P13.4: a client keeps track of the leader during a rolling replacement of 
   }
 });
 
-test('P13.2: connecting to a new backup member closes the previous backup connection', async () => {
+test('P13.2: connecting to a new spare closes the previous spare connection', async () => {
   await using fleet = new WatchedFleet();
   await fleet.start();
   fleet.vacate();

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { parseAddress, seededRandom, type Address } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { EndpointPool } from './endpoints.ts';
+import { bestMember } from './next-request.ts';
 import { clientLimits, endpointTuning } from '../base/tuning.ts';
 
 const address = (text: string): Address => parseAddress(text);
@@ -13,7 +14,7 @@ function addresses(count: number, host = 'n'): Address[] {
 
 const nodes = (all: Address[]) => all.map((each) => ({ address: each, role: 'node' as const }));
 
-test('pick returns an endpoint even if all have failed, unless all are excluded', () => {
+test('bestMember returns an endpoint even if all have failed, unless all are excluded', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),
@@ -26,10 +27,10 @@ test('pick returns an endpoint even if all have failed, unless all are excluded'
           const address = seeds[index % count]!;
           if (event === 'failed') pool.failed(address, nowMs);
           else if (event === 'answered') pool.answered(address, 1);
-          else pool.moveTo(address);
+          else pool.moveTo(address, nowMs);
           nowMs += passedMs;
-          assert.ok(pool.pick(nowMs) !== undefined);
-          assert.equal(pool.pick(nowMs, new Set(seeds)), undefined);
+          assert.ok(bestMember(pool, nowMs, []) !== undefined);
+          assert.equal(bestMember(pool, nowMs, seeds), undefined);
         }
       },
     ),
@@ -47,7 +48,7 @@ test('each consecutive failure makes the pool avoid an endpoint for longer', () 
     return forMs;
   };
   pool.failed(first, 0);
-  assert.equal(pool.pick(0), second);
+  assert.equal(bestMember(pool, 0, []), second);
   const once = ejectedForMs(0);
   pool.failed(first, 0);
   assert.ok(ejectedForMs(0) <= 650, 'the same failure in another election does not count');
@@ -63,26 +64,11 @@ test('each consecutive failure makes the pool avoid an endpoint for longer', () 
   assert.equal(ejectedForMs(0), 0);
 });
 
-test('pick prefers the watched member, unless the caller asks to avoid it', () => {
-  const seeds = addresses(8);
-  const pool = new EndpointPool(seeds, seededRandom(1));
-  const preferred = seeds[5]!;
-  pool.moveTo(preferred);
-  for (let index = 0; index < 20; index++) assert.equal(pool.pick(0), preferred);
-  for (let index = 0; index < 20; index++) {
-    assert.notEqual(pool.pick(0, new Set(), preferred), preferred);
-  }
-  assert.equal(
-    pool.pick(0, new Set(seeds.slice(0, 5).concat(seeds.slice(6))), preferred),
-    preferred,
-  );
-});
-
 test('different clients pick different seeds first', () => {
   const seeds = addresses(4);
   const counts = new Map<Address, number>();
   for (let seed = 0; seed < 400; seed++) {
-    const picked = new EndpointPool(seeds, seededRandom(seed)).pick(0)!;
+    const picked = bestMember(new EndpointPool(seeds, seededRandom(seed)), 0, [])!;
     counts.set(picked, (counts.get(picked) ?? 0) + 1);
   }
   for (const seed of seeds)
@@ -100,7 +86,7 @@ test('P6: the pool keeps only its seeds and a bounded sample of the latest membe
   pool.learn(nodes(addresses(100, 'x')));
   assert.equal(learnt().length, clientLimits.learntEndpointsMax);
   const kept = learnt()[0]!;
-  pool.moveTo(kept);
+  pool.moveTo(kept, 0);
   pool.learn(nodes([...addresses(100, 'y'), kept, ...seeds]));
   assert.ok(learnt().length <= clientLimits.learntEndpointsMax + 1);
   assert.ok(learnt().includes(kept));
@@ -127,15 +113,13 @@ test('round trips are smoothed', () => {
 test('an overloaded node is not picked until its retry delay has passed', () => {
   const pool = new EndpointPool(['a:1', 'b:1'].map(address), seededRandom(1));
   pool.failed(address('a:1'), 0, 2_000);
-  for (let index = 0; index < 20; index++) assert.equal(pool.pick(1_999), 'b:1');
-  assert.equal(pool.pushbackMs(0), 0, 'the other one may be asked');
+  for (let index = 0; index < 20; index++) assert.equal(bestMember(pool, 1_999, []), 'b:1');
   pool.failed(address('b:1'), 0, 5_000);
-  assert.equal(pool.pick(1_000), undefined, 'all have asked to be left alone');
-  assert.ok(pool.pushbackMs(0) >= 2_000 && pool.pushbackMs(0) <= 2_400);
-  assert.equal(pool.pick(2_400), 'a:1');
+  assert.equal(bestMember(pool, 1_000, []), undefined, 'all have asked to be left alone');
+  assert.equal(bestMember(pool, 2_400, []), 'a:1');
   pool.answered(address('b:1'), 1);
   assert.notEqual(
-    pool.pick(0, new Set([address('a:1')])),
+    bestMember(pool, 0, [address('a:1')]),
     undefined,
     'who answers again may be asked',
   );
@@ -144,21 +128,12 @@ test('an overloaded node is not picked until its retry delay has passed', () => 
 test("a node's retry delay is capped at ejectCapMs", () => {
   const pool = new EndpointPool([address('a:1')], seededRandom(1));
   pool.failed(address('a:1'), 0, 1e12);
-  assert.ok(pool.pushbackMs(0) <= endpointTuning.ejectCapMs * 1.2);
+  assert.equal(bestMember(pool, endpointTuning.ejectCapMs * 1.2, []), 'a:1');
 });
 
-test('pick prefers a seed after an unanswered request', () => {
+test('bestMember prefers a seed after an unanswered request', () => {
   const pool = new EndpointPool([address('a:1')], seededRandom(1));
   pool.learn(nodes(addresses(30)));
-  assert.equal(pool.pick(0, undefined, undefined, 1), 'a:1');
-  assert.notEqual(pool.pick(0, new Set([address('a:1')]), undefined, 1), undefined);
-});
-
-test('P13.2: pickSeedToRetry returns a healthy seed that the client is not connected to', () => {
-  const [seed, home, spare] = addresses(3) as [Address, Address, Address];
-  const pool = new EndpointPool([seed], seededRandom(1));
-  pool.learn([...nodes([home, spare]), { address: seed, role: 'elector' }]);
-  for (const each of [home, spare, seed]) pool.answered(each, 1);
-  assert.deepEqual(pool.homeAndSpare, [home, spare]);
-  assert.equal(pool.pickSeedToRetry(0, new Set()), seed);
+  assert.equal(bestMember(pool, 0, [], 1), 'a:1');
+  assert.notEqual(bestMember(pool, 0, [address('a:1')], 1), undefined);
 });

@@ -1,7 +1,9 @@
 /** Minimal regression tests for bugs that `npm run sim -- --scenario clients` found. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MemoryEndpoint } from '../memory/index.ts';
+import { HeraldClientError } from '../errors.ts';
+import { MemoryNetwork, VirtualClock, type MemoryEndpoint } from '../memory/index.ts';
+import { claim, fixture } from '../test-support/fixture.ts';
 import { WatchedFleet } from '../test-support/fleet.ts';
 
 const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
@@ -48,8 +50,8 @@ test('P13.2: extra connections opened to find the leader are closed even while t
   for (const node of fleet.nodes) node.ask = fleet.nodes.map(({ address }) => address);
   const call = fleet.client.getLeader({ minEpoch: 2n, timeoutMs: 500 }).catch(() => undefined);
   await fleet.time.advance(400);
-  assert.ok(fleet.connections.size > 2);
-  await fleet.time.advance(17_000);
+  assert.ok(fleet.client.stats().redirects > 2);
+  await fleet.time.advance(1_000);
   await call;
   assert.equal(fleet.connections.size, 2);
 });
@@ -109,7 +111,7 @@ test('P5.10: the client tries a seed in time even if an earlier outage has used 
   assert.ok(fleet.isInformed);
 });
 
-test('P13.2: while all members refuse connections, only channels to seeds, the watched member and its backup stay open', async () => {
+test('P13.2: while all members refuse connections, only channels to seeds, the home and the spare stay open', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, nodes: 20 });
   await fleet.start();
   for (const each of [...fleet.electors, ...fleet.nodes]) {
@@ -123,6 +125,22 @@ test('P13.2: while all members refuse connections, only channels to seeds, the w
     fewest = Math.min(fewest, fleet.channels.size);
   }
   assert.ok(fewest <= 3, `${fewest} channels`);
+});
+
+test('P5.10: calls succeed while every member has reached its limit of watches', async () => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork(clock);
+  const watch = () => {
+    throw new HeraldClientError('UNREACHABLE', 'too many watches');
+  };
+  await using f = fixture({ clock, transport: { ...network.transport(), watch } });
+  for (let epoch = 1; epoch < 5; epoch++) {
+    for (const seed of ['a:1', 'b:1', 'c:1']) network.at(seed).hold(claim(epoch));
+    const call = f.client.getLeader({ minEpoch: BigInt(epoch), timeoutMs: 1_100 });
+    await clock.advance(1_100);
+    assert.equal((await call).source.via, 'lookup');
+  }
+  assert.ok(network.questions.length < 50, `${network.questions.length} lookups`);
 });
 
 /** Makes a member answer `unknown` for the first election, and normally for all other elections. */
@@ -153,7 +171,7 @@ test('P13.4: a watch on an elector moves to a node, even if another election alr
     await fleet.start();
     fleet.nodes.forEach(denyFirstElection);
     await fleet.time.advance(30_000);
-    // After this vacancy, either election may become overdue last, and so get the next second opinion.
+    // After this vacancy, either election may become overdue last, and so get the next check.
     fleet.vacate();
     await fleet.time.advance(2_000);
     fleet.elect(2);
@@ -178,4 +196,16 @@ test('P13.4: a watch moves from an elector to a node once that node is no longer
   node.behaviour = 'answers';
   await fleet.time.advance(20_000);
   assert.deepEqual([...fleet.watchedFor.values()], [node.address]);
+});
+
+test('P5.10: if one election reaches the seed again, the others do not wait for their silent members', async () => {
+  await using fleet = new WatchedFleet({ ...oneSeed, elections: 20 });
+  const [only, ...others] = fleet.electors;
+  for (const each of others) each.behaviour = 'hangs';
+  await fleet.start();
+  only!.behaviour = 'refuses';
+  only!.dropWatches();
+  await fleet.time.advance(30_000);
+  only!.behaviour = 'answers';
+  assert.ok((await fleet.informedAfterMs(1_600)) < Infinity);
 });

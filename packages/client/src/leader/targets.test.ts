@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
 import { claim, electorOf, failureOf, fixture, type Fixture } from '../test-support/fixture.ts';
+import { WatchedFleet } from '../test-support/fleet.ts';
 import { Targets, parseAllowTargets } from './targets.ts';
 
 const address = parseAddress;
@@ -127,6 +128,28 @@ test("P13.4: the client follows a seed's redirect only if the seed lists the tar
     const isFollowed = f.network.questions.some(({ endpoint }) => endpoint === hinted.address);
     assert.equal(isFollowed, listedBy === 'a:1');
     assert.equal((await call)?.epoch, isFollowed ? 11n : undefined);
+  }
+});
+
+test('P13.4: a node that is no seed cannot confirm its own redirect', async () => {
+  for (const isListedByOthers of [false, true]) {
+    await using fleet = new WatchedFleet({ seeds: 'electors', electors: 1, nodes: 3 });
+    await fleet.start();
+    const { watched } = fleet;
+    for (const each of isListedByOthers ? [] : fleet.nodes.filter((node) => node !== watched)) {
+      const before = each.list();
+      each.list = () => before;
+    }
+    fleet.cutOff.add(watched);
+    fleet.addNode();
+    const target = fleet.nodes.at(-1)!.address;
+    watched.ask = [target];
+    fleet.elect(2);
+    const call = fleet.client.getLeader({ minEpoch: 2n });
+    await fleet.time.advance(100);
+    const { attempts, redirects } = await call;
+    const outcome = attempts.find(({ endpoint }) => endpoint === target)?.outcome;
+    assert.deepEqual([outcome, redirects], isListedByOthers ? ['current', 1] : ['not-listed', 0]);
   }
 });
 

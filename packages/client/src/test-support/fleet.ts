@@ -225,6 +225,12 @@ export class WatchedFleet implements AsyncDisposable {
     const direct = this.network.transport();
     const { watchedFor } = this;
     const readyAtMs = new Map<Address, number>();
+    const requests = new Set<{ readonly address: Address }>();
+    const track = (address: Address): Disposable => {
+      const request = { address };
+      requests.add(request);
+      return { [Symbol.dispose]: () => void requests.delete(request) };
+    };
     const connect = async (address: Address, { signal }: TransportCall): Promise<void> => {
       this.channels.add(address);
       if (!this.connections.has(address) && this.network.at(address).behaviour !== 'refuses') {
@@ -243,10 +249,12 @@ export class WatchedFleet implements AsyncDisposable {
     return {
       ...direct,
       async lookup(address, request, call) {
+        using _request = track(address);
         await connect(address, call);
         return read(await direct.lookup(address, request, call), call);
       },
       async *watch(address, request, call) {
+        using _request = track(address);
         await connect(address, call);
         for await (const answer of direct.watch(address, request, call)) {
           watchedFor.set(request.election, address);
@@ -254,12 +262,14 @@ export class WatchedFleet implements AsyncDisposable {
         }
       },
       async members(address, call, sample) {
+        using _request = track(address);
         await connect(address, call);
         return read(await direct.members(address, call, sample), call);
       },
       keepOnly: (kept) => {
         for (const each of this.channels) {
-          if (kept.includes(each)) continue;
+          if (kept.includes(each) || [...requests].some(({ address }) => address === each))
+            continue;
           this.channels.delete(each);
           this.connections.delete(each);
         }

@@ -66,6 +66,6 @@ function warnOf({ code, message }: HeraldClientError): void {
 /** The error that `getLeader` would throw after waiting for `reportAfterMs`. */
 function leaderlessError(followed: ElectionContext): HeraldClientError {
   const log = new AttemptLog();
-  followed.monitor.copySearchesTo(log);
+  followed.monitor.explainWait(log);
   return failedCall(followed, { log, requirement: anyLeader, limit: { ms: reportAfterMs } });
 }

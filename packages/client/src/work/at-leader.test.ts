@@ -14,7 +14,7 @@ for (const [outcome, hasFailed, epoch] of [
     fleet.cutOff.add(fleet.watched);
     fleet.elect(2);
     const refused = Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
-    // The call ends before the next renewal is due, so only its failure can cause a second opinion.
+    // The call ends before the next renewal is due, so only its failure can cause a check.
     const call = fleet.client.withLeader(
       (leader) => (hasFailed && leader.epoch === 1n ? Promise.reject(refused) : leader.epoch),
       { idempotent: true, timeoutMs: 900 },
@@ -28,7 +28,7 @@ for (const [when, roundTripMs] of [
   ['during the back-off', 1],
   ["during the call's own lookup", 40],
 ] as const) {
-  test(`a second opinion that finds the leader ${when} is among the attempts`, async () => {
+  test(`a check at another member that finds the leader ${when} is among the attempts`, async () => {
     const reported: Attempt[] = [];
     const hooks = { onAttempt: (attempt: Attempt) => void reported.push(attempt) };
     await using fleet = new WatchedFleet({ nodes: 3, roundTripMs, hooks });

@@ -14,11 +14,6 @@ export const lists = [
   },
   {
     file: 'work.ts',
-    tests: ['../discovery/recovery'],
-    edits: [],
-  },
-  {
-    file: 'work.ts',
     tests: ['../discovery/cost'],
     edits: [
       [
@@ -92,7 +87,12 @@ export const lists = [
     file: 'at-leader.ts',
     tests: ['./at-leader'],
     edits: [
-      ['P13.1', 'wiring: a failed call causes no second opinion', 'monitor.leaderFailed();', ''],
+      [
+        'P13.1',
+        'wiring: a failed call causes no check at another member',
+        'monitor.leaderFailed();',
+        '',
+      ],
     ],
   },
 ];

@@ -33,7 +33,7 @@ export class Caller {
   readonly followed: Followed;
   readonly pending = new Set<Call>();
   readonly counts = { calls: 0, failed: 0 };
-  /** Makes only calls without options, and fewer. A call that is cut short or cannot verify causes second opinions. */
+  /** Makes only calls without options, and fewer. A call that is cut short or cannot verify causes checks at other members. */
   isPlain = false;
   readonly #cluster: Cluster;
   readonly #observer: CallObserver;

@@ -25,7 +25,6 @@ export class Channel {
   readonly requests = new Set<Request>();
   /** The member at the other end of the connection. */
   member: Member | undefined;
-  isRetired = false;
   readonly #cluster: Cluster;
   readonly #address: Address;
   readonly #onHandshake: () => void;
@@ -41,7 +40,6 @@ export class Channel {
 
   add(request: Request): void {
     this.requests.add(request);
-    this.isRetired = false;
     if (this.member !== undefined) {
       request.send(this.member);
     } else if (this.#state === 'failing') {

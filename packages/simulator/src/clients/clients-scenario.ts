@@ -19,7 +19,7 @@ import { RecoveryCheck } from './recovery-check.ts';
 
 const episodeCount = 4;
 const checkEveryMs = 100;
-/** After this time, the cost of a trouble has ended. A second opinion takes longest if it meets eight silent members. */
+/** After this time, the cost of a trouble has ended. A check takes longest if it meets eight silent members. */
 const settleMs = 80_000;
 
 export const clientsScenario: GuestScenario = {

@@ -91,9 +91,10 @@ export class Network implements Transport {
 
   keepOnly(addresses: readonly Address[]): void {
     for (const [address, channel] of this.#toMembers) {
-      channel.isRetired ||= !addresses.includes(address);
+      if (addresses.includes(address) || channel.requests.size > 0) continue;
+      channel.close();
+      this.#toMembers.delete(address);
     }
-    this.#closeRetired();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -109,14 +110,6 @@ export class Network implements Transport {
     const election = this.#cluster.elections.find((each) => each.name === name);
     if (election === undefined) throw new Error(`nobody follows ${name}`);
     return election;
-  }
-
-  #closeRetired(): void {
-    for (const [address, channel] of this.#toMembers) {
-      if (!channel.isRetired || channel.requests.size > 0) continue;
-      channel.close();
-      this.#toMembers.delete(address);
-    }
   }
 
   #channelTo(address: Address, kind: RequestKind): Channel {
@@ -156,7 +149,6 @@ export class Network implements Transport {
     const end = (): void => {
       channel.requests.delete(request);
       for (const cleanUp of cleanups.splice(0)) cleanUp();
-      this.#closeRetired();
     };
     const receive = (message: Answer | HeraldClientError): void => {
       if (!channel.requests.has(request)) return;
