@@ -18,6 +18,8 @@ export interface Call {
   readonly timeoutMs: number | undefined;
   readonly startedAtMs: number;
   abortedAtMs: number;
+  /** A write was sent to a machine that is lost. It cannot be repeated, and may wait for its answer (P5.8). */
+  isInDoubt: boolean;
   /** How often a leader has done its work. */
   runs: number;
 }
@@ -80,6 +82,7 @@ export class Caller {
       timeoutMs,
       startedAtMs: time.nowMs,
       abortedAtMs: Infinity,
+      isInDoubt: false,
       runs: 0,
     };
     const signal = sometimes(0.1) ? this.#impatience(call) : undefined;
@@ -148,6 +151,7 @@ export class Caller {
       time.after(setting.roundTripMs / 2, () => {
         if (server?.isRunning !== true) {
           if (server?.trouble !== 'silent') reply(connectionRefused(address));
+          else call.isInDoubt = call.what === 'write';
         } else if (election.leader !== server) {
           reply(this.#refusal(election.leaving === server));
         } else {

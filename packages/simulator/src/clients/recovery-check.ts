@@ -80,6 +80,10 @@ export class RecoveryCheck {
     const prompt = this.#prompt.get(caller) ?? this.#promptDuty(caller);
     if (prompt !== undefined) this.#prompt.set(caller, prompt);
     for (const call of caller.pending) {
+      if (call.isInDoubt) {
+        this.#demand(caller, call, call.startedAtMs, 'went to a lost leader');
+        continue;
+      }
       if (prompt !== undefined && this.#canSucceed(caller, call)) {
         const waitedMs = nowMs - Math.max(call.startedAtMs, prompt.dueAtMs - limits.promptMs);
         this.figures.promptMs = Math.max(this.figures.promptMs, waitedMs);
