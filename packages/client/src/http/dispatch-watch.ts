@@ -110,7 +110,8 @@ export class DispatchWatch {
           if (isStreamed && abortHandle)
             this.#abortHandle = new WeakRef(abortHandle as AbortHandle);
         });
-        // After a failure, a wrapper of `fetch` may send the request without this dispatcher.
+        // A wrapper of `fetch` may retry a failed request without this dispatcher, where we cannot see or cancel it. So
+        // after a failure, `cancelIfUnsent` must no longer promise that the request is unsent.
         intercept(handler, onError, () => (this.#connectingVia = undefined));
         intercept(handler, onHead, (args) => {
           this.status = args[statusAt];

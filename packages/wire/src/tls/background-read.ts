@@ -96,7 +96,10 @@ function inTurn(path: string, signal: AbortSignal): Promise<string | undefined> 
   return read;
 }
 
-/** Does not wait for a file server's lock, because Node cannot exit while a thread waits. */
+/**
+ * A file server such as Samba can lock a file, and opening it then blocks one of Node's threads. Node cannot exit while a
+ * thread is blocked. So this opens the file without waiting, and returns `undefined` if it is locked.
+ */
 async function readUnlessLocked(path: string): Promise<string | undefined> {
   checkKeyFile(await stat(path));
   try {

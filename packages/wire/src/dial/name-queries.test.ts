@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
 import { test, type TestContext } from 'node:test';
-import type * as LookUps from './look-up-host.ts';
+import type * as LookUps from './name-queries.ts';
 
 let copies = 0;
 
 /** A copy of the module with a state of its own, a clock that stands still, and queries that the test answers. */
 async function start(t: TestContext) {
-  const { lookUpAfresh } = (await import(`./look-up-host.js?${++copies}`)) as typeof LookUps;
+  const { lookUpOf } = (await import(`./name-queries.js?${++copies}`)) as typeof LookUps;
   const time = { nowMs: 0 };
   t.mock.method(performance, 'now', () => time.nowMs);
   const queries: ((address: string) => void)[] = [];
@@ -18,7 +18,7 @@ async function start(t: TestContext) {
   /** A caller that comes this much later. */
   const ask = (afterMs: number, host = 'etcd.test') => {
     time.nowMs += afterMs;
-    return lookUpAfresh(host);
+    return lookUpOf(host).answer;
   };
   const answerOnce = async (): Promise<void> => {
     const answer = ask(0);
