@@ -225,13 +225,9 @@ export class WatchedFleet implements AsyncDisposable {
     const direct = this.network.transport();
     const { watchedFor } = this;
     const readyAtMs = new Map<Address, number>();
-    const requests = new Set<{ readonly address: Address }>();
-    const track = (address: Address): Disposable => {
-      const request = { address };
-      requests.add(request);
-      return { [Symbol.dispose]: () => void requests.delete(request) };
-    };
-    const connect = async (address: Address, { signal }: TransportCall): Promise<void> => {
+    const requests = new Map<TransportCall, Address>();
+    const connect = async (address: Address, call: TransportCall): Promise<void> => {
+      requests.set(call, address);
       this.channels.add(address);
       if (!this.connections.has(address) && this.network.at(address).behaviour !== 'refuses') {
         this.connections.add(address);
@@ -239,37 +235,37 @@ export class WatchedFleet implements AsyncDisposable {
         readyAtMs.set(address, this.time.nowMs() + 3 * this.#roundTripMs);
       }
       const leftMs = (readyAtMs.get(address) ?? 0) - this.time.nowMs();
-      if (leftMs > 0) await sleep(this.time, leftMs, signal);
+      if (leftMs > 0) await sleep(this.time, leftMs, call.signal);
     };
     const read = async <Answer>(answer: Answer, { signal }: TransportCall): Promise<Answer> => {
       const leftMs = this.#stalledUntilMs - this.time.nowMs();
       if (leftMs > 0) await sleep(this.time, leftMs, signal);
       return answer;
     };
+    const once = <Answer>(address: Address, call: TransportCall, send: () => Promise<Answer>) =>
+      connect(address, call)
+        .then(async () => read(await send(), call))
+        .finally(() => requests.delete(call));
     return {
       ...direct,
-      async lookup(address, request, call) {
-        using _request = track(address);
-        await connect(address, call);
-        return read(await direct.lookup(address, request, call), call);
-      },
+      lookup: (address, request, call) =>
+        once(address, call, () => direct.lookup(address, request, call)),
       async *watch(address, request, call) {
-        using _request = track(address);
-        await connect(address, call);
-        for await (const answer of direct.watch(address, request, call)) {
-          watchedFor.set(request.election, address);
-          yield read(answer, call);
+        try {
+          await connect(address, call);
+          for await (const answer of direct.watch(address, request, call)) {
+            watchedFor.set(request.election, address);
+            yield read(answer, call);
+          }
+        } finally {
+          requests.delete(call);
         }
       },
-      async members(address, call, sample) {
-        using _request = track(address);
-        await connect(address, call);
-        return read(await direct.members(address, call, sample), call);
-      },
+      members: (address, call, sample) =>
+        once(address, call, () => direct.members(address, call, sample)),
       keepOnly: (kept) => {
         for (const each of this.channels) {
-          if (kept.includes(each) || [...requests].some(({ address }) => address === each))
-            continue;
+          if (kept.includes(each) || [...requests.values()].includes(each)) continue;
           this.channels.delete(each);
           this.connections.delete(each);
         }
