@@ -68,18 +68,12 @@ export class Pace {
     this.#backoff = new Backoff({ baseMs, capMs, random });
   }
 
-  /**
-   * P13.3: the time limit of a request that can stay open while other members are asked. The limit
-   * is long, so a slow answer is still used.
-   */
+  /** The limit of a request that stays open while other members are asked. It is long, so a slow answer is still used. */
   get openTimeoutMs(): number {
     return this.#isTimeoutFixed ? this.#delays.attemptTimeoutMs : tuning.requestMaxMs;
   }
 
-  /**
-   * The time limit of a request that must end before the next member is asked. The limit doubles
-   * with each time-out in the given log.
-   */
+  /** The limit of a request that must end before the next member is asked. It doubles with each timeout in the log. */
   attemptTimeoutMs({ attempts }: AttemptLog): number {
     const timeouts = attempts.filter(({ outcome }) => outcome === 'timeout').length;
     return Math.min(this.openTimeoutMs, this.#delays.attemptTimeoutMs * 2 ** timeouts);
@@ -100,10 +94,7 @@ export class Pace {
     return nowMs < this.#slackUntilMs ? this.#slackMs : 0;
   }
 
-  /**
-   * Records that a node answered after it was marked as silent. `lateMs` is how far the silence
-   * exceeded the usual limit.
-   */
+  /** A silent member has answered after all, `lateMs` after the usual limit. */
   recordLateAnswer(lateMs: number, nowMs: number): void {
     this.#slackMs = Math.min(tuning.slackMaxMs, Math.max(this.slackMs(nowMs), 2 * lateMs));
     this.#slackUntilMs = nowMs + tuning.slackLastsMs;
