@@ -17,6 +17,7 @@ export const lists = [
         "?.how === 'watch'",
         ' === null',
       ],
+      ['P5.10', 'slow checks hold the seeds back', ' && !isSeedDue', ''],
       ['P5.10', 'an election waits although the home is back', '!isHomeBack && ', ''],
     ],
   },

@@ -236,7 +236,7 @@ function doubt(view: KeptView): Step {
   const turnAtMs = pace.checkedAtMs + pauseMs * (1 + pauseSpread * random());
   const atMs = Math.max(turnAtMs, kept.leaderlessAtMs + watchTuning.changeMs);
   if (nowMs < atMs && !isCheckDue) return atMs;
-  const scouted = isCheckDue || nowMs < pace.dialAtMs ? undefined : scout(view);
+  const scouted = isCheckDue ? undefined : scout(view);
   return lookUp(scouted ?? bestMember(endpoints, nowMs, [kept.endpoint]), 'check');
 }
 
@@ -251,6 +251,8 @@ function scout(view: KeptView): Address | undefined {
   const isElectorDue = pace.scouts % 4 === (hasResigned ? 3 : 2);
   const isSeedDue =
     nowMs - Math.max(doubtedSinceMs, pace.seedScoutedAtMs) > checkTuning.seedAfterMs;
+  // If only the seeds can be reached, all checks are slow. So their cooldown must not hold a seed back.
+  if (nowMs < pace.dialAtMs && !isSeedDue) return undefined;
   const endpoint =
     newMember(view, ({ isSeed }) => isSeed && isSeedDue) ??
     newMember(view, ({ isElector }) => isElector && isElectorDue) ??

@@ -98,6 +98,16 @@ test('P5.10: a client that can reach only its seeds finds the one seed that is n
   }
 });
 
+test('P5.10: the client tries a seed in time even if all other members drop its packets', async () => {
+  await using fleet = new WatchedFleet({ ...oneSeed, electors: 2, seedCount: 2, nodes: 32 });
+  for (const node of fleet.nodes) node.behaviour = 'hangs';
+  await fleet.start();
+  fleet.cutOff.add(fleet.watched);
+  fleet.elect(2);
+  await fleet.time.advance(260_000);
+  assert.ok(fleet.isInformed);
+});
+
 test('P5.10: the client tries a seed in time even if an earlier outage has used up its connection budget', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, nodes: 20 });
   await fleet.start();
