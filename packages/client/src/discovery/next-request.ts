@@ -242,15 +242,16 @@ function doubt(view: KeptView): Step {
 
 /**
  * Picks a new member, in case both connected ones are cut off. Every fourth is an elector, which comes later if the
- * leader has resigned, because a vacancy is then likely. Seeds come last, because all clients share them (P5.10).
+ * leader has resigned, because a vacancy is then likely. Seeds begin with the sixth, because all clients share them.
  */
 function scout(view: KeptView): Address | undefined {
   const { doubtedSinceMs, endpoints, kept, nowMs, pace } = view;
   const record = kept.answer?.carried?.sealed.record;
   const hasResigned = record?.kind === 'vacancy' || record?.validityMs === 0;
-  const isElectorDue = pace.scouts % 4 === (hasResigned ? 3 : 2);
-  const isSeedDue =
-    nowMs - Math.max(doubtedSinceMs, pace.seedScoutedAtMs) > checkTuning.seedAfterMs;
+  const { scouts } = pace;
+  const isElectorDue = scouts % 4 === (hasResigned ? 3 : 2);
+  const seedlessMs = nowMs - Math.max(doubtedSinceMs, pace.seedScoutedAtMs);
+  const isSeedDue = (scouts > 4 && scouts % 4 === 1) || seedlessMs > checkTuning.seedAfterMs;
   // If only the seeds can be reached, all checks are slow. So their cooldown must not hold a seed back.
   if (nowMs < pace.dialAtMs && !isSeedDue) return undefined;
   const endpoint =
