@@ -159,10 +159,13 @@ test('P13.3: a stall of the client process causes no new connection or watch', a
 test('P12: a stall of the client process does not abort a call whose response is waiting to be read', async () => {
   await using fleet = new WatchedFleet({ nodes: 5 });
   await fleet.start();
-  const call = fleet.client.withLeader(async (_, { signal }) => {
-    await new Promise<void>((resolve) => void fleet.time.startTimer(1_250, resolve));
-    return signal.aborted ? 'aborted' : 'answered';
-  });
+  const call = fleet.client.withLeader(
+    async (_, { signal }) => {
+      await new Promise<void>((resolve) => void fleet.time.startTimer(1_250, resolve));
+      return signal.aborted ? 'aborted' : 'answered';
+    },
+    { lastAnswerMs: 500 },
+  );
   await fleet.time.advance(100);
   fleet.elect(2);
   assert.equal(await fleet.informedAfterMs(50), 50);
