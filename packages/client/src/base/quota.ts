@@ -2,11 +2,12 @@
 import { getHeapStatistics } from 'node:v8';
 import { clientLimits } from './tuning.ts';
 
-/** The heap's limit includes the young generation, which holds nothing for long, and has 96 MiB in Node 26. */
-const heapBytes = getHeapStatistics().heap_size_limit - 96 * 2 ** 20;
+/** The heap's limit includes the young generation, which holds nothing for long, and has up to 96 MiB. */
+const { heap_size_limit: limitBytes } = getHeapStatistics();
+const heapBytes = Math.max(limitBytes / 2, limitBytes - 96 * 2 ** 20);
 
 class Quota {
-  readonly max = Math.max(1_000, Math.floor(heapBytes / clientLimits.heapBytesPerCall));
+  readonly max = Math.floor(heapBytes / clientLimits.heapBytesPerCall);
   #taken = 0;
 
   /** @returns A function that gives the place back, or `undefined` if there is none. */

@@ -17,7 +17,7 @@ import {
   withOwnedSockets,
 } from '@herald/wire';
 import { withProbes } from './connection-probe.ts';
-import { withWaits } from './leader-wait.ts';
+import { HeldCalls } from './leader-wait.ts';
 
 type GrpcEndpoint = experimental.Endpoint;
 type Helper = experimental.ChannelControlHelper;
@@ -61,10 +61,12 @@ interface ChildPolicy {
 
 export class LeaderBalancer implements experimental.LoadBalancer {
   readonly #helper: Helper;
+  readonly #heldCalls: HeldCalls;
   #childPolicy: ChildPolicy | undefined;
 
   constructor(helper: Helper) {
     this.#helper = withOwnedSockets(helper);
+    this.#heldCalls = new HeldCalls(this.#helper);
   }
 
   updateAddressList(
@@ -90,8 +92,8 @@ export class LeaderBalancer implements experimental.LoadBalancer {
       return true;
     }
     const failing = new experimental.UnavailablePicker(error);
-    const picker = options[waitAttribute] === 'none' ? failing : withWaits(failing);
-    this.#helper.updateState(connectivityState.TRANSIENT_FAILURE, picker, error.details);
+    const holds = options[waitAttribute] !== 'none';
+    this.#heldCalls.publish(connectivityState.TRANSIENT_FAILURE, failing, error.details, holds);
     return true;
   }
 
@@ -152,12 +154,13 @@ export class LeaderBalancer implements experimental.LoadBalancer {
         const failure = connectionFailureOf(errorMessage);
         // Waiting does not mend a certificate. A connection that only ended may be one of a server that shuts down.
         const isFinal = concernsCertificates(failure) && failure !== 'ended';
-        helper.updateState(state, withProbes(isFinal ? picker : withWaits(picker)), errorMessage);
+        this.#heldCalls.publish(state, withProbes(picker), errorMessage, !isFinal);
       },
     });
   }
 
   #disconnect(): void {
+    this.#heldCalls.stop();
     const previousPolicy = this.#childPolicy;
     this.#childPolicy = undefined;
     previousPolicy?.leaf.destroy();

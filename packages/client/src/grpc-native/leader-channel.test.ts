@@ -300,6 +300,22 @@ test("P5.14: the client's limit does not end a call that has waited and now runs
   assert.equal((await running).by, 'a');
 });
 
+test("P5.14: the client's limit fails only one attempt, which a retryPolicy repeats", async () => {
+  const retryPolicy = {
+    ...{ maxAttempts: 5, initialBackoff: '2s', maxBackoff: '2s', backoffMultiplier: 1 },
+    retryableStatusCodes: ['UNAVAILABLE'],
+  };
+  const methodConfig = [{ name: [{ service: 'tickets.Tickets', method: 'Draw' }], retryPolicy }];
+  await using setup = await startSetup({ serviceConfig: { methodConfig }, timeoutMs: 100 });
+  const { a, stub, world } = setup;
+  world.resign(7);
+  const call = draw(stub);
+  const startedMs = performance.now();
+  await eventually('the limit to pass', () => performance.now() - startedMs > 300);
+  world.elect(8, a.address);
+  assert.equal((await call).by, 'a');
+});
+
 test('a call with waitForReady waits for the next leader', async () => {
   await using setup = await startSetup({ timeoutMs: 100 });
   const { b, stub, world } = setup;

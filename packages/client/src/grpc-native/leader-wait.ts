@@ -3,9 +3,15 @@
  * the call's deadline, and a deadline would also end the call while it runs.
  *
  * Rule P5.14: Unless `waitForReady` is set, a call that cannot be sent waits until the client's time limit has passed
- * since its start. It then fails with the channel's last error. That limit never ends a call that was sent.
+ * since its start. Only that attempt then fails, with the channel's last error, so the limit neither ends a call that was
+ * sent, nor defeats a `retryPolicy`.
  */
-import { experimental, type Metadata, type StatusObject } from '@grpc/grpc-js';
+import {
+  experimental,
+  type connectivityState,
+  type Metadata,
+  type StatusObject,
+} from '@grpc/grpc-js';
 import { systemClock, type CancelTimer } from '../base/clock.ts';
 import { quotas } from '../base/quota.ts';
 
@@ -13,17 +19,17 @@ import { quotas } from '../base/quota.ts';
 const waitKey = Symbol('wait');
 const queued = { pickResultType: experimental.PickResultType.QUEUE, status: null } as const;
 
+/** Each retry of the held calls costs as much as there are calls, so those that end close together share one. */
+const retryEveryMs = 100;
+
 export class LeaderWait {
   /** Why the call is held. `undefined` unless it is. */
   obstacle: StatusObject | undefined;
-  readonly #untilMs: number;
-  readonly #giveUp: (obstacle: StatusObject) => void;
-  #cancelTimer: CancelTimer | undefined;
+  readonly untilMs: number;
   #releasePlace: (() => void) | undefined;
 
-  constructor(limitMs: number, giveUp: (obstacle: StatusObject) => void) {
-    this.#untilMs = systemClock.nowMs() + limitMs;
-    this.#giveUp = giveUp;
+  constructor(limitMs: number) {
+    this.untilMs = systemClock.nowMs() + limitMs;
   }
 
   attachTo(metadata: Metadata): void {
@@ -32,34 +38,56 @@ export class LeaderWait {
 
   /** @returns whether the call may still wait. */
   hold(obstacle: StatusObject): boolean {
-    const leftMs = this.#untilMs - systemClock.nowMs();
-    if (leftMs <= 0) return false;
+    if (systemClock.nowMs() >= this.untilMs) return false;
     this.#releasePlace ??= quotas.calls.take();
     if (this.#releasePlace === undefined) return false;
     this.obstacle = obstacle;
-    this.#cancelTimer ??= systemClock.startTimer(leftMs, () =>
-      this.#giveUp(this.obstacle ?? obstacle),
-    );
     return true;
   }
 
   release(): void {
-    this.#cancelTimer?.();
     this.#releasePlace?.();
-    this.#cancelTimer = this.#releasePlace = this.obstacle = undefined;
+    this.#releasePlace = this.obstacle = undefined;
   }
 }
 
-/** Wraps `picker`, so that it holds the calls that have a `LeaderWait`, instead of failing them. */
-export function withWaits(picker: experimental.Picker): experimental.Picker {
-  return {
-    pick: (args) => {
+/** Publishes a channel's pickers, and publishes one again when the time of a call that it holds is up. */
+export class HeldCalls {
+  readonly #helper: experimental.ChannelControlHelper;
+  #retry: { readonly atMs: number; readonly cancel: CancelTimer } | undefined;
+
+  constructor(helper: experimental.ChannelControlHelper) {
+    this.#helper = helper;
+  }
+
+  /** @param holds Whether calls with a `LeaderWait` are held where `picker` would fail them. */
+  publish(
+    state: connectivityState,
+    picker: experimental.Picker,
+    message: string | null,
+    holds: boolean,
+  ): void {
+    this.stop();
+    const pick: experimental.Picker['pick'] = (args) => {
       const picked = picker.pick(args);
       const wait = (args.metadata.getOptions() as { [waitKey]?: LeaderWait })[waitKey];
       if (picked.subchannel !== null) wait?.release();
-      return picked.status !== null && wait?.hold(picked.status)
-        ? { ...picked, ...queued }
-        : picked;
-    },
-  };
+      if (!holds || picked.status === null || !wait?.hold(picked.status)) return picked;
+      this.#retryAt(wait.untilMs, () => this.publish(state, picker, message, holds));
+      return { ...picked, ...queued };
+    };
+    this.#helper.updateState(state, { pick }, message);
+  }
+
+  stop(): void {
+    this.#retry?.cancel();
+    this.#retry = undefined;
+  }
+
+  #retryAt(atMs: number, retry: () => void): void {
+    if (atMs >= (this.#retry?.atMs ?? Infinity)) return;
+    this.stop();
+    const delayMs = Math.max(retryEveryMs, atMs - systemClock.nowMs());
+    this.#retry = { atMs, cancel: systemClock.startTimer(delayMs, retry) };
+  }
 }

@@ -3,8 +3,6 @@ export const lists = [
   {
     file: 'leader-wait.ts',
     tests: ['./leader-channel'],
-    edits: [
-      ['P5.14', 'the limit ends a call that was sent', 'picked.subchannel !== null', 'false'],
-    ],
+    edits: [['P5.14', 'a call waits for ever', 'systemClock.nowMs() >= this.untilMs', 'false']],
   },
 ];

@@ -101,10 +101,7 @@ export class StubCall implements LowerCall {
     this.#listener = listener;
     const { source, waitForReady } = this.#settings;
     if (waitForReady === undefined && metadata.getOptions().waitForReady === undefined) {
-      this.#wait = new LeaderWait(source.timeoutMs, (obstacle) => {
-        this.#attempt.call.cancelWithStatus(obstacle.code, obstacle.details);
-        this.#end(obstacle);
-      });
+      this.#wait = new LeaderWait(source.timeoutMs);
       this.#wait.attachTo(this.#metadata);
     }
     this.#run(this.#attempt);

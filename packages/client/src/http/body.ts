@@ -10,6 +10,17 @@ type BodyInput = NonNullable<RequestInit['body']>;
 /** A captured request body. It is a promise while a body of known length is still being encoded. */
 export type Body = null | string | Blob | Uint8Array | Promise<Blob | ArrayBuffer> | ReplayBody;
 
+/** Smaller files are sent as `fetch` usually sends them, which holds a copy in memory. */
+const largeFileBytes = 2 ** 20;
+
+/** Whether the body is a large Blob, or a form whose files are large together. */
+export function hasLargeFile(body: BodyInput | null | undefined): boolean {
+  const isForm = Object.prototype.toString.call(body) === '[object FormData]';
+  const parts = isForm ? [...(body as FormData).values()] : [body];
+  const bytes = parts.reduce((sum: number, part) => sum + ((part as Blob | null)?.size ?? 0), 0);
+  return bytes > largeFileBytes;
+}
+
 /**
  * Captures `body`. Adds its `content-type` to `headers`, unless the returned value implies the
  * type.

@@ -29,6 +29,8 @@ const shared = globalThis as Partial<Record<symbol, FetchDispatcher>>;
 const dispatch = (options: never, handler: never): boolean =>
   shared[Symbol.for('undici.globalDispatcher.1')]?.dispatch(options, handler) ?? false;
 
+const largeFile = new Blob([Buffer.alloc(2 ** 20 + 1)]);
+
 /** A leader that answers with `handle`, and a successor that echoes the body. */
 async function setUp(t: TestContext, handle: Handler, options: Partial<ClientOverOptions> = {}) {
   const seen: string[] = [];
@@ -230,13 +232,25 @@ test('a file is not held in memory, alone or in a form', async (t) => {
 test("a file's request ends with its call, also after a garbage collection", async (t) => {
   let open: ServerResponse | undefined;
   const { client, fetch } = await setUp(t, (_request, response) => (open = response));
-  const failed = assert.rejects(fetch('/', { ...post, body: new Blob(['order']) }), {
+  const failed = assert.rejects(fetch('/', { ...post, body: largeFile }), {
     code: 'CLOSED',
   });
   await eventually('the request', () => open !== undefined);
   collect();
   await Promise.all([client.close(), failed]);
   await eventually('the connection closes', () => open?.destroyed);
+});
+
+test('an event stream can be read after its response was garbage-collected, and can be cloned', async (t) => {
+  const { fetch } = await setUp(t, (_request, response) =>
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: 1\n\n'),
+  );
+  const reader = await fetch('/').then(({ body }) => body!.getReader());
+  for (let round = 0; round < 3; round++) await nextTurn().then(collect);
+  assert.equal((await reader.read()).done, false);
+  const response = await fetch('/');
+  const { type, url } = response.clone();
+  assert.deepEqual([type, url], ['basic', response.url]);
 });
 
 test('a 425 or 503 without NOT_LEADER headers is returned to the caller', async (t) => {
@@ -403,7 +417,7 @@ test(
   { timeout: patienceMs },
   async (t) => {
     const { fetch } = await setUp(t, (_request, response) => response.write('a'));
-    for (const body of [streamOf('order'), new Blob(['order'])]) {
+    for (const body of [streamOf('order'), largeFile]) {
       const caller = new AbortController();
       const response = await fetch('/', { ...post, body, signal: caller.signal });
       await nextTurn();

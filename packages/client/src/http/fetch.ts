@@ -96,12 +96,13 @@ export function createFetch(withLeader: WithLeader, followed: ElectionContext): 
           : sendElsewhere(parts, request, limit));
         Object.defineProperty(response, 'redirected', { value: true });
       }
-      const { body } = response;
       const { endWithLeader = eventStream.test(response.headers.get('content-type') ?? '') } =
         request;
-      if (!endWithLeader || !request.isForLeader || !body || !call.tries) return response;
+      if (!endWithLeader || !request.isForLeader || !hasBody(response) || !call.tries)
+        return response;
       const { version } = call.tries.leader;
-      return copyOf(response, { body: leaderBody(body, followed, version, request.endWithLeader) });
+      const body = leaderBody(response, followed, version, request.endWithLeader);
+      return copyOf(response, { body });
     } catch (error) {
       if (first.body instanceof ReplayBody) first.body.cancel(error);
       // After an abort, reject with the signal's reason as the standard `fetch` does, because
@@ -117,6 +118,10 @@ export function createFetch(withLeader: WithLeader, followed: ElectionContext): 
       throw withMayHaveRun(error);
     }
   };
+}
+
+function hasBody(response: Response): response is Response & { readonly body: ReadableStream } {
+  return response.body !== null;
 }
 
 /** A failure that is already classified, so that `withLeader` need not infer from the error whether the request ran. */
@@ -269,11 +274,11 @@ const bodyFinalizers = new FinalizationRegistry<() => void>((stopListening) => {
 });
 
 function createDispatchWatch(
-  { body, dispatcher, isForLeader }: LeaderRequest,
+  { body, dispatcher, hasLargeFile, isForLeader }: LeaderRequest,
   named?: NamedRequest,
 ): DispatchWatch {
-  const isInMemory = body === null || typeof body === 'string' || body instanceof Uint8Array;
-  return new DispatchWatch(dispatcher, !isInMemory, isForLeader, named);
+  const isStreamed = body instanceof ReplayBody || (body !== null && hasLargeFile);
+  return new DispatchWatch(dispatcher, isStreamed, isForLeader, named);
 }
 
 async function send(

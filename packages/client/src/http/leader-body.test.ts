@@ -81,17 +81,19 @@ test('P5.12: a response body stays readable while no member answers', async (t) 
   assert.equal(await next, 'second');
 });
 
-test('P5.12: a slow reader gets the goodbye, but not a stream that goes on beyond the time limit', async (t) => {
-  const { clock, node, read, sending } = await subscribe(t);
-  node.hold(claim(8));
-  for (const text of ['second', 'third', 'goodbye']) {
-    sending.write(text);
-    assert.equal(await read(), text);
-    await clock.advance(2_000);
-  }
-  sending.write('more');
-  assert.match(await read(), /^ABORTED/);
-});
+for (const endWithLeader of [undefined, true]) {
+  test(`P5.12: a slow reader gets the goodbye, ${endWithLeader ? 'within the time limit that it has asked for' : 'however late'}`, async (t) => {
+    const { clock, node, read, sending } = await subscribe(t, { endWithLeader });
+    node.hold(claim(8));
+    for (const text of ['second', 'third', 'goodbye']) {
+      sending.write(text);
+      assert.equal(await read(), text);
+      await clock.advance(2_000);
+    }
+    sending.write('more');
+    assert.match(await read(), endWithLeader ? /^ABORTED/ : /^more/);
+  });
+}
 
 test('P5.12: a stream ends although its former leader keeps sending', async (t) => {
   const { clock, node, read, sending } = await subscribe(

@@ -4,7 +4,8 @@
  *
  * Rule P5.12: With `endWithLeader`, a response body fails after a read has detected that the leader has resigned or
  * was replaced, or that there has been no leader for the client's `timeoutMs`. It fails once its reads have waited for
- * 500 ms in all, so that a slow reader still gets what has arrived, and after `timeoutMs` at the latest.
+ * 500 ms in all, so that a slow reader still gets what has arrived. If the caller has set that option, it also fails
+ * after `timeoutMs`.
  */
 import type { Version } from '@herald/core';
 import { onAbort } from '@herald/wire/wait';
@@ -19,12 +20,15 @@ const gracePeriodMs = defaults.lastAnswerMs;
 /** How often a pending read checks whether the leader's record has expired. No event signals that. */
 const pollIntervalMs = 1_000;
 
-/** @param endsWithClient Only a caller that has asked for `endWithLeader` loses the body when it closes the client. */
+/**
+ * @param response Is held on to, because undici cancels an unlocked body when its response is garbage-collected.
+ * @param isAskedFor Only a caller that has set `endWithLeader` loses the body when it reads slowly, or closes the client.
+ */
 export function leaderBody(
-  source: ReadableStream<Uint8Array>,
+  response: { readonly body: ReadableStream<Uint8Array> },
   followed: ElectionContext,
   version: Version,
-  endsWithClient = false,
+  isAskedFor = false,
 ): ReadableStream<Uint8Array> {
   const { cache, monitor, name, parts } = followed;
   const { clock, closing } = parts;
@@ -37,7 +41,7 @@ export function leaderBody(
   const end = (reason?: unknown): void => {
     isOver = true;
     // `cancel` rejects if the connection has failed, and then there is nothing left to free.
-    (reader ?? source).cancel(reason).catch(() => undefined);
+    (reader ?? response.body).cancel(reason).catch(() => undefined);
   };
 
   const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
@@ -58,7 +62,7 @@ export function leaderBody(
         graceLeftMs -= clock.nowMs() - sinceMs;
       };
     };
-    if (ending && clock.nowMs() > ending.latestMs) {
+    if (isAskedFor && ending && clock.nowMs() > ending.latestMs) {
       fail(ending.reason);
       return;
     }
@@ -67,7 +71,7 @@ export function leaderBody(
       checkLeader();
       cancelPoll = clock.startTimer(pollIntervalMs, poll);
     };
-    reader ??= source.getReader();
+    reader ??= response.body.getReader();
     poll();
     // Subscribe only while a read is pending, so that an unread body can be garbage-collected and the watch can
     // close.
@@ -75,8 +79,7 @@ export function leaderBody(
       monitor.keepFreshForWork(clock.nowMs()),
       cache.onChange(checkLeader),
       onAbort(closing, () => {
-        if (endsWithClient)
-          fail(new HeraldClientError('CLOSED', `the client of ${name} was closed`));
+        if (isAskedFor) fail(new HeraldClientError('CLOSED', `the client of ${name} was closed`));
       }),
     ];
     try {

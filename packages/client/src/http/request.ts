@@ -5,7 +5,7 @@ import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
 import { parseCall, parseBoolean, parseChoice } from '../options/client-options.ts';
 import { checked, invalid } from '../errors.ts';
 import type { ClientParts } from '../work/followed.ts';
-import { takeBody, takeBodyOf, type Body } from './body.ts';
+import { hasLargeFile, takeBody, takeBodyOf, type Body } from './body.ts';
 import { fieldsOf } from '../base/thrown.ts';
 import { type HttpOptions, takeDispatcher, type FetchDispatcher } from '../options/http-options.ts';
 import { ReplayBody } from './replay-body.ts';
@@ -48,6 +48,7 @@ export interface LeaderRequest {
   readonly method: string;
   readonly headers: Headers;
   readonly body: Body;
+  readonly hasLargeFile: boolean;
   readonly redirect: 'follow' | 'manual' | 'error';
   readonly idempotent: boolean;
   /** Whether a redirect may ask for the same request again. A precondition does not change this. */
@@ -123,6 +124,7 @@ export function parseRequest(
       dispatcher: ifAny(dispatcher, 'dispatcher', takeDispatcher) ?? http.dispatcher,
       rest: Object.assign(rest, source && optionsOf(source), hasOptions && noReferrer, options),
       source,
+      hasLargeFile: hasLargeFile(body),
       // The body is taken last, because taking it locks a stream.
       body: body === undefined || body === null ? takeBodyOf(source) : takeBody(body, ownHeaders),
     };

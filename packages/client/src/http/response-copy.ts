@@ -7,7 +7,7 @@ export function copyOf(
   change: Partial<Pick<Response, 'body' | 'status'>>,
 ): Response {
   const { body = response.body, status = response.status } = change;
-  const { headers, redirected, statusText, url } = response;
+  const { headers, redirected, statusText, type, url } = response;
   // The constructor rejects a status above 599 and some `statusText` values that servers send, so both are set below.
   const copy = new Response(body, { headers, status: Math.min(status, 599) });
   // The copy keeps a reference to the original, because undici cancels the body when the original
@@ -15,7 +15,9 @@ export function copyOf(
   return Object.defineProperties(copy, {
     status: { value: status },
     statusText: { value: statusText },
+    type: { value: type },
     url: { value: url },
+    clone: { value: () => copyOf(copy, { body: Response.prototype.clone.call(copy).body }) },
     redirected: { value: redirected, configurable: true },
     [original]: { value: response },
   });
