@@ -8,7 +8,7 @@ import type { Elector } from '../elector.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/index.ts';
 import { readMark, replaceMark } from '../lineage/index.ts';
-import { stampAt } from '../lineage/stamp.ts';
+import { formatStamp, stampAt } from '../lineage/stamp.ts';
 import { cluster, election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { writeFounding } from './init-cluster.ts';
@@ -54,6 +54,8 @@ test('P2.4: only init ends the upgrade from 0.12.0, and it deposes nobody', asyn
     `old/${cluster}/.lineage`,
     JSON.stringify({ herald: 1, lineage: 0, clusterId }),
   );
+  // A stray replica can have left a stamp.
+  await server.ctl('put', `old/${cluster}/.lineage.stamp`, formatStamp(0));
   await using a = await join('old');
   assert.equal(
     (await eventually('it leads', () => a.candidacy.currentLeadership())).token.lineage,

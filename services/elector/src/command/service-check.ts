@@ -73,7 +73,16 @@ function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<Accept
   return new Promise((resolve, reject) => {
     const host = bareHost(hostname);
     const socket = connect({ ...addressing, host, port: Number(port), signal }, () => {
-      const { localAddress, remoteAddress: ip = host } = socket;
+      const { localAddress, localPort, remoteAddress: ip = host, remotePort } = socket;
+      // The kernel can give a free port to a connection to that same port. Without a reset, it would then stay in use.
+      if (ip === localAddress && localPort === remotePort) {
+        socket.resetAndDestroy();
+        const error = new Error(
+          `connect ECONNREFUSED ${joinAddress({ host: ip, port: Number(port) })}`,
+        );
+        reject(failureOf(Object.assign(error, { code: 'ECONNREFUSED' })));
+        return;
+      }
       socket.destroy();
       const isOnThisMachine = ip === localAddress || isLoopback(joinAddress({ host: ip, port: 1 }));
       resolve({ ip, isOnThisMachine });
