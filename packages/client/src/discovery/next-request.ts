@@ -117,10 +117,11 @@ export function isBetter(other: Watch, kept: Watch | undefined, endpoints: Endpo
   return isBetterPlace(other.endpoint, kept, endpoints);
 }
 
-/** P13.4: a node is better than an elector, and otherwise the home is better than any other member. */
+/** P13.4: a node is better than an elector, even if that is the home. Otherwise the home is better than any other member. */
 function isBetterPlace(address: Address, { endpoint }: Watch, endpoints: EndpointPool): boolean {
-  if (endpoints.isNode(address) === endpoints.isNode(endpoint)) return address === endpoints.home;
-  return endpoints.isNode(address);
+  const { home = endpoint } = endpoints;
+  if (!endpoints.isNode(address)) return address === home && !endpoints.isNode(endpoint);
+  return address === home || !endpoints.isNode(endpoint) || !endpoints.isNode(home);
 }
 
 /**
