@@ -23,7 +23,10 @@ export const lists = [
   },
   {
     file: 'monitor.ts',
-    tests: ['./cost'],
-    edits: [['P13.2', 'each rejected answer costs a handshake', 'pace.keepsChannelsUntilMs', '0']],
+    tests: ['./cost', './isolation'],
+    edits: [
+      ['P4.4', 'elections share the back-off for refused watches', 'pace.recordRefusal(nowMs)', ''],
+      ['P13.2', 'each rejected answer costs a handshake', 'pace.refusedUntilMs', '0'],
+    ],
   },
 ];

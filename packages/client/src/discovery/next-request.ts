@@ -24,6 +24,7 @@
 import { isNewer, type Address } from '@herald/core';
 import { checkTuning, clientLimits, searchTuning, watchTuning } from '../base/tuning.ts';
 import type { Endpoint, EndpointPool } from './endpoints.ts';
+import type { Retries } from './pace.ts';
 import type { DiscoveryParts } from './parts.ts';
 import type { Order, Watch } from './watch.ts';
 
@@ -49,6 +50,8 @@ export interface Situation {
 interface View extends Readonly<Situation>, DiscoveryParts {
   readonly nowMs: number;
   readonly demand: { mayRedirect(): boolean };
+  /** This election's own back-off. */
+  readonly retries: Retries;
 }
 
 type KeptView = View & { readonly kept: Watch };
@@ -128,7 +131,8 @@ function isBetterPlace(address: Address, { endpoint }: Watch, endpoints: Endpoin
  * Slow requests stay open beside the next one. A member that has failed is asked only after a back-off, and every other
  * time for a lookup, which also works if it has reached its limit of watches.
  */
-function findMember({ endpoints, kept, nowMs, open, pace, search }: View): Step {
+function findMember(view: View): Step {
+  const { endpoints, kept, nowMs, open, pace, random, search } = view;
   const waiting = open.filter((each) => search.includes(each));
   const asked = waiting.map(({ endpoint }) => endpoint);
   const other = bestMember(endpoints, nowMs, [...asked, kept?.endpoint], search.length);
@@ -140,19 +144,21 @@ function findMember({ endpoints, kept, nowMs, open, pace, search }: View): Step 
     other !== undefined && !endpoints.isEjected(other, nowMs)
       ? other
       : (bestMember(endpoints, nowMs, asked, search.length) ?? bestMember(endpoints, nowMs, []));
-  if (endpoint === undefined)
-    return Math.min(...endpoints.all.map((each) => each.pushedBackUntilMs));
-  const hasFailed = !endpoints.isSound(endpoint) || endpoints.isEjected(endpoint, nowMs);
-  const atMs = Math.max(pace.busyUntilMs, hasFailed ? pace.retryAtMs : 0);
-  if (nowMs < atMs) return atMs;
-  if (hasFailed) pace.backOff(nowMs);
-  const isFirst = hasFailed || search.length === 0;
+  const pushbacksMs = endpoint ? [0] : endpoints.all.map((each) => each.pushedBackUntilMs);
+  const freeAtMs = Math.max(pace.busyUntilMs, Math.min(...pushbacksMs));
+  // The jitter lets one election find out for all that the members are still busy.
+  if (!endpoint || nowMs < freeAtMs) return freeAtMs + (random() * (freeAtMs - nowMs)) / 2;
+  const isRefused = nowMs < pace.refusedUntilMs;
+  const hasFailed =
+    isRefused || !endpoints.isSound(endpoint) || endpoints.isEjected(endpoint, nowMs);
+  const retries = isRefused ? view.retries : pace.retries;
+  if (hasFailed && nowMs < retries.atMs) return retries.atMs;
+  if (hasFailed) retries.backOff(nowMs);
+  const last = search.at(-1);
+  const isFirst = hasFailed || last === undefined;
   const reason = waiting.length > 0 ? 'hedge' : isFirst ? 'first' : 'retry';
-  return {
-    endpoint,
-    how: hasFailed && search.at(-1)?.how === 'watch' ? 'lookup' : 'watch',
-    reason,
-  };
+  const isLookup = last?.how === 'watch' && (hasFailed || last.error?.retryAfterMs);
+  return { endpoint, how: isLookup ? 'lookup' : 'watch', reason };
 }
 
 /** P5.10: other members may be unroutable or gone for good, whereas a seed usually comes back. */
@@ -165,7 +171,7 @@ function retrySeed({ endpoints, nowMs, open, pace, searchedSinceMs }: View): Ste
   });
   if (endpoint === undefined) return nowMs + searchTuning.seedRetryMs;
   pace.seedRetriedAtMs = nowMs;
-  pace.backOff(nowMs);
+  pace.retries.backOff(nowMs);
   return { endpoint, how: 'watch', reason: 'seed' };
 }
 
@@ -200,8 +206,9 @@ function serveCalls(view: KeptView): Step {
   if (redirect !== undefined) return redirect;
   const next = bestMember(endpoints, nowMs, asked);
   if (next === undefined || endpoints.isEjected(next, nowMs)) return otherwise;
-  if (open.includes(last)) {
-    const mayHedge = last.isLate && search.every(({ reason }) => reason !== 'hedge');
+  const pending = search.findLast((each) => open.includes(each));
+  if (pending !== undefined && last.error === undefined) {
+    const mayHedge = pending.isLate && open.every(({ reason }) => reason !== 'hedge');
     return mayHedge ? lookUp(next, 'hedge') : Infinity;
   }
   // P13.3: if a second member is busy or behind too, a third connection would only add to the load.

@@ -9,7 +9,14 @@ import { Backoff, TokenBucket, type Random, type AllowUndefined } from '@herald/
 import { isAnswer, type Attempt, type AttemptLog } from '../base/attempts.ts';
 import { checkTuning, searchTuning as tuning, type Delays } from '../base/tuning.ts';
 import { lastFailures } from '../call/causes.ts';
-import type { Watch } from './watch.ts';
+import type { HeraldClientError } from '../errors.ts';
+
+/** What counts of a `Watch`. */
+interface Sent {
+  readonly openedAtMs: number;
+  readonly reason: string;
+  readonly error: HeraldClientError | undefined;
+}
 
 /** The inputs that decide when a search asks one more member. */
 interface Hedge {
@@ -23,15 +30,36 @@ interface Hedge {
   readonly isCrowded: boolean;
 }
 
+/** A back-off that begins anew if it was not needed for a while. */
+export class Retries {
+  atMs = 0;
+  readonly #backoff: Backoff;
+  readonly #capMs: number;
+
+  constructor({ backoffBaseMs: baseMs, backoffCapMs: capMs }: Delays, random: Random) {
+    this.#backoff = new Backoff({ baseMs, capMs, random });
+    this.#capMs = capMs;
+  }
+
+  /** Moves `atMs` on, and returns it. */
+  backOff(nowMs: number): number {
+    if (nowMs - this.atMs > this.#capMs) this.#backoff.reset();
+    return (this.atMs = nowMs + this.#backoff.nextMs());
+  }
+}
+
 export class Pace {
   /** The last failure of each endpoint since a member last answered. */
   failures: readonly Attempt[] = [];
-  /** No member that has failed is asked before this time. */
-  retryAtMs = 0;
+  /** Paces the requests to members that cannot be reached. */
+  readonly retries: Retries;
   /** No member at all is asked for a watch before this time, because several are busy. */
   busyUntilMs = 0;
-  /** Members whose answers are rejected are asked again and again, which must not cost a handshake each time. */
-  keepsChannelsUntilMs = 0;
+  /**
+   * Members answer, but refuse a watch, or the client rejects their answer. That need not concern all elections, so each
+   * has its own back-off, and the connections are kept.
+   */
+  refusedUntilMs = 0;
   seedRetriedAtMs = -Infinity;
   /** When a member was last asked because of doubts, and when to get or keep a spare. */
   checkedAtMs = -Infinity;
@@ -47,7 +75,6 @@ export class Pace {
   readonly #delays: Delays;
   readonly #isHedgeFixed: boolean;
   readonly #isTimeoutFixed: boolean;
-  readonly #backoff: Backoff;
   #wasBusy = false;
   #slackMs = 0;
   #slackUntilMs = -Infinity;
@@ -64,8 +91,7 @@ export class Pace {
     this.#delays = delays;
     this.#isHedgeFixed = typeof given.hedgeDelayMs === 'number';
     this.#isTimeoutFixed = typeof given.attemptTimeoutMs === 'number';
-    const { backoffBaseMs: baseMs, backoffCapMs: capMs } = delays;
-    this.#backoff = new Backoff({ baseMs, capMs, random });
+    this.retries = new Retries(delays, random);
   }
 
   /** The limit of a request that stays open while other members are asked. It is long, so a slow answer is still used. */
@@ -100,17 +126,15 @@ export class Pace {
     this.#slackUntilMs = nowMs + tuning.slackLastsMs;
   }
 
-  /** Moves `retryAtMs` on, and returns it. The back-off begins anew if it was not needed for a while. */
-  backOff(nowMs: number): number {
-    if (nowMs - this.retryAtMs > this.#delays.backoffCapMs) this.#backoff.reset();
-    return (this.retryAtMs = nowMs + this.#backoff.nextMs());
+  recordRefusal(nowMs: number): void {
+    this.refusedUntilMs = nowMs + 2 * this.#delays.backoffCapMs;
   }
 
   recordAttempt(attempt: Attempt): void {
     this.failures = isAnswer(attempt) ? [] : lastFailures([...this.failures, attempt]);
   }
 
-  recordStart({ openedAtMs, reason }: Watch): void {
+  recordStart({ openedAtMs, reason }: Sent): void {
     if (reason !== 'check' && reason !== 'upkeep') return;
     if (reason === 'check') this.checkedAtMs = openedAtMs;
     this.upkeptAtMs = openedAtMs;
@@ -118,12 +142,11 @@ export class Pace {
   }
 
   /** P13.3: a slow check, or a second busy member in a row, shows that another connection would only add to the load. */
-  recordEnd({ error, openedAtMs, reason }: Watch, nowMs: number): void {
+  recordEnd({ error, openedAtMs, reason }: Sent, nowMs: number): void {
     const cooldownMs = checkTuning.cooldownFactor * (nowMs - openedAtMs);
     if (reason === 'check' || reason === 'upkeep')
       this.dialAtMs = nowMs + Math.min(checkTuning.pauseMaxMs, cooldownMs);
-    if (error?.code === 'REJECTED' || error?.code === 'UNTRUSTED')
-      this.keepsChannelsUntilMs = nowMs + 2 * this.#delays.backoffCapMs;
+    if (error?.code === 'REJECTED' || error?.code === 'UNTRUSTED') this.recordRefusal(nowMs);
     const askedMs = Math.min(error?.retryAfterMs ?? 0, tuning.pushbackMaxMs);
     if (this.#wasBusy) this.busyUntilMs = nowMs + askedMs;
     this.#wasBusy = askedMs > 0;

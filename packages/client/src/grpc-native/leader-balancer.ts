@@ -84,11 +84,8 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     const error = endpoints.ok ? { details: `no address: ${resolutionNote}` } : endpoints.error;
     this.#disconnect();
     if (options[waitAttribute] === 'all') {
-      this.#helper.updateState(
-        connectivityState.CONNECTING,
-        new experimental.QueuePicker(this),
-        null,
-      );
+      const queuing = new experimental.QueuePicker(this);
+      this.#heldCalls.publish(connectivityState.CONNECTING, queuing, null, true);
       return true;
     }
     const failing = new experimental.UnavailablePicker(error);

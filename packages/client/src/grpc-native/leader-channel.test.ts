@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { Metadata, status, type CallOptions, type ServiceError } from '@grpc/grpc-js';
 import { parseElectionName, type LeaderClaim } from '@herald/core';
-import { eventually, patienceMs } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { encodeRecord, readCaller } from '@herald/wire';
 import { systemClock, type Clock } from '../base/clock.ts';
 import { VirtualClock } from '../memory/index.ts';
@@ -314,6 +315,20 @@ test("P5.14: the client's limit fails only one attempt, which a retryPolicy repe
   await eventually('the limit to pass', () => performance.now() - startedMs > 300);
   world.elect(8, a.address);
   assert.equal((await call).by, 'a');
+});
+
+test("P5.14: a held call keeps the client's limit if the next leader accepts connections, but hangs", async (t) => {
+  const sockets: Socket[] = [];
+  const hanging = createServer((socket) => sockets.push(socket));
+  await listenOnLoopback(hanging);
+  t.after(() => [hanging.close(), ...sockets.map((each) => each.destroy())]);
+  await using setup = await startSetup({ timeoutMs: 1_000 });
+  const { stub, world } = setup;
+  world.resign(7);
+  const held = refused(draw(stub));
+  await refused(draw(stub, { metadata: new Metadata({ waitForReady: false }) }));
+  world.elect(8, `127.0.0.1:${portOf(hanging)}`);
+  assert.equal(reasonOf(await held), 'NO_LEADER');
 });
 
 test('a call with waitForReady waits for the next leader', async () => {

@@ -17,10 +17,11 @@ import { quotas } from '../base/quota.ts';
 
 /** The key of the wait among the options of a call's metadata, which grpc-js passes to the picker and does not send. */
 const waitKey = Symbol('wait');
+const failed = experimental.PickResultType.TRANSIENT_FAILURE;
 const queued = { pickResultType: experimental.PickResultType.QUEUE, status: null } as const;
 
 /** Each retry of the held calls costs as much as there are calls, so those that end close together share one. */
-const retryEveryMs = 100;
+const retryAfterMs = (heldCount: number): number => 100 + heldCount / 20;
 
 export class LeaderWait {
   /** Why the call is held. `undefined` unless it is. */
@@ -54,6 +55,8 @@ export class LeaderWait {
 /** Publishes a channel's pickers, and publishes one again when the time of a call that it holds is up. */
 export class HeldCalls {
   readonly #helper: experimental.ChannelControlHelper;
+  /** How many calls the last picker has held. */
+  #heldCount = 0;
   #retry: { readonly atMs: number; readonly cancel: CancelTimer } | undefined;
 
   constructor(helper: experimental.ChannelControlHelper) {
@@ -68,13 +71,22 @@ export class HeldCalls {
     holds: boolean,
   ): void {
     this.stop();
+    let heldCount = 0;
     const pick: experimental.Picker['pick'] = (args) => {
       const picked = picker.pick(args);
       const wait = (args.metadata.getOptions() as { [waitKey]?: LeaderWait })[waitKey];
-      if (picked.subchannel !== null) wait?.release();
-      if (!holds || picked.status === null || !wait?.hold(picked.status)) return picked;
-      this.#retryAt(wait.untilMs, () => this.publish(state, picker, message, holds));
-      return { ...picked, ...queued };
+      // A call that has been held keeps its limit while the channel connects.
+      const status = picked.subchannel === null ? (picked.status ?? wait?.obstacle) : undefined;
+      if (wait && status && holds && wait.hold(status)) {
+        heldCount++;
+        this.#retryAt(wait.untilMs, () => {
+          this.#heldCount = heldCount;
+          this.publish(state, picker, message, holds);
+        });
+        return { ...picked, ...queued };
+      }
+      wait?.release();
+      return status ? { ...picked, pickResultType: failed, status } : picked;
     };
     this.#helper.updateState(state, { pick }, message);
   }
@@ -87,7 +99,7 @@ export class HeldCalls {
   #retryAt(atMs: number, retry: () => void): void {
     if (atMs >= (this.#retry?.atMs ?? Infinity)) return;
     this.stop();
-    const delayMs = Math.max(retryEveryMs, atMs - systemClock.nowMs());
+    const delayMs = Math.max(retryAfterMs(this.#heldCount), atMs - systemClock.nowMs());
     this.#retry = { atMs, cancel: systemClock.startTimer(delayMs, retry) };
   }
 }

@@ -249,8 +249,9 @@ test('an event stream can be read after its response was garbage-collected, and 
   for (let round = 0; round < 3; round++) await nextTurn().then(collect);
   assert.equal((await reader.read()).done, false);
   const response = await fetch('/');
-  const { type, url } = response.clone();
-  assert.deepEqual([type, url], ['basic', response.url]);
+  const clone = response.clone();
+  for (let round = 0; round < 3; round++) await nextTurn().then(collect);
+  assert.deepEqual([clone.type, clone.url, clone.bodyUsed], ['basic', response.url, false]);
 });
 
 test('a 425 or 503 without NOT_LEADER headers is returned to the caller', async (t) => {

@@ -1,6 +1,7 @@
 /** Copies a `Response` with a different body or status, because a `Response` is immutable. */
 
 const original = Symbol('original');
+const standardClone = Symbol('clone');
 
 export function copyOf(
   response: Response,
@@ -17,8 +18,14 @@ export function copyOf(
     statusText: { value: statusText },
     type: { value: type },
     url: { value: url },
-    clone: { value: () => copyOf(copy, { body: Response.prototype.clone.call(copy).body }) },
+    clone: { value: () => cloneOf(copy) },
     redirected: { value: redirected, configurable: true },
     [original]: { value: response },
   });
+}
+
+/** The standard clone lacks the fields that `copyOf` has set, and has to be kept like an original. */
+function cloneOf(copy: Response): Response {
+  const clone = Response.prototype.clone.call(copy);
+  return Object.defineProperty(copyOf(copy, { body: clone.body }), standardClone, { value: clone });
 }
