@@ -193,7 +193,8 @@ export class FollowedElection implements Election {
     let cancelExpiry: CancelTimer = () => undefined;
     const startExpiryTimer = (): void => {
       const leftMs = cache.known === undefined ? 0 : validForMs(cache.known, clock.nowMs());
-      if (leftMs > 0 && !this.#isClosed) cancelExpiry = clock.startTimer(leftMs, onUpdate);
+      if (leftMs > 0 && !this.#isClosed)
+        cancelExpiry = clock.startTimer(Math.max(1, leftMs), onUpdate);
     };
     const onUpdate = (): void => {
       cancelExpiry();

@@ -132,7 +132,9 @@ export class JobChecks {
     if (!run.isLeader()) this.#break(`${id} began ${name}, and does not lead`);
     if (attempt === 1 && !isManual && due.getTime() > process.latestDayMs)
       this.#break(`${id} began ${name} before its time`);
-    if (!isManual && due.getTime() < (this.#raisedAtMs.get(marked) ?? -Infinity))
+    // P11.7: a leader whose clock is still before the raise cannot tell whose clock is wrong.
+    const raisedAtMs = this.#raisedAtMs.get(marked) ?? -Infinity;
+    if (!isManual && due.getTime() < raisedAtMs && process.dayMs() >= raisedAtMs)
       this.#break(`${id} began ${name}, which was due before the raise and may have run then`);
     this.#runs.set(name, 'begun');
     return {

@@ -14,6 +14,13 @@ async function answeredWithin(fleet: WatchedFleet, ms: number, calls: Promise<un
   return count;
 }
 
+function refuseWatches(members: readonly object[]): void {
+  const refusal = new HeraldClientError('UNREACHABLE', 'too many watches');
+  const next = (): Promise<never> => Promise.reject(refusal);
+  for (const member of members)
+    Object.assign(member, { watch: () => ({ [Symbol.asyncIterator]: () => ({ next }) }) });
+}
+
 const askAll = ({ client, elections }: WatchedFleet) =>
   elections.map((each) => client.election(each).getLeader());
 
@@ -33,10 +40,7 @@ test('P4.4: elections whose leader is rejected do not delay the others', async (
 
 test('P4.4: all elections get their lookups from members that refuse watches', async () => {
   await using fleet = new WatchedFleet({ nodes: 3, elections: 100 });
-  const refusal = new HeraldClientError('UNREACHABLE', 'too many watches');
-  const next = (): Promise<never> => Promise.reject(refusal);
-  for (const node of fleet.nodes)
-    Object.assign(node, { watch: () => ({ [Symbol.asyncIterator]: () => ({ next }) }) });
+  refuseWatches(fleet.nodes);
   assert.equal(await answeredWithin(fleet, 1_000, askAll(fleet)), 100);
 });
 
@@ -61,4 +65,21 @@ test('P5.1: a call gets past members that lag, although their redirect hangs', a
     const call = fleet.client.getLeader({ minEpoch: 2n });
     assert.equal(await answeredWithin(fleet, 1_500, [call]), 1, `seed ${seed}`);
   }
+});
+
+test('P13.4: a client whose seeds refuse watches finds the other members, and comes to rest', async () => {
+  await using fleet = new WatchedFleet({ nodes: 8, seedCount: 3, elections: 5 });
+  refuseWatches(fleet.nodes.slice(0, 3));
+  await fleet.start(8_000);
+  assert.equal(fleet.client.stats().endpoints.length, 8);
+  assert.equal((await fleet.costOf(2_000)).questions, 0);
+});
+
+test('P13.3: a call for an epoch that nobody knows does not walk through the members', async () => {
+  await using fleet = new WatchedFleet({ nodes: 20, roundTripMs: 10 });
+  await fleet.start(5_000);
+  fleet.watched.latencyMs = 600;
+  fleet.client.getLeader({ minEpoch: 2n }).catch(() => undefined);
+  const { questions } = await fleet.costOf(1_000);
+  assert.ok(questions <= 3, `${questions} requests`);
 });

@@ -5,7 +5,8 @@ import { isBetter } from './next-request.ts';
 import type { Watch } from './watch.ts';
 
 test('P13.4: another node replaces a watched node only if it is the home, or the home is an elector', () => {
-  const at = (endpoint: string) => ({ endpoint, how: 'lookup', outcome: 'current' }) as Watch;
+  const at = (endpoint: string) =>
+    ({ endpoint, how: 'lookup', outcome: 'current' }) as unknown as Watch;
   const isNode = (address: string): boolean => address.startsWith('node');
   const replaces = (other: string, home: string): boolean =>
     isBetter(at(other), at('node:1'), { home, isNode } as unknown as EndpointPool);

@@ -139,16 +139,18 @@ function findMember(view: View): Step {
   // If another election has reached the home meanwhile, there is no reason to wait.
   const isHomeBack = other !== undefined && other === endpoints.home && endpoints.isSound(other);
   if (!isHomeBack && waiting.some(({ isLate }) => !isLate)) return Infinity;
+  const isRefused = nowMs < pace.refusedUntilMs;
+  // Another election's refusals eject members that are better than a silent one.
+  const isFirstTry = isRefused && kept !== undefined && search.length === 0;
   // If no sound member is left, a silent one is asked again, because a request can get lost.
   const endpoint =
-    other !== undefined && !endpoints.isEjected(other, nowMs)
+    other !== undefined && (isFirstTry || !endpoints.isEjected(other, nowMs))
       ? other
       : (bestMember(endpoints, nowMs, asked, search.length) ?? bestMember(endpoints, nowMs, []));
   const pushbacksMs = endpoint ? [0] : endpoints.all.map((each) => each.pushedBackUntilMs);
   const freeAtMs = Math.max(pace.busyUntilMs, Math.min(...pushbacksMs));
   // The jitter lets one election find out for all that the members are still busy.
   if (!endpoint || nowMs < freeAtMs) return freeAtMs + (random() * (freeAtMs - nowMs)) / 2;
-  const isRefused = nowMs < pace.refusedUntilMs;
   const hasFailed =
     isRefused || !endpoints.isSound(endpoint) || endpoints.isEjected(endpoint, nowMs);
   const retries = isRefused ? view.retries : pace.retries;
@@ -189,7 +191,7 @@ function followHome({ endpoints, kept, moveAtMs, nowMs, open, search }: KeptView
   return { endpoint: shouldMove ? home : kept.endpoint, how: 'watch', reason: 'move' };
 }
 
-/** Asks the watched member, and follows redirects. One more member is asked if that is slow or leads nowhere. */
+/** Asks the watched member, and follows redirects. One or two more members are asked if that is slow or leads nowhere. */
 function serveCalls(view: KeptView): Step {
   const { endpoints, kept, lookUpAtMs, nowMs, open, search } = view;
   const last = search.at(-1);
@@ -208,7 +210,8 @@ function serveCalls(view: KeptView): Step {
   if (next === undefined || endpoints.isEjected(next, nowMs)) return otherwise;
   const pending = search.findLast((each) => open.includes(each));
   if (pending !== undefined && last.error === undefined) {
-    const mayHedge = pending.isLate && open.every(({ reason }) => reason !== 'hedge');
+    const hedges = search.filter(({ reason }) => reason === 'hedge');
+    const mayHedge = pending.isLate && hedges.length < 2 && !hedges.includes(pending);
     return mayHedge ? lookUp(next, 'hedge') : Infinity;
   }
   // P13.3: if a second member is busy or behind too, a third connection would only add to the load.

@@ -11,6 +11,7 @@ import { readMark, replaceMark } from '../lineage/index.ts';
 import { formatStamp, stampAt } from '../lineage/stamp.ts';
 import { cluster, election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
+import { processClock } from '../time/clock.ts';
 import { writeFounding } from './init-cluster.ts';
 
 const server = await startEtcd();
@@ -135,7 +136,11 @@ async function twoHistories(t: TestContext, sides: readonly [Side, Side]) {
       installation: isOlder ? undefined : 1,
     });
     if (!isOlder)
-      await etcds[index].ctl('put', `${key}.stamp`, String(stampAt(Date.now()) + aheadSeconds));
+      await etcds[index].ctl(
+        'put',
+        `${key}.stamp`,
+        String(stampAt(processClock.dayMs()) + aheadSeconds),
+      );
     const elector = await createElector({
       ...{ elections: ['a'], etcd: etcds[index].endpoint, id: `e${index}`, insecure: true },
       ...{ listen: '127.0.0.1:0', ttlSeconds: 60, handleSignals: false },
