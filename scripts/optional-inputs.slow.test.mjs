@@ -217,7 +217,9 @@ const uses = {
     leaderGuard(elector, 'a').interceptor(unset);
     await test.grant('a');
     await candidacy.proclaim(unset);
-    const seen = [candidacy.profile, await candidacy.stepDown(unset)];
+    // Each grant in a process has a higher epoch.
+    const { epoch, ...ended } = await candidacy.stepDown(unset);
+    const seen = [candidacy.profile, typeof epoch, ended];
     await elector.pause(unset);
     await elector.close(unset);
     return [seen, await candidacy.leadership(unset).next()];

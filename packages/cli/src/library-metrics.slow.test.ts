@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test';
 import type { Registry } from 'prom-client';
 import {
   eventually,
+  foundCluster,
   runHerald,
   startEtcd,
   temporaryFolder,
@@ -41,6 +42,7 @@ test('each metric that an alert names has a series, and a refused key is counted
   await using folder = await temporaryFolder('metrics');
   await runHerald(['certs', '--cluster', 'prod', '--elector', 'elector-1', '--out', folder.path]);
   const keys = join(folder.path, 'elector-1');
+  await foundCluster(etcd, 'prod');
   const metrics = new prom.Registry();
   // Captures the timer that reloads the keys, so that the test can fire it.
   const intervals = t.mock.method(globalThis, 'setInterval');

@@ -1,11 +1,11 @@
 /** `herald/testing`: an elector in memory and a real etcd, for the tests of programs that lead. */
+import type { AllowUndefined } from '@herald/elector';
 import type { InitClusterOptions } from '@herald/elector/init-cluster';
 import type { TestEtcd, TestEtcdOptions } from '@herald/testbed/test-etcd';
 
 export { createTestElector } from '@herald/elector/memory';
 export type { TestElector, TestElectorOptions, TestRun } from '@herald/elector/memory';
-export type { AllowUndefined } from '@herald/elector';
-export type { InitClusterOptions, TestEtcd, TestEtcdOptions };
+export type { AllowUndefined, InitClusterOptions, TestEtcd, TestEtcdOptions };
 
 /**
  * Starts a real, empty etcd on free ports of 127.0.0.1, and resolves when it answers. It finds the program as `herald dev`
@@ -19,7 +19,7 @@ export async function startTestEtcd(options?: TestEtcdOptions): Promise<TestEtcd
 }
 
 /** Founds a cluster in etcd, as `herald init` does. Electors with keys wait for that, and those with `insecure` do not. */
-export async function initCluster(options: InitClusterOptions): Promise<void> {
+export async function initCluster(options: AllowUndefined<InitClusterOptions>): Promise<void> {
   const elector = await import('@herald/elector/init-cluster');
   return elector.initCluster(options);
 }

@@ -57,7 +57,7 @@ test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (
   const page = await Page.ofCommit(earlierChart, join(folder.path, earlierChart));
   const [machine] = await machinesOf(cluster);
   const options = { cluster, page, machine, serviceImage: cluster.nodeImage };
-  await using release = await Release.install({ ...options, mode: 'tcp' });
+  await using release = await Release.install({ ...options, isFounded: true, mode: 'tcp' });
   const step = stepsOf(t, release.namespace, figuresOf);
 
   await step(`an upgrade from the chart of ${earlierVersion} fails few calls`, async () => {

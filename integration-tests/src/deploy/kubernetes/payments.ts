@@ -9,6 +9,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import {
   eventually,
+  foundCluster,
   heraldProgram,
   portOf,
   startEtcd,
@@ -65,6 +66,7 @@ export async function withPayments(
     client: filesOf('elector', 'etcd-ca.pem', 'etcd'),
   };
   await using etcd = await startEtcd({ host, tls });
+  await foundCluster(etcd, 'prod');
   await using bank = createServer((_, answer) => answer.end());
   await once(bank.listen(0, host), 'listening');
 

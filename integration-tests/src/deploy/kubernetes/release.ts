@@ -6,6 +6,7 @@ import { copyFile, mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   eventually,
+  foundCluster,
   heraldProgram,
   startEtcd,
   temporaryFolder,
@@ -17,6 +18,8 @@ import { Terms } from './terms.ts';
 import { commandOf, Traffic, type Calls } from './traffic.ts';
 
 interface ReleaseOptions {
+  /** Whether the cluster exists in etcd before the installation. */
+  readonly isFounded?: boolean;
   readonly cluster: Cluster;
   readonly page: Page;
   readonly serviceImage: string;
@@ -74,6 +77,8 @@ export class Release implements AsyncDisposable {
       namespace = keep(await Namespace.create(cluster, folder));
       const tls = await etcdFiles(namespace, cluster.host);
       const etcd = keep(await startEtcd({ host: cluster.host, tls }));
+      // The chart of 0.12.0 has no step for that, because its electors founded the cluster, but here it has today's image.
+      if (options.isFounded) await foundCluster(etcd, 'prod');
       await writeFile(join(folder, 'values.yaml'), page.block('containers:'));
       await writeFile(join(folder, 'run.yaml'), options.usesRun ? page.block('run: [') : '');
       await writeFile(join(folder, 'site.json'), await siteValues(options, etcd.endpoint));

@@ -1,4 +1,5 @@
 /** Founds a cluster in etcd, for `herald init`, the lab and the tests of programs. */
+import type { AllowUndefined } from '@herald/core';
 import { ProcessError } from '@herald/program';
 import { formatClusterPath, parsePrefix, readProposal } from '../candidates/candidate.ts';
 import { defaults } from '../config.ts';
@@ -17,7 +18,7 @@ export interface InitClusterOptions {
   /** An elector's folder of keys. It names the cluster, and has the certificates for an `https://` etcd. */
   readonly keys: string;
   /** The electors' option `prefix`. Default: `herald`. */
-  readonly prefix?: string | undefined;
+  readonly prefix?: string;
 }
 
 export interface InitResult {
@@ -26,7 +27,7 @@ export interface InitResult {
 }
 
 /** `herald init --new-only`, for programs. */
-export async function initCluster(given: InitClusterOptions): Promise<void> {
+export async function initCluster(given: AllowUndefined<InitClusterOptions>): Promise<void> {
   const { keys: folder, prefix = defaults.prefix } = given;
   const partial: Partial<EtcdCommandOptions> = { etcd: [given.etcd].flat(), keys: folder };
   const options = partial as EtcdCommandOptions;
