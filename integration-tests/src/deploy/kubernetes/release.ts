@@ -139,7 +139,12 @@ export class Release implements AsyncDisposable {
   async settle(): Promise<void> {
     const isSettled = async (): Promise<boolean> => {
       const kinds = 'statefulsets,daemonsets,deployments,pods';
-      const all = await this.namespace.list<Workload | (Pod & { readonly kind: 'Pod' })>(kinds);
+      // The pod of `herald init` ends, so it is never ready.
+      const lasting = '--selector=app.kubernetes.io/component!=init';
+      const all = await this.namespace.list<Workload | (Pod & { readonly kind: 'Pod' })>(
+        kinds,
+        lasting,
+      );
       return all.every((each) => (each.kind === 'Pod' ? isReady(each) : isRolledOut(each)));
     };
     await eventually('all pods to be up to date and ready', isSettled, rolloutLimits);
