@@ -95,6 +95,8 @@ test('on Kubernetes, with the library', { skip: !cluster && withoutCluster }, as
     });
 
     await step('an outage of etcd restarts no pod, not even one that starts in it', async () => {
+      // The containers that were just killed have not been probed yet.
+      await settle();
       const restarts = async (): Promise<readonly number[]> => (await pods()).map(restartsOf);
       const [, ...others] = await restarts();
       const outcome = await during(async () => {
