@@ -10,13 +10,17 @@ type BodyInput = NonNullable<RequestInit['body']>;
 /** A captured request body. It is a promise while a body of known length is still being encoded. */
 export type Body = null | string | Blob | Uint8Array | Promise<Blob | ArrayBuffer> | ReplayBody;
 
+/** The type is read from the tag, because `instanceof` fails for an object from another realm or another copy of undici. */
+function tagOf(body: unknown): string {
+  return Object.prototype.toString.call(body).slice('[object '.length, -1);
+}
+
 /** Smaller files are sent as `fetch` usually sends them, which holds a copy in memory. */
 const largeFileBytes = 2 ** 20;
 
 /** Whether the body is a large Blob, or a form whose files are large together. */
 export function hasLargeFile(body: BodyInput | null | undefined): boolean {
-  const isForm = Object.prototype.toString.call(body) === '[object FormData]';
-  const parts = isForm ? [...(body as FormData).values()] : [body];
+  const parts = tagOf(body) === 'FormData' ? [...(body as FormData).values()] : [body];
   const bytes = parts.reduce((sum: number, part) => sum + ((part as Blob | null)?.size ?? 0), 0);
   return bytes > largeFileBytes;
 }
@@ -28,9 +32,7 @@ export function hasLargeFile(body: BodyInput | null | undefined): boolean {
 export function takeBody(body: BodyInput, headers: Headers): Body {
   if (ArrayBuffer.isView(body))
     return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
-  // The type is read from the tag, because `instanceof` fails for an object from another realm or
-  // another copy of undici.
-  const tag = Object.prototype.toString.call(body).slice('[object '.length, -1);
+  const tag = tagOf(body);
   if (tag === 'ArrayBuffer') return new Uint8Array(body as ArrayBuffer).slice();
   if (tag === 'Blob' || tag === 'File') return body as Blob;
   if (tag === 'FormData') return markRejectionHandled(encodeForm(body as FormData, headers));

@@ -37,7 +37,7 @@ export function optionCheck<Options>(
     if (typeof given !== 'object' || given === null || Array.isArray(given)) return;
     for (const name of Object.keys(given)) {
       if (Object.hasOwn(known, name) || Reflect.get(given, name) === undefined) continue;
-      if (!refuses && warned.has(name)) continue;
+      if (warned.has(name)) continue;
       const nearest = nearestOption(name, names);
       const unknown = `the option ${JSON.stringify(name.slice(0, 64))} is unknown`;
       const hint = nearest ? `Did you mean ${nearest}?` : `The options are ${names.join(', ')}`;

@@ -80,7 +80,7 @@ function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<Accept
         const error = new Error(
           `connect ECONNREFUSED ${joinAddress({ host: ip, port: Number(port) })}`,
         );
-        reject(failureOf(Object.assign(error, { code: 'ECONNREFUSED' })));
+        reject(Object.assign(error, { code: 'ECONNREFUSED' }));
         return;
       }
       socket.destroy();
