@@ -78,7 +78,9 @@ export async function startHaproxy(
       socket.on('error', () => undefined); // a reset is one way to end it
       const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
       socket.write(`GET ${path} HTTP/1.1\r\nhost: leader\r\n${lines.join('')}\r\n`);
-      await once(socket, 'data');
+      const [answer] = (await once(socket, 'data')) as [Buffer];
+      // HAProxy also keeps a connection open after its own 503.
+      assert.match(String(answer), /^HTTP\/1\.1 [12]/);
       return socket.resume();
     },
     [Symbol.asyncDispose]: () => program[Symbol.asyncDispose](),
