@@ -174,7 +174,7 @@ async function attemptAtLeader(
   const named = startsWithIP.test(address)
     ? undefined
     : { origin: new URL(url).origin, signal: context.signal };
-  const watch = createDispatchWatch(request, named);
+  const watch = new DispatchWatch(request, named);
   tries.watch = watch;
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
   context.cancelIfUnsent = () => watch.cancelIfUnsent();
@@ -257,7 +257,7 @@ async function sendElsewhere(
       request,
       href,
       { signal: ending.signal, headers: {} },
-      createDispatchWatch(request),
+      new DispatchWatch(request),
     );
   } catch (error) {
     if (error === ending.signal.reason) throw error;
@@ -272,14 +272,6 @@ async function sendElsewhere(
 const bodyFinalizers = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
-
-function createDispatchWatch(
-  { body, dispatcher, hasLargeFile, isForLeader }: LeaderRequest,
-  named?: NamedRequest,
-): DispatchWatch {
-  const isStreamed = body instanceof ReplayBody || (body !== null && hasLargeFile);
-  return new DispatchWatch(dispatcher, isStreamed, isForLeader, named);
-}
 
 async function send(
   request: LeaderRequest,
