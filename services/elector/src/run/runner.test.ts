@@ -176,7 +176,7 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
   });
 
   test(
-    'a command that becomes a daemon fails, and is told to stay in the foreground',
+    'a command that leaves a daemon keeps its exit code, but counts as failed, and is told so',
     { skip: needsLinux('/proc') },
     async (t) => {
       const { candidacy } = await newLeader(t);
@@ -197,7 +197,8 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
         stopTimeoutMs,
       });
       const elector = { elections: [candidacy], includeInLastWill: () => true };
-      assert.equal(await runner.run(elector, new AbortController().signal), 1);
+      assert.equal(await runner.run(elector, new AbortController().signal), 0);
+      assert.equal(candidacy.lastTerm?.ticket.cause?.exitCode, 1);
       assert.match(errors.join(), /became a daemon.*\(sleep\)\. Keep it in the foreground/);
     },
   );

@@ -159,14 +159,16 @@ export class Runner {
         void check?.watch(candidacy, term, group.exited, stopping);
         await announced;
       }
-      const exitCode = await cleared;
+      const ownCode = await cleared;
+      // A daemon serves nobody. But the caller gets the command's own code, because it may only have left a helper behind.
+      const exitCode = group.wasDaemon ? exitCodes.failed : ownCode;
       const hasEndedItself = !group.isStopped && term?.open.isLeader() !== false;
       // Cron would mail a warning about a command that has done its work.
       const isExpected = exitCode === 0 && hasEndedItself && !restart;
       const isOnStandby = term === undefined && !hasEndedItself;
-      const ending = { exitCode, signal: signalOf(exitCode), hasEndedItself };
+      const ending = { exitCode: ownCode, signal: signalOf(exitCode), hasEndedItself };
       logger[isExpected || isOnStandby ? 'info' : 'warn'](ending, 'command ended');
-      if (isStopping()) return exitCode;
+      if (isStopping()) return ownCode;
       const pauseMs = crashLoop.pauseAfter({ begunMs, exitCode, hasEndedItself });
       if (hasEndedItself) {
         const isStarting =
@@ -185,7 +187,7 @@ export class Runner {
           candidacy.handOver('its command ended', { ...ownMode(false), cause }),
           waits && crashLoop.stayOut(candidacy, { exitCode, pauseMs }, stopping),
         ]);
-        if (!restart) return exitCode;
+        if (!restart) return ownCode;
       }
     }
   }
@@ -262,7 +264,9 @@ export class Runner {
     const { logger, report } = this.#options;
     const remark = remarkOn(group);
     if (group.wasDaemon) {
-      logger.error(`the command became a daemon, and its ${remark}. Keep it in the foreground`);
+      const fix =
+        'Keep it in the foreground. If it only left a helper, see "Daemons" in docs/RUN.md';
+      logger.error(`the command became a daemon, and its ${remark}. ${fix}`);
     } else if (remark !== undefined) {
       const text = `${remark}. Let the command wait for what it starts`;
       if (report === undefined) logger.warn(text);
@@ -271,7 +275,7 @@ export class Runner {
     // Ignore a failed announcement here, because `run` reports it.
     await announced?.catch(() => undefined);
     elector.includeInLastWill(undefined);
-    return group.wasDaemon ? exitCodes.failed : exitCode;
+    return exitCode;
   }
 
   /**
