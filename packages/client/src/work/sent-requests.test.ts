@@ -1,8 +1,10 @@
 /** P5.3: work that sends several requests, beside other work of the same process. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { request, type IncomingMessage, type RequestListener } from 'node:http';
+import { createServer, request, type IncomingMessage, type RequestListener } from 'node:http';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryFolder } from '@herald/testbed';
 import { NotLeaderError } from '../call/work-failure.ts';
 import { HeraldClientError } from '../errors.ts';
 import { atSuccessor, closedPort, failOver, startServer } from '../test-support/http-leaders.ts';
@@ -40,6 +42,25 @@ test('P5.3: a POST is not repeated if its leader redirects it and crashes', asyn
     fetch(`http://${address}/`, { method: 'POST', headers }),
   );
   assert.deepEqual([shown(outcome), leader.requests], ['may have run', 1]);
+});
+
+test('P5.3: a request on a kept Unix socket counts, and leaves no listener there', async (t) => {
+  await using folder = await temporaryFolder('herald-sent');
+  const socketPath = join(folder.path, 's');
+  const server = createServer((_request, response) => response.end()).listen(socketPath);
+  t.after(() => server.close().closeAllConnections());
+  const post = async (headers: Headers) => {
+    const sent = request({ socketPath, method: 'POST', headers }).end();
+    sent.on('response', (response) => response.resume());
+    await once(sent, 'close');
+    return [sent.reusedSocket, sent.socket?.listenerCount('connect')];
+  };
+  await post({});
+  const outcome = await failOver(`127.0.0.1:${String(await closedPort())}`, async (at, work) => {
+    assert.deepEqual(await post(work.headers), [true, 0]);
+    await fetch(`http://${at.address}/`, { headers: work.headers });
+  });
+  assert.equal(shown(outcome), 'may have run');
 });
 
 for (const [name, send] of Object.entries(senders)) {

@@ -144,7 +144,7 @@ function startObserving(): string {
     const { socket } = request;
     if (socket === null) return;
     const note = (): void => onSent(request, request.getHeader(runHeader), socket);
-    if (socket.remotePort === undefined) socket.once('connect', note);
+    if (socket.pending) socket.once('connect', note);
     else note();
   });
   on('http.client.response.finish', ({ request, response }) => {
