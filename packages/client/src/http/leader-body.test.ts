@@ -63,6 +63,18 @@ test("P5.12: the old leader's last chunk is delivered if it arrives just after t
   assert.deepEqual([await next, await read()], ['goodbye', 'the end']);
 });
 
+test('P5.12: an event stream can be read into a buffer of the caller, like any body', async (t) => {
+  const { reader, response, sending } = await subscribe(t);
+  reader.releaseLock();
+  const own = response.body!.getReader({ mode: 'byob' });
+  const next = own.read(new Uint8Array(64));
+  sending.write('second');
+  assert.equal(new TextDecoder().decode((await next).value), 'second');
+  const last = own.read(new Uint8Array(64));
+  sending.end();
+  assert.equal((await last).done, true);
+});
+
 test('P5.12: a response body fails with EXPIRED if the leader freezes and has no successor', async (t) => {
   const { clock, read } = await subscribe(t, undefined, 3_000);
   const next = read();

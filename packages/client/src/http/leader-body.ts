@@ -44,7 +44,7 @@ export function leaderBody(
     (reader ?? response.body).cancel(reason).catch(() => undefined);
   };
 
-  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+  const pull = async (controller: ReadableByteStreamController): Promise<void> => {
     const fail = (error: unknown): void => {
       controller.error(error);
       end(error);
@@ -83,12 +83,15 @@ export function leaderBody(
       }),
     ];
     try {
-      const { done, value } = await reader.read();
+      // A byte stream refuses an empty chunk, and takes over a chunk's buffer, which a wrapper of `fetch` may share.
+      let chunk = await reader.read();
+      while (chunk.value?.length === 0) chunk = await reader.read();
       if (isOver) return;
-      if (done) {
+      if (chunk.done) {
         controller.close();
+        controller.byobRequest?.respond(0);
         end();
-      } else controller.enqueue(value);
+      } else controller.enqueue(new Uint8Array(chunk.value));
     } catch (error) {
       fail(error);
     } finally {
@@ -97,7 +100,7 @@ export function leaderBody(
       for (const cleanUp of cleanups) cleanUp();
     }
   };
-  return new ReadableStream({ pull, cancel: end }, { highWaterMark: 0 });
+  return new ReadableStream({ type: 'bytes', pull, cancel: end });
 }
 
 function expiryOf({ cache, name, parts }: ElectionContext): HeraldClientError | undefined {
