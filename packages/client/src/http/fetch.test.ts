@@ -229,6 +229,17 @@ test('a file is not held in memory, alone or in a form', async (t) => {
   }
 });
 
+test('the redirect after a file is followed, although a wrapper of fetch loses the dispatcher', async (t) => {
+  const standard = globalThis.fetch;
+  t.mock.method(globalThis, 'fetch', (url: string, init: object) =>
+    standard(url, { ...init, dispatcher: undefined } as never),
+  );
+  const { fetch } = await setUp(t, ({ method }, response) =>
+    response.writeHead(method === 'POST' ? 303 : 200, { location: '/receipt' }).end(method),
+  );
+  assert.equal(await (await fetch('/', { ...post, body: largeFile })).text(), 'GET');
+});
+
 test("a file's request ends with its call, also after a garbage collection", async (t) => {
   let open: ServerResponse | undefined;
   const { client, fetch } = await setUp(t, (_request, response) => (open = response));
