@@ -147,7 +147,6 @@ export class CertificateAuthority {
   }
 }
 
-/** Whether `cert` has exactly the names that `request` asks for. */
 export function isNamedAs(cert: X509Certificate, request: CertificateRequest): boolean {
   const { uris = [], hosts = [] } = request;
   const names = [

@@ -44,7 +44,6 @@ export interface ClusterKeysOptions {
   readonly nowMs?: number;
 }
 
-/** One folder, and what was done to it. */
 export interface HolderFolder {
   readonly name: string;
   readonly holder: PeerRole | 'etcd' | 'authority';
@@ -53,7 +52,6 @@ export interface HolderFolder {
   /** For an elector: the id of its signing key, as in the metric `herald_signing_key`. */
   readonly signingKeyId?: string;
   readonly outcome: 'made' | 'renewed' | 'kept';
-  /** Files that were written. */
   readonly written: readonly string[];
 }
 

@@ -265,7 +265,6 @@ export class FollowedElection implements Election {
     return Promise.resolve();
   }
 
-  /** Sends a request that any node can answer, to one node after another. */
   protected async askAnyNode<Answer extends object>(
     { about, what }: { readonly what: 'members' | 'convergence'; readonly about: string },
     options: AllowUndefined<CallOptions>,
@@ -306,7 +305,6 @@ export class FollowedElection implements Election {
     );
   }
 
-  /** Finds the leader and runs `act` there. */
   async #runAtLeader<T>(
     what: CallStart['what'],
     options: AllowUndefined<GetLeaderOptions>,

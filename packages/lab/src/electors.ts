@@ -24,7 +24,6 @@ const keptLinesMax = 200;
  */
 const changesKeptMax = 256;
 
-/** A change of leader, as the electors published it. */
 export interface PublishedChange {
   /** `lineage.epoch.sequence`: the part of the record's version that renewals do not change. */
   readonly id: string;
@@ -41,7 +40,6 @@ interface ElectorEvents {
 
 interface ElectorsOptions {
   readonly places: readonly { readonly id: string; readonly address: string }[];
-  /** Flags of the elector with that id, except for its id and address. */
   readonly flagsOf: (id: string) => readonly string[];
 }
 
@@ -68,13 +66,11 @@ export class Electors extends EventEmitter<ElectorEvents> implements AsyncDispos
     });
   }
 
-  /** The process of the elector that leads. */
   get leading(): ElectorProcess | undefined {
     const leader = this.leaderships.current();
     return this.all.find(({ id }) => id === leader?.electorId);
   }
 
-  /** The newest change to a leader whose epoch is above `afterEpoch`. */
   newestAfter(afterEpoch: bigint): PublishedChange | undefined {
     return [...this.#changes.values()]
       .filter(({ epoch }) => epoch > afterEpoch)
@@ -144,7 +140,6 @@ class ElectorProcess {
     return this.#program?.exit === undefined ? this.#program?.pid : undefined;
   }
 
-  /** Starts the process, and resolves when the elector is ready. */
   async start(signal?: AbortSignal): Promise<void> {
     const obeyCutOff = import.meta.resolve('@herald/testbed/obey-cut-off');
     let isReady = false;

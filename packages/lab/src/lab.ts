@@ -63,7 +63,6 @@ export interface LabOptions {
   readonly nodesPerProcess?: number;
   /** Plain text and unsigned records. */
   readonly insecure?: boolean;
-  /** The log level of the nodes. */
   readonly logLevel?: LogLevel;
   /**
    * Starts a guest, which is a member that belongs to the caller. It starts before all other
@@ -90,9 +89,7 @@ export interface MemberPlace {
  * elector published the change.
  */
 export interface Change extends PublishedChange {
-  /** The number of running nodes. */
   readonly nodes: number;
-  /** The number of nodes that know of the change. */
   readonly reached: number;
   /** Undefined if no node was reached. */
   readonly spread: Spread | undefined;
@@ -121,7 +118,6 @@ interface IdleUsage {
 interface LabParts {
   readonly keys: KeysFolder;
   readonly etcd: EtcdCluster;
-  /** The prefix of the lab's keys in etcd. */
   readonly prefix: string;
   readonly nodes: Nodes;
   readonly electors: Electors;
@@ -285,7 +281,6 @@ async function measureChange(
   }
 }
 
-/** A running lab. Made by `startLab`. */
 export class Lab implements AsyncDisposable {
   /**
    * The folder that contains one folder of keys for each holder. Undefined if the lab runs without
@@ -297,7 +292,6 @@ export class Lab implements AsyncDisposable {
   readonly electors: Electors;
   /** Where the first node answers over HTTP. */
   readonly httpUrl: string;
-  /** The first election. */
   readonly elected: Change;
   /** From the start to the moment when the last node knew the leader. */
   readonly readyMs: number;
@@ -324,7 +318,6 @@ export class Lab implements AsyncDisposable {
     this.#close = start.close;
   }
 
-  /** The prefix of the lab's elections in etcd. */
   get clusterPath(): string {
     return `${this.#prefix}/${labNames.cluster}`;
   }
@@ -400,7 +393,6 @@ export class Lab implements AsyncDisposable {
     return this.etcd.countConnections();
   }
 
-  /** Waits until all running members report that they have the newest change. */
   async untilConverged(limits: Limits): Promise<void> {
     await eventually(
       'all members to answer that they hold the newest change',

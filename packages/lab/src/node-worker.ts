@@ -35,7 +35,6 @@ export interface NodePlan {
   readonly httpPort?: number;
 }
 
-/** What all nodes have in common. */
 interface TierPlan {
   readonly keys?: KeysFolder;
   readonly logLevel: LogLevel;
@@ -59,13 +58,11 @@ export interface LiveAndGone {
   readonly gone: number;
 }
 
-/** The load that clients put on a node. */
 export interface NodeLoad {
   /** Identifies the node until its process ends. */
   readonly life: string;
   /** Calls since the node started. They are counted only in plain text. */
   readonly calls: number;
-  /** Watches that are open now. */
   readonly watches: number;
 }
 
@@ -176,7 +173,6 @@ function countCalls(calls: { count: number }): ServerInterceptor {
 }
 
 const functions = {
-  /** Returns the addresses of the new nodes when they listen. */
   async start(tier: TierPlan, seeds: readonly string[], plans: readonly NodePlan[]) {
     const addresses: string[] = [];
     // Start the nodes one after the other, so that they do not all dial the same few seeds at once.

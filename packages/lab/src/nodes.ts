@@ -181,12 +181,10 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     return (await this.#liveGroups[0]?.worker.call('hasConverged', live)) ?? false;
   }
 
-  /** The load that clients put on each node. */
   async load(): Promise<readonly NodeLoad[]> {
     return (await this.#ask('load')).flat();
   }
 
-  /** The counts of each process. */
   unrest(): Promise<readonly Unrest[]> {
     return this.#ask('unrest');
   }
@@ -232,7 +230,6 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
       readonly signal?: AbortSignal | undefined;
       readonly started?: () => void;
       readonly ports?: readonly number[];
-      /** Further seeds. */
       readonly more?: readonly string[];
     },
   ): Promise<void> {

@@ -23,7 +23,6 @@ export function readKeys(
   return { tls, trustedKeys: trust };
 }
 
-/** The flags by which an elector of the lab is given its keys. */
 export function electorSecurityFlags(keys: KeysFolder, id: string): readonly string[] {
   return keys === undefined ? ['--insecure'] : ['--keys', join(keys, id)];
 }

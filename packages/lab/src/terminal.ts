@@ -16,7 +16,6 @@ export class Terminal {
   readonly #isLive: boolean;
   /** Whether a progress row is on the screen, without a newline. */
   #hasProgress = false;
-  /** The label of the last progress row, and when it was shown. */
   #lastProgress = { label: '', atMs: 0 };
 
   constructor(output: NodeJS.WriteStream) {

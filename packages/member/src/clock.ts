@@ -47,7 +47,6 @@ export interface SuspendedTime {
 const wallDriftToleranceMs = 100;
 /** If the boot clock gains less than this on the monotonic clock, the cause is rounding, not a suspension. */
 const bootToleranceMs = 50;
-/** The resolution of `/proc/uptime`. */
 const procUptimeResolutionMs = 10;
 /**
  * Without `/proc/uptime` (under systemd's `ProcSubset=pid`, or outside Linux), libuv's `uv_uptime`

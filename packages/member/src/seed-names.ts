@@ -51,7 +51,6 @@ interface ResolvedName {
 export class SeedNames {
   readonly #member: Member;
   readonly #boundAddress: AddressInfo;
-  /** Seeds that were configured as addresses. */
   readonly #fixedSeeds: readonly Address[];
   readonly #resolvedNames = new Map<Address, ResolvedName>();
 

@@ -12,7 +12,6 @@ export class WakeTimer {
   #timer: NodeJS.Timeout | undefined;
   #scheduledAtMs = Infinity;
 
-  /** @param closing Stops the timer when it is aborted. */
   constructor(engine: Pick<Engine, 'nextWakeMs'>, wake: () => void, closing: AbortSignal) {
     this.#engine = engine;
     this.#wake = wake;

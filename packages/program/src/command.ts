@@ -67,7 +67,6 @@ export type ParsedOptions<Table extends OptionTable> = {
     | (Table[Name] extends { readonly optional: true } ? undefined : never);
 };
 
-/** A mistake in the user's options. */
 export interface OptionProblem {
   /** As the user wrote it: `--ttl` or `HERALD_TTL`. */
   readonly field: string;
@@ -107,7 +106,6 @@ export interface Command<Table extends OptionTable = OptionTable> {
    * either this or `operands`.
    */
   readonly argument?: `--${string}`;
-  /** Command lines for `--help`. */
   readonly examples?: readonly string[];
   /** The variables to read, if they differ from those of the process. */
   variables?(env: Environment, argv: readonly string[]): Environment;
@@ -133,7 +131,6 @@ export interface CommandContext<Table extends OptionTable> {
   readonly flags: ReadonlySet<string>;
   /** The flags of all options that do not come from their defaults. */
   readonly chosen: ReadonlySet<string>;
-  /** Herald's version. */
   readonly version: string;
   /** Writes an answer to standard output. */
   readonly print: (text: string) => void;

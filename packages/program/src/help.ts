@@ -32,7 +32,6 @@ export function programHelp(
   ]);
 }
 
-/** The text of `herald COMMAND --help`. */
 export function commandHelp(program: string, command: Command): string {
   const options = Object.values(command.options);
   const examples = (command.examples ?? []).map((example) => `  ${example}`);
@@ -113,7 +112,6 @@ function paragraphs(all: readonly string[]): string {
   return `${all.join('\n\n')}\n`;
 }
 
-/** All flags of a command, for completion. */
 export function flagsOf({ options }: Command): readonly string[] {
   return [...Object.values(options).map(flagName), '--help'];
 }

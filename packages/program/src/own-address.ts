@@ -15,7 +15,6 @@ import {
   type Address,
 } from '@herald/core';
 
-/** What `os.networkInterfaces` returns. */
 export type Interfaces = Readonly<Partial<Record<string, readonly NetworkInterfaceInfo[]>>>;
 
 /** Stands for the address of this machine. No real host has this name. */
@@ -33,11 +32,9 @@ const checkEveryMs = 2_000;
  */
 const localBridge = /^(?:(?:docker|(?:cni-)?podman|virbr)\d+|docker_gwbridge|br-[\da-f]{12})$/;
 
-/** A member whose address can change. */
 export interface MovableMember {
   readonly address: Address;
   readonly closing: AbortSignal;
-  /** Changes the address at which others reach the member. */
   move(address: Address): void;
 }
 

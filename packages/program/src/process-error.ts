@@ -75,7 +75,6 @@ export class ProcessError extends Error {
   }
 }
 
-/** The exit code for an error that a command has thrown. */
 export function exitCodeOf(error: unknown): ExitCode {
   return error instanceof ProcessError ? exitCodeByErrorCode[error.code] : exitCodes.failed;
 }

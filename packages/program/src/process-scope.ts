@@ -20,7 +20,6 @@ export class ProcessScope {
   readonly #shutdownTimeoutMs: number;
   readonly #stopping = new AbortController();
   readonly #resources: { readonly name: string; readonly resource: Resource }[] = [];
-  /** What the shutdown is waiting for. */
   #waitingFor = 'main';
 
   constructor(options: ProcessScopeOptions) {

@@ -12,7 +12,6 @@ import {
 import { isHostAlone, type ListenAddress } from './listen-address.ts';
 import { defaultHost, takeOwnAddress, type Interfaces } from './own-address.ts';
 
-/** Where a member listens, and which addresses it dials. */
 export interface NetworkOptions {
   readonly listen: ListenAddress;
   /** Addresses that the member dials: other members, endpoints of etcd. */

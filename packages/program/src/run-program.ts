@@ -135,7 +135,6 @@ export function runOneCommand(command: Command, version: string): Promise<never>
   return runProgram(programOf(command, version));
 }
 
-/** A program with a single command. */
 export function programOf(command: Command, version: string): ProgramDefinition {
   const { name, description } = command;
   const only = {
@@ -146,7 +145,6 @@ export function programOf(command: Command, version: string): ProgramDefinition 
   return { name, summary: description, version, commands: [only] };
 }
 
-/** Runs one command line and returns its exit code. */
 export async function runCommandLine(program: ProgramDefinition, io: ProgramIo): Promise<number> {
   const { argv, env, noteError = io.note, print } = io;
   const dispatch = findCommand(program, argv);
@@ -258,7 +256,6 @@ type Dispatch =
   | { readonly kind: 'command'; readonly listed: ListedCommand; readonly rest: readonly string[] }
   | { readonly kind: 'text'; readonly text: string; readonly exitCode: ExitCode };
 
-/** The command that `argv` names, or the text to print instead. */
 function findCommand(program: ProgramDefinition, argv: readonly string[]): Dispatch {
   const { name, summary, version, commands } = program;
   if (/^(--version|-V|version)$/.test(argv[0] ?? '')) {

@@ -22,7 +22,6 @@ import { describeError, ProcessError } from './process-error.ts';
 
 const group = 'Security';
 
-/** The option for each file. */
 const flags: Readonly<Record<KeyFile, `--${string}`>> = {
   ca: '--tls-ca',
   cert: '--tls-cert',
@@ -34,7 +33,6 @@ const flags: Readonly<Record<KeyFile, `--${string}`>> = {
   etcdKey: '--etcd-key',
 };
 
-/** The options for keys and certificates. */
 export interface KeyOptions {
   readonly keys: string | undefined;
   readonly tlsCa: string | undefined;

@@ -29,7 +29,6 @@ export interface GossipNodeOptions
 
 export interface GossipNode extends AsyncDisposable {
   readonly nodeId: NodeId;
-  /** The address at which clients and members reach this node. */
   readonly address: Address;
   readonly member: Member;
   /**

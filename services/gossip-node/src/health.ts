@@ -32,7 +32,6 @@ export class NodeHealth {
     this.#timer.unref();
   }
 
-  /** Reports that the node is stopping. */
   stop(): void {
     clearInterval(this.#timer);
     this.#setNodeStatus('NOT_SERVING');

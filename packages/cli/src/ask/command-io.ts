@@ -319,7 +319,6 @@ export function toProcessError(error: HeraldClientError): ProcessError {
   return new ProcessError(processErrors[error.code], describeClientError(error));
 }
 
-/** Formats a client error, with the number of its attempts. */
 export function describeClientError(error: HeraldClientError): string {
   const { code, message, redirects, retries } = error;
   const effort = retries === 0 ? '' : ` (after ${1 + redirects + retries} attempts)`;

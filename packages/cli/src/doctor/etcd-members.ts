@@ -6,7 +6,6 @@ import type { EtcdMember } from '@herald/elector/inspect-etcd';
 import { isLoopback } from '@herald/program';
 import { finding, skipped, type Finding } from './finding.ts';
 
-/** The member that answered at a URL, and all members that it knows. */
 export interface EtcdMemberView {
   readonly memberId: string;
   readonly members: readonly EtcdMember[];

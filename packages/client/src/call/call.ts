@@ -14,7 +14,6 @@ import { WorkTrace } from './may-have-run.ts';
 import type { LeaderResult } from '../leader/results.ts';
 import type { TimeLimit } from './time-limit.ts';
 
-/** Why a call ended without a result. */
 type EndReason = 'deadline' | 'aborted' | 'closed';
 
 interface CallPlan {
@@ -25,7 +24,6 @@ interface CallPlan {
   readonly start: CallStart;
   readonly requirement: Requirement;
   readonly limit: TimeLimit;
-  /** The signal that the caller passed. */
   readonly signal: AbortSignal | undefined;
 }
 
@@ -166,7 +164,6 @@ export class PendingCall implements Disposable {
   }
 }
 
-/** Creates an error that carries the attempts and counters of a call. */
 export function errorOf(
   { log, work }: { readonly log: AttemptLog; readonly work?: WorkProgress },
   code: ClientErrorCode,

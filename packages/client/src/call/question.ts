@@ -10,10 +10,8 @@ export interface RequestSpec<Answer> {
   readonly endpoint: string;
   readonly what: Attempt['what'];
   readonly timeoutMs: number;
-  /** Aborts the request. */
   readonly signal: AbortSignal;
   readonly log: AttemptLog;
-  /** @param restart Restarts the request's timeout. */
   readonly ask: (call: { readonly signal: AbortSignal }, restart: () => void) => Promise<Answer>;
   /** Returns the outcome to log for an answer. Default: `answered`. */
   readonly outcomeOf?: (answer: Answer) => AttemptOutcome;

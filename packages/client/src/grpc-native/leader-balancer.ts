@@ -26,7 +26,6 @@ type Subchannel = ReturnType<Helper['createSubchannel']>;
 
 export const policyName = 'herald_leader';
 
-/** The service config entry that selects this policy. */
 export const loadBalancingConfig = [{ [policyName]: {} }];
 
 /** The key of the resolver attribute that holds the leader record's version, as text. */
@@ -50,7 +49,6 @@ export class LeaderPolicyConfig implements experimental.TypedLoadBalancingConfig
   }
 }
 
-/** The child policy for the current leader's address. */
 interface ChildPolicy {
   readonly key: string;
   readonly leaf: experimental.LeafLoadBalancer;

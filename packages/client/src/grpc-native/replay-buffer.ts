@@ -15,7 +15,6 @@ export const replayMessagesMax = 32;
 export type LowerCall = ReturnType<NextCall>;
 export type MessageContext = Parameters<LowerCall['sendMessageWithContext']>[0];
 
-/** One attempt of a call, to which the buffer sends its messages. */
 interface Receiver<Message> {
   sendMessageWithContext(context: MessageContext, message: Message): void;
   halfClose(): void;

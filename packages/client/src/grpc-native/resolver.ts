@@ -42,7 +42,6 @@ export interface Registration {
   readonly clientOptions: AllowUndefined<SharedClientOptions>;
 }
 
-/** The resolver class, which grpc-js instantiates for each channel. */
 export function resolverClass(registration: () => Registration): ResolverClass {
   return class HeraldResolver extends LeaderResolver {
     constructor(uri: experimental.GrpcUri, listener: ResolverListener, options: ChannelOptions) {

@@ -38,7 +38,6 @@ export function givenElection(election: Election): ElectionSource {
 /** Options of the clients that are made for targets; nodes and election come from the target. */
 export type SharedClientOptions = Omit<ClientOptions, 'seeds' | 'election'>;
 
-/** The shared clients, one for each set of nodes in use. */
 const shared = new Map<string, { readonly client: Client; borrowers: number }>();
 
 /**

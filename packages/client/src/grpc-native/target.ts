@@ -9,7 +9,6 @@ import { invalid } from '../errors.ts';
 /** The scheme that `registerHeraldResolver` makes known to grpc-js. */
 export const heraldScheme = 'herald';
 
-/** A parsed target. */
 export interface HeraldTarget {
   readonly election: ElectionName;
   /** The nodes that the target names. If it names none, the registered nodes or the given client are used. */

@@ -30,7 +30,6 @@ interface Queue {
 /** Each agent has its own queues, because it has its own connections. */
 const queuesByAgent = new WeakMap<object, ConnectQueues>();
 
-/** One queue for each origin to which a request is connecting. */
 export class ConnectQueues {
   readonly idle: IdleConnections;
   readonly #queues = new Map<string, Queue>();

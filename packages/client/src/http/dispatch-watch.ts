@@ -49,7 +49,6 @@ const handlerApis = [
 
 const globalDispatchers = globalThis as Partial<Record<symbol, FetchDispatcher>>;
 
-/** A request to a leader that has a host name. */
 export interface NamedRequest {
   readonly origin: string;
   readonly signal: AbortSignal;

@@ -25,7 +25,6 @@ export class ReplayBody {
     this.#reader = source.getReader();
   }
 
-  /** Returns a new stream of the whole body, for the next attempt. */
   open(): ReadableStream<Uint8Array> {
     if (this.noReplayReason !== undefined) throw new TypeError(this.noReplayReason);
     const attemptNumber = ++this.#currentAttempt;

@@ -40,7 +40,6 @@ export interface KnownRecord extends HeldRecord {
   readonly restartedIn?: number | undefined;
 }
 
-/** A record that arrived. */
 export interface Observation {
   readonly carried: CarriedRecord;
   readonly receivedAtMs: number;
@@ -61,7 +60,6 @@ export const untrustedDetails: Readonly<Record<RecordObjection, string>> = {
   'bad-signature': 'its record does not carry the signature that it claims',
 };
 
-/** The parts of the client that decide which records are accepted. */
 export interface LeaderCacheParts {
   /** Checks the signatures of records. If `undefined`, signatures are not checked. */
   readonly trust: RecordCheck | undefined;
@@ -281,7 +279,6 @@ export interface Requirement {
   readonly lineage?: number | undefined;
   /** The lineage that a bare `minEpoch` belongs to. A later lineage is accepted only if epochs have restarted since. */
   readonly askedIn?: number | undefined;
-  /** The maximum age of the record. */
   readonly maxAgeMs: number;
   /** Whether the call accepts a leader whose record has expired. */
   readonly allowExpired: boolean;

@@ -131,7 +131,6 @@ class Leader implements LeaderResult {
 // Remove `constructor`, so that consoles and test frameworks print and compare a `Leader` as a plain object.
 Reflect.deleteProperty(Leader.prototype, 'constructor');
 
-/** The leader, if the record names one. */
 export function leaderResult(
   known: KnownRecord,
   nowMs: number,

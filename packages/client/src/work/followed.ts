@@ -8,9 +8,7 @@ import type { DiscoveryParts } from '../discovery/parts.ts';
 import type { FailureClassifier } from '../call/work-failure.ts';
 import type { SharedConfirmations } from './shared-confirmations.ts';
 
-/** The dependencies and options that all elections of a client share. */
 export interface ClientParts extends DiscoveryParts {
-  /** The client's `lastAnswerMs`, if the user has set it. */
   readonly givenLastAnswerMs: number | undefined;
   readonly http: HttpOptions;
   readonly readFailure: FailureClassifier;
@@ -19,7 +17,6 @@ export interface ClientParts extends DiscoveryParts {
   readonly pagingMs: number;
 }
 
-/** One election that a client follows. */
 export interface ElectionContext {
   readonly name: ElectionName;
   readonly parts: ClientParts;

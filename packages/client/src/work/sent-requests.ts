@@ -22,12 +22,10 @@ let idPrefix = '';
 /** Orders the starts of runs and the requests without an id. */
 let sequence = 0;
 const openRuns = new Map<number, SentRequests>();
-/** The run of each request that has an id. */
 const senders = new WeakMap<object, SentRequests>();
 /** For each server, the `sequence` of the last request that any run may have sent there. */
 const lastUnclaimed = new Map<string, number>();
 
-/** The requests of one run at one leader. */
 export class SentRequests implements Disposable {
   readonly #startedAt = ++sequence;
   readonly #address: string;

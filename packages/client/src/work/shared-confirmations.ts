@@ -22,7 +22,6 @@ interface Confirmation {
   waiting: number;
 }
 
-/** The confirmations of one election. */
 export class SharedConfirmations {
   readonly #parts: Pick<DiscoveryParts, 'counters' | 'transport'>;
   #unsent: Confirmation | undefined;

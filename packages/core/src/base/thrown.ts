@@ -51,7 +51,6 @@ export function messageOf(thrown: unknown): string {
   return kept.replace(/\p{Cs}/gu, '\ufffd');
 }
 
-/** Replaces each line break, with the white space around it, by one space. */
 export function inOneLine(text: string): string {
   // Match any white space, because a regex that requires `\n` takes quadratic time on a long run of plain spaces.
   return text.replace(/\s+/g, (space) => (space.includes('\n') ? ' ' : space));

@@ -27,7 +27,6 @@ export class TokenBucket {
     return true;
   }
 
-  /** Adds extra tokens, up to the burst size. */
   add(tokens: number): void {
     this.#tokens = Math.min(this.#rate.burst, this.#tokens + tokens);
   }

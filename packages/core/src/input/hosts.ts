@@ -36,7 +36,6 @@ export function splitAddress(address: string): HostAndPort {
   return { host: bareHost(host), port: Number(port) };
 }
 
-/** Writes `host:port`, with brackets around an IPv6 host. */
 export function joinAddress({ host, port }: HostAndPort): string {
   return `${bracketed(host)}:${port}`;
 }

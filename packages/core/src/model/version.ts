@@ -48,7 +48,6 @@ export function isBehind(version: Version | undefined, newest: Version | undefin
   return isNewer(newest, version) && !isSameChange(newest, version);
 }
 
-/** Returns `version` with its renewal counter set to 0. */
 export function changeOf(version: Version): Version {
   return version.renewal === 0 ? version : { ...version, renewal: 0 };
 }

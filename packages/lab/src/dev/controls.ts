@@ -20,11 +20,9 @@ export type ActionName = (typeof actionNames)[number];
 export const conditions = ['running', 'stopped', 'cut-off', 'dead'] as const;
 type ProcessCondition = (typeof conditions)[number];
 
-/** A process as the page shows it. */
 export interface Target {
   readonly id: string;
   readonly role: 'elector' | 'process';
-  /** The display name. */
   readonly name: string;
   /** The ids of the nodes that run in this process. */
   readonly members?: readonly string[];

@@ -213,7 +213,6 @@ function clusterFlagsIn(given: ParsedOptions<typeof options>): readonly string[]
   return Object.entries(changes).flatMap(([flag, isChanged]) => (isChanged ? [flag] : []));
 }
 
-/** The environment in which an etcd is looked for. */
 function environmentWith(endpoints: readonly string[]): NodeJS.ProcessEnv {
   return { ...process.env, HERALD_ETCD: endpoints.join(',') };
 }

@@ -28,7 +28,6 @@ export class LabPage {
     return this.#memberAddress;
   }
 
-  /** Enables the page's buttons. */
   enable(controls: AskedControls): void {
     this.#controls = controls;
   }

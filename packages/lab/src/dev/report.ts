@@ -33,7 +33,6 @@ export interface ChangeReport {
   readonly detectMs: number;
 }
 
-/** The result of killing a worker process with all its nodes. */
 export interface MassFailureReport {
   readonly killed: number;
   /** From the kill until all other nodes counted the killed ones as gone. */
@@ -108,7 +107,6 @@ export function roundedOrNull(value: number | undefined): number | null {
 
 /** Observations that are not part of the report. */
 export interface Observed {
-  /** The number of pairs of leaderships that overlapped. */
   readonly overlaps: number;
   readonly leaderships: number;
   readonly epochInEtcd: bigint | undefined;

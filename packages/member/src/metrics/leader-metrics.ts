@@ -11,7 +11,6 @@ const hopsBuckets = [0, 1, 2, 3, 4, 5, 6, 8, 10, 12, 16];
 /** The buckets range from one loopback hop to the delay of a missed record that the periodic sync recovers. */
 const ageBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 
-/** The leadership statistics of one election, as seen by this member. */
 interface ElectionStats {
   /** Identifies the last leadership, as `<lineage>.<epoch>`. */
   lastLeadership: string;
@@ -47,7 +46,6 @@ export class LeaderMeter {
     );
   }
 
-  /** To be called with each record that the member applies. */
   applied(held: HeldRecord, isChange: boolean): void {
     this.#deferred.add(() => this.#updateStats(held, isChange));
   }
@@ -73,7 +71,6 @@ export class LeaderMeter {
     stats.leadershipCount++;
   }
 
-  /** Adds the metrics. Their values are read at each scrape. */
   expose(member: Pick<Member, 'elections' | 'held' | 'nowMs'>): void {
     const addGauge = (name: string, help: string, valueOf: (held: HeldRecord) => number): void => {
       this.#metrics.gauge(`herald_leader_${name}`, help, () =>

@@ -39,7 +39,6 @@ export class LeaderSilence {
     return this.#totalMs + (this.#hasExpired(nowMs) ? this.#uncountedOutageMs(nowMs) : 0);
   }
 
-  /** To be called with each record that the member applies. */
   applied({ ageAtApplyMs, appliedAtMs, sealed: { record } }: HeldRecord): void {
     const { epoch, lineage } = record.version;
     const isSameLeadership =

@@ -16,7 +16,6 @@ export interface Metric {
   readonly read: () => readonly Sample[];
 }
 
-/** One sample for each value of the label. */
 export function samplesOf(label: string, values: Readonly<Record<string, number>>): Sample[] {
   return Object.entries(values).map(([key, value]) => ({ labels: { [label]: key }, value }));
 }

@@ -54,7 +54,6 @@ export function connectionsWithin(limitBytes: number | undefined): number {
   return Math.min(limits.connectionsMax, Math.max(limits.greetingLinksMax, fitting));
 }
 
-/** The open connections, unfinished link handshakes and link rate limiter of one address. */
 interface AddressUsage {
   connections: number;
 
@@ -158,7 +157,6 @@ export class Admission {
     return usage;
   }
 
-  /** Forgets the oldest address that has no open connections and no pending handshakes. */
   #evictOldestIdleAddress(): void {
     for (const [address, { connections, pendingHandshakes }] of this.#usageByAddress) {
       if (connections + pendingHandshakes > 0) continue;

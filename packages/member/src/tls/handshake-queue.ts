@@ -64,7 +64,6 @@ export class HandshakeQueue {
     return this.#waiting.size;
   }
 
-  /** The number of handshakes that count towards `inProgressMax`. */
   get inProgress(): number {
     return this.#inProgress.size;
   }

@@ -86,7 +86,6 @@ export function addApiRoute<
   refuseOtherMethods(routes, route.path, route.body === undefined ? undefined : ['POST']);
 }
 
-/** Answers 405 to requests with another method. */
 export function refuseOtherMethods(
   routes: FastifyInstance,
   path: string,
@@ -107,7 +106,6 @@ export function refuseOtherMethods(
   });
 }
 
-/** Describes the answer 400 to an invalid request. Every route that has parameters can give it. */
 export const invalidRequest: Readonly<Record<number, DescribedAnswer>> = {
   400: { description: 'A name or parameter breaks a rule', contentType: problemContentType },
 };

@@ -23,7 +23,6 @@ const intervalMs = 5_000;
  */
 const triesMax = 6;
 
-/** Watches the connections of `server` until it is closed. */
 export function endLostConnections(server: Server): void {
   const latest = new Map<Socket, ServerResponse>();
   server.on('connection', (socket: Socket) => {

@@ -39,7 +39,6 @@ export interface OperationsServerOptions {
   readonly registry?: Registry;
   /** Once this signal aborts, `/readyz` answers 503. */
   readonly signal?: AbortSignal;
-  /** Title in `/openapi.json`. */
   readonly title?: string;
   readonly version?: string;
   /** Adds routes, e.g. under `/v1`. */

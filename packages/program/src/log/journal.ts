@@ -18,7 +18,6 @@ export function isJournal(descriptor: number): boolean {
   return stream === `${dev}:${ino}`;
 }
 
-/** Gives each line of `text` the priority of a log level. */
 export function withPriority(text: string, level: string): string {
   const priority = priorities[level];
   return priority === undefined ? text : text.replace(/(?<=^|\n)(?=[^\n])/g, `<${priority}>`);

@@ -10,7 +10,6 @@ import sonic from 'sonic-boom';
 import { processLimits } from '../limits.ts';
 import { isJournal, levelOf, withPriority } from './journal.ts';
 
-/** An open log. */
 export interface LogDestination {
   readonly isTerminal?: boolean;
   /**

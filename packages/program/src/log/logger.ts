@@ -9,7 +9,6 @@ export type { Logger } from 'pino';
 export type LogLevel = (typeof logLevels)[number];
 
 interface LoggerOptions {
-  /** The `name` in each line. */
   readonly name: string;
   readonly level: LogLevel;
   /** Default: standard output. */

@@ -8,7 +8,6 @@ import { createLogger, type LogLevel } from './logger.ts';
 import { oneOf } from '../option-schemas.ts';
 import { isReadable, logFormats, readableLog, type LogFormat } from './readable-log.ts';
 
-/** Adds the options that every service has. */
 export function withLogOptions(command: Command): Command {
   const logOptions = defineOptions({
     logLevel: {

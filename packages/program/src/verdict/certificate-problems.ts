@@ -53,7 +53,6 @@ export function isReportedAsCertificate(
   return certificates?.expiries.some((each) => each.holder === member && isReported(each)) ?? false;
 }
 
-/** One certificate, as each of its holders reports it. */
 type Group = readonly [HeldExpiry, ...HeldExpiry[]];
 
 /** A certificate that many members hold is reported once. The earliest comes first. */

@@ -38,7 +38,6 @@ export interface ClusterState {
 }
 
 export interface Overflow {
-  /** The number of elections that have a leader. */
   readonly count: number;
   /**
    * The elections that the leading elector itself has no room to record. Other members may have
@@ -144,7 +143,6 @@ export interface ElectorCandidacy extends CandidacyState {
 /** A member judges its cluster each second while its page is open, so a thousand elections need an index. */
 const indexes = new WeakMap<object, ReadonlyMap<string, readonly ElectorCandidacy[]>>();
 
-/** What each elector that has answered does in this election. */
 export function standingsIn(
   { electors }: ClusterState,
   election: string,

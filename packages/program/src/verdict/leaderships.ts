@@ -4,7 +4,6 @@
  */
 import type { StatusResponse } from '@herald/wire';
 
-/** An elector's own report that it leads. */
 export interface ReportedLeadership {
   readonly election: string;
   readonly electorId: string;
@@ -16,7 +15,6 @@ export interface ReportedLeadership {
 }
 
 export interface Report {
-  /** The address that the elector advertises. */
   readonly address: string;
   /** Undefined if it did not answer. */
   readonly status: StatusResponse | undefined;
@@ -37,7 +35,6 @@ export async function settleLeaderships(reports: readonly Report[]): Promise<Rep
   return [...first.values()].filter((each) => lasting.has(keyOf(each)));
 }
 
-/** The elections that have several of these leaderships. */
 export function rivalsByElection(
   leaderships: readonly ReportedLeadership[],
 ): ReadonlyMap<string, readonly ReportedLeadership[]> {

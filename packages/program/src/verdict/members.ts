@@ -8,7 +8,6 @@ export function byId(a: MemberInfo, b: MemberInfo): number {
   return collator.compare(a.contact.nodeId, b.contact.nodeId);
 }
 
-/** The categories in which members are counted. */
 type Standing = 'live' | 'unreachable' | 'left' | 'heard of';
 
 export function standingOf({ facts }: MemberInfo): Standing {

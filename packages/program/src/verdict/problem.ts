@@ -16,6 +16,5 @@ export interface Note extends Subject {
   readonly severity: 'warning' | 'info';
   /** What was seen, and then what to do about it. */
   readonly text: string;
-  /** The code of the condition, if the note is about one. */
   readonly code?: string;
 }

@@ -153,7 +153,6 @@ export function listOf<Value, Proto>(
   };
 }
 
-/** A field that is called `rawName` in the proto file. */
 export function named<RawName extends string, Value, Proto>(
   rawName: RawName,
   field: Field<Value, Proto>,

@@ -2,7 +2,6 @@
 import type { Condition } from '../messages/condition-messages.ts';
 
 export interface MemberCondition extends Condition {
-  /** The id of the member that has it. */
   readonly member: string;
 }
 
@@ -13,7 +12,6 @@ export interface ConditionGroup extends Pick<
   /** The first member, and its first election, are those that the text and the remedy come from. */
   readonly members: readonly string[];
   readonly elections: readonly string[];
-  /** How many other texts this group stands for. */
   readonly otherTexts: number;
 }
 

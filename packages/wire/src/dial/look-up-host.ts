@@ -81,7 +81,6 @@ export async function lookUpAfresh(host: string): Promise<Addresses> {
   }
 }
 
-/** Like `lookUpHost`, with the IPv4 addresses first. */
 export async function lookUpIPv4First(host: string): Promise<Addresses> {
   return (await lookUpHost(host)).toSorted((one, other) => isIP(one) - isIP(other));
 }

@@ -33,7 +33,6 @@ const nameServerTimeoutMs = 300;
 export const slowLookUpMs = 1_000;
 const slowListeners = new Set<(host: string) => void>();
 
-/** Describes the look-up of `host` that is in progress, if it is late. */
 export function lateLookUpOf(host: string): string | undefined {
   const tookMs = performance.now() - (lookUpsInProgress.get(host)?.startedAtMs ?? Infinity);
   if (tookMs < nameServerTimeoutMs) return undefined;

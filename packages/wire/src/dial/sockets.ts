@@ -47,7 +47,6 @@ const lookUpLeader: LookupFunction = (host, options, found) => {
   });
 };
 
-/** One socket, from its dial to its end. */
 class Connection {
   readonly #ending = new AbortController();
   readonly signal = this.#ending.signal;

@@ -35,7 +35,6 @@ export interface DiscoveryRequest {
   readonly nonce: string;
 }
 
-/** An IP address and a port. */
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
@@ -132,7 +131,6 @@ const contents = {
 export type IncomingDiscoveryRequest = DiscoveryRequest | Malformed;
 export type DiscoveryCall = ServerDuplexStream<IncomingDiscoveryRequest, DiscoveryResponse>;
 
-/** Puts the discovery service on `server`. */
 export function addDiscoveryService(server: Server, handler: (call: DiscoveryCall) => void): void {
   const decode = (bytes: Buffer) => orMalformed(() => decodeRequest(bytes));
   server.register(discoveryPath, handler, encodeResponse, decode, 'bidi');

@@ -36,7 +36,6 @@ const statusCodec = codecOf(
 );
 
 interface RichStatus {
-  /** A gRPC status code. */
   readonly code: number;
   readonly message: string;
   readonly errorInfo?: ValueOf<typeof errorInfo> | undefined;

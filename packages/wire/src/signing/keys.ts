@@ -19,7 +19,6 @@ export interface SigningKey {
   readonly privateKey: KeyObject;
 }
 
-/** A public key whose signatures are accepted. */
 interface TrustedKey {
   readonly keyId: string;
   readonly publicKey: KeyObject;

@@ -26,7 +26,6 @@ const ticksPerSecond = 4;
 
 interface Queue {
   last: Promise<unknown>;
-  /** The file that is being read. */
   path: string | undefined;
 }
 

@@ -28,7 +28,6 @@ interface CredentialOptions extends SingleKeys {
 }
 
 export interface Needs {
-  /** The keys that the program requires. */
   readonly keys: readonly (keyof SingleKeys)[];
   /**
    * Whether to read the folder's files for etcd. A program that does not use etcd ignores them,

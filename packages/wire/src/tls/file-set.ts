@@ -31,7 +31,6 @@ interface FileSetOptions<Name extends string, Opened> {
   readonly onStall: (text: string) => void;
 }
 
-/** The result of reading all files once. */
 type Reading<Name extends string> =
   { readonly texts: FileTexts<Name> } | { readonly failure: string };
 

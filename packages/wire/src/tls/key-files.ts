@@ -28,7 +28,6 @@ interface KeySources {
   readonly etcd?: EtcdPaths | undefined;
 }
 
-/** The credentials of a member, client or operator, and the keys that it trusts. */
 export interface Credentials extends Disposable {
   /** Undefined in plain text. */
   readonly tls: TlsKeeper | undefined;
@@ -36,13 +35,11 @@ export interface Credentials extends Disposable {
   readonly trust: RecordCheck | undefined;
   /** Undefined where there is no signing key. */
   readonly signer: RecordSigner | undefined;
-  /** The current credentials for etcd. */
   readonly etcd: EtcdSecrets;
   /** Live counters of how often changed files were accepted and rejected. */
   readonly reloads: { readonly replaced: number; readonly refused: number };
   /** Why the files were rejected when they were last read; empty if they were not. Undefined without files. */
   readonly refusal?: string;
-  /** Whether a read of the files is late. */
   readonly isStalled?: boolean;
 }
 

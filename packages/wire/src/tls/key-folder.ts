@@ -15,7 +15,6 @@ export const keyFileNames = {
   key: 'cert.key',
   /** Public keys of the electors, which sign records. */
   trustedKeys: 'trusted-keys.pem',
-  /** The key with which an elector signs its records. */
   signingKey: 'signing.key',
   etcdCa: 'etcd-ca.pem',
   etcdCert: 'etcd.pem',
@@ -32,7 +31,6 @@ export interface PartyPaths extends Readonly<Record<(typeof neededFiles)[number]
   readonly signingKey?: string | undefined;
 }
 
-/** The paths of the key files that exist in `folder`. */
 export function keyPathsIn(folder: string): KeyPaths {
   const paths = Object.entries(keyFileNames).map(
     ([name, file]) => [name, join(folder, file)] as const,

@@ -16,7 +16,6 @@ export class ElectorSeeds {
     this.#gossip = gossip;
   }
 
-  /** @param own The address of this elector. */
   update(
     election: ElectionName,
     candidates: ElectionView['candidates'],

@@ -7,7 +7,6 @@ import { isElectorError } from '../errors.ts';
 import { isTooLarge } from '../etcd/etcd-errors.ts';
 import type { Etcd, EtcdKey, KeyHead, KeysRead } from '../etcd/etcd.ts';
 
-/** The number of concurrent calls that fetch values. */
 const concurrentCalls = 4;
 
 export class CandidateValues {

@@ -53,7 +53,6 @@ export function directlyBelow(prefix: string, keys: readonly KeyHead[]): readonl
   return keys.filter(({ key }) => key.startsWith(prefix) && !key.includes('/', prefix.length));
 }
 
-/** The key of the candidate that holds the lease. */
 export function candidateKey(clusterPath: string, election: ElectionName, leaseId: bigint): string {
   return `${candidatesPrefix(clusterPath, election)}${formatLeaseId(leaseId)}`;
 }

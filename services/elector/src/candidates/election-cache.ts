@@ -64,7 +64,6 @@ export class ElectionCache {
   /** Derived from the other maps on demand. */
   readonly #byElection = new Map<ElectionName, ElectionKeys>();
   readonly #changed = new Set<ElectionName>();
-  /** Revision of the last change that was reported. */
   #reportedRevision = 0n;
   #proof: Proof | undefined;
   /** Whether any candidate has had the option `surviveOutageMs`. */

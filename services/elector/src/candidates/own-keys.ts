@@ -19,7 +19,6 @@ export interface OwnKeys extends Proof {
   readonly hasLongName: boolean;
   /** The highest mod revision among all keys that the read covers. */
   readonly changedAt: bigint;
-  /** The keys on the lease, by name. */
   readonly heads: ReadonlyMap<string, KeyHead>;
 }
 

@@ -55,7 +55,6 @@ export const etcdOptions = defineOptions({
   },
 });
 
-/** The etcd options together with `--keys` and `--insecure`. */
 export type EtcdCommandOptions = ParsedOptions<typeof etcdOptions> &
   KeyOptions & { readonly insecure: boolean };
 

@@ -33,7 +33,6 @@ export interface Inspection {
   readonly readError: unknown;
   /** Why it refused the name or the password; undefined if it did not. */
   readonly signInError?: unknown;
-  /** The status, or the error that came in its place. */
   readonly status: EtcdStatus | { readonly error: unknown };
   /** Undefined if no answer has named them. */
   readonly ids: { readonly clusterId: string; readonly memberId: string } | undefined;

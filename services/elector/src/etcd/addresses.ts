@@ -27,7 +27,6 @@ import type { Dialling } from './channel.ts';
 /** etcd recommends at most seven members, and one more exists while one of them is replaced. */
 const membersPerNameMax = 8;
 
-/** A session's DNS state for one host name. */
 interface HostState {
   readonly host: string;
   /** The addresses from the last successful DNS lookup; empty before the first. */

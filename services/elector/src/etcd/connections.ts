@@ -31,7 +31,6 @@ export class Connections implements Disposable {
   #isClosed = false;
   #cancelIdleTimer = (): void => undefined;
 
-  /** @param first The index of the endpoint to begin with. */
   constructor(
     endpoints: readonly string[],
     addresses: Pick<EtcdAddresses, 'countMembers'>,
@@ -99,7 +98,6 @@ export class Connections implements Disposable {
     for (const index of this.#open.keys()) this.#close(index);
   }
 
-  /** The slot in `#open` of each etcd member behind the endpoints. */
   #memberSlots(): readonly number[] {
     const { length } = this.#endpoints;
     const slotsOf = (endpoint: string, first: number): number[] =>

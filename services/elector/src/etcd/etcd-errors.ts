@@ -84,7 +84,6 @@ const codeByRefusal: Readonly<Record<RefusalKind, ElectorErrorCode>> = {
  */
 const badRequestCodes = /\b\d{1,2} (?:INVALID_ARGUMENT|NOT_FOUND|ALREADY_EXISTS|OUT_OF_RANGE): /;
 
-/** The kind of refusal, if `error` is a known one. */
 export function refusalKindOf(error: unknown): RefusalKind | undefined {
   const message = messageOf(error);
   const kinds = Object.keys(refusals) as RefusalKind[];
@@ -134,7 +133,6 @@ export function isOutOfSpace(error: unknown): boolean {
   return messageOf(error).includes('database space exceeded');
 }
 
-/** The request or its answer is larger than etcd or this client accepts. */
 export function isTooLarge(error: unknown): boolean {
   return /request is too large|message larger than max/.test(messageOf(error));
 }
@@ -142,7 +140,6 @@ export function isTooLarge(error: unknown): boolean {
 /** P1.14: an older etcd has reported a lease without an end, where a current one fails with "leader changed". */
 export class ImpossibleTtlError extends ElectorError {}
 
-/** Whether a Raft leader change in etcd has interrupted the call. */
 export function isLeaderChanged(error: unknown): boolean {
   return error instanceof ImpossibleTtlError || messageOf(error).includes('leader changed');
 }

@@ -84,7 +84,6 @@ function etcd3Target(endpoint: string): string {
 interface EtcdHost {
   readonly channelCredentials: unknown;
   channelOptions: ClientOptions;
-  /** Closes the channels of all gRPC services. */
   resetAllServices: () => void;
 }
 

@@ -11,7 +11,6 @@ interface Hedging {
   readonly clock: Clock;
   /** With 0, all attempts start at once. */
   readonly delayMs: number;
-  /** Whether the error of the attempt with this index ends the call. */
   readonly isFinal: (error: unknown, index: number) => boolean;
 }
 

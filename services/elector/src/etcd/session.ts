@@ -157,7 +157,6 @@ export class EtcdSession implements Disposable {
     });
   }
 
-  /** See `EtcdSessionOptions.clusterId`. */
   get clusterId(): string | undefined {
     return this.#options.clusterId?.();
   }
@@ -290,7 +289,6 @@ export class EtcdSession implements Disposable {
     return this.#connections.current();
   }
 
-  /** False once the session has dropped the connection. */
   isOpen(connection: EtcdConnection): boolean {
     return this.#connections.isOpen(connection);
   }

@@ -42,7 +42,6 @@ export interface Token {
    */
   readonly text: string;
   readonly user: EtcdUser;
-  /** Whether a call has succeeded with this token. */
   isProven: boolean;
 }
 
@@ -73,7 +72,6 @@ interface Member {
 export class SignIn {
   readonly #options: SignInOptions;
   readonly #backoff: Backoff;
-  /** Notified when a sign-in ends. */
   readonly #ends = new Changes();
   #token: Token | undefined;
   #lastAttempt: { readonly user: EtcdUser; awaitedUntilMs: number } | undefined;

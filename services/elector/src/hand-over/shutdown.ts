@@ -21,7 +21,6 @@ export interface Listener {
   close(): Promise<void>;
 }
 
-/** The parts that a shutdown closes. */
 interface ElectorParts extends Pick<
   ElectorContext,
   'clock' | 'etcd' | 'gossip' | 'logger' | 'recorder'

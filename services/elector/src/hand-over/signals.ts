@@ -25,7 +25,6 @@ interface Closable {
   readonly warn?: Warn;
 }
 
-/** The state of a shutdown that a signal has started. */
 interface Shutdown {
   readonly sinceMs: number;
   /** Resolves when all electors have closed. */

@@ -33,7 +33,6 @@ export interface Entry {
   readonly stored?: object;
 }
 
-/** What an elector has seen of a leadership through gossip. */
 export interface Sighting {
   readonly token: FencingToken;
   /** Undefined if it has seen only the vacancy afterwards. */

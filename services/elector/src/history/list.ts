@@ -38,7 +38,6 @@ export function listLeaderships(
   return listed.slice(-limits.leadershipsMax);
 }
 
-/** The leadership before the one with this token. */
 export function formerOf(entries: readonly Entry[], token: FencingToken): Known | undefined {
   return allKnown(entries).findLast((each) => compareTokens(each.token, token) < 0);
 }

@@ -64,7 +64,6 @@ export class Sightings {
     for (const seen of [...this.#last.values()].flat()) seen.hasRestarted ||= seen.id === nodeId;
   }
 
-  /** The leadership before the one with this token. */
   before(election: ElectionName, { epoch, lineage }: FencingToken): LiveSighting | undefined {
     return this.#last
       .get(election)

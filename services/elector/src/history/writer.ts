@@ -71,7 +71,6 @@ interface HistoryWriterOptions extends Pick<
   readonly busy: () => Promise<unknown> | undefined;
 }
 
-/** What is left to do in one election. */
 interface Notes {
   /** Entries that etcd does not hold in this form. */
   unwritten: readonly Entry[];
@@ -81,7 +80,6 @@ interface Notes {
 
 interface Takeover {
   readonly entry: Entry;
-  /** What this elector has seen of its predecessor. */
   readonly seen: LiveSighting | undefined;
   /** Whether the predecessor's last record expired before anybody reported its end. */
   readonly hasExpired: boolean;

@@ -24,7 +24,6 @@ import { retryAfterMs } from '../term/retry-after.ts';
 import type { Leadership } from '../term/leadership.ts';
 import type { Gossip } from '../gossip.ts';
 
-/** The part of an elector that the route uses. `Elector` implements it. */
 interface AskedElector {
   readonly id: NodeId;
   readonly elections: readonly AskedCandidacy[];

@@ -147,7 +147,6 @@ export function standingOf(
   return dueMs < schedule.latest(nowMs) ? 'past' : 'current';
 }
 
-/** The error for what `findMisdated` has found. */
 export function futureRunError(
   election: ElectionName,
   { by, dueMs }: Misdated,

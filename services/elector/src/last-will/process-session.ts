@@ -73,7 +73,6 @@ export class ProcessSession {
     if (this.isMainAlive()) send(this.identity.id, signal);
   }
 
-  /** Whether the session's first process can still run. */
   isMainAlive(): boolean {
     const { id } = this.identity;
     if (this.#isOver()) return false;

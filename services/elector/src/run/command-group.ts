@@ -42,7 +42,6 @@ export interface StopOptions extends StopManner {
 }
 
 export class CommandGroup {
-  /** The command's process id. */
   readonly id: number;
   /** The exit code of the command, when no process of the session is left. As in a shell, 128 + n after signal n. */
   readonly ended: Promise<number>;

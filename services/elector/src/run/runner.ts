@@ -69,7 +69,6 @@ export interface RunnerOptions extends StopOptions {
   readonly report?: (text: string) => void;
 }
 
-/** An elector with one election and a last will. */
 export type RunningElector = Pick<Elector, 'elections' | 'includeInLastWill'>;
 
 /**

@@ -17,7 +17,6 @@ const findingsMin = 3;
 /** A server that accepts connections here listens on all addresses of its machine. */
 const spareLoopback = '127.0.0.254';
 
-/** A connection that was accepted. */
 export interface Accepted {
   readonly ip: string;
   readonly isOnThisMachine: boolean;

@@ -33,7 +33,6 @@ export function ownMode(graceful: boolean | undefined): HandOverMode {
   return { waitsFor, isOwn: true, resolvesEarly: graceful === undefined };
 }
 
-/** Whether the hand-over waits for work in progress. */
 export function isPlanned({ waitsFor }: HandOverMode): boolean {
   return waitsFor !== 'cleanup';
 }

@@ -37,7 +37,6 @@ export interface ElectionFacts {
   readonly validForMs: number;
 }
 
-/** The verdict of `herald status`, as this node has found it. */
 export interface VerdictFacts {
   readonly kind: 'well' | 'warning' | 'problem' | 'unknown';
   readonly headline: string;
@@ -55,7 +54,6 @@ export interface Finding {
   readonly remedy?: string | undefined;
 }
 
-/** An entry of `reports`: what the electors have said of one election. */
 export interface ElectionReport {
   readonly election: string;
   /** That of its worst finding. */
@@ -96,7 +94,6 @@ export interface MemberSummary {
   readonly zone?: string;
   readonly address: string;
   readonly standing: 'up' | 'suspected' | 'unreachable' | 'left';
-  /** Whether this node has a link to the member. */
   readonly linked: boolean;
 }
 

@@ -33,7 +33,6 @@ export function changeOf({ lineage, epoch, sequence }: Version): string {
   return [lineage, epoch, sequence].join('.');
 }
 
-/** Whether a member has the change or a newer one. */
 export function holds({ version }: CensusEntry, change: Version): boolean {
   if (version === undefined) return false;
   const order = (each: Version): readonly (number | bigint)[] => [

@@ -28,7 +28,6 @@ export function polarOf(position: RingPosition, rings: number, radius: number): 
   return { angle: position.angle, distance: radius * (position.ring / rings) ** 0.8 };
 }
 
-/** Adds a link to a path, up to a part of its length (0 to 1). */
 export function addLink(
   path: Pick<Path2D, 'moveTo' | 'lineTo'>,
   centre: Point,

@@ -43,7 +43,6 @@ export function placeNames(
   });
 }
 
-/** Points that stand for the box of a name. */
 export function pointsAlong({ x, y }: Point, width: number): readonly Point[] {
   const count = Math.ceil(width / 10) + 1;
   return Array.from({ length: count }, (_, at) => ({ x: x + Math.min(10 * at, width), y }));

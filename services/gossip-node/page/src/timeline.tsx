@@ -7,7 +7,6 @@ import { keepUnits } from './texts.ts';
 
 interface TimelineProps {
   readonly events: readonly PastEvent[];
-  /** The chosen election. */
   readonly facts: ElectionFacts | undefined;
   /** The node's time of day. */
   readonly dayMs: number;

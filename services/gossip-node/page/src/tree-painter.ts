@@ -27,7 +27,6 @@ interface TreeScene {
   readonly roles: ReadonlyMap<string, Role>;
   /** In the order of their colours. */
   readonly zones: readonly string[];
-  /** The dot that is pointed at. */
   readonly focus?: string | undefined;
   /** Members whose ids do not contain this text fade. */
   /** The ids that a search has found. Undefined without a search. */
@@ -87,7 +86,6 @@ export class TreePainter {
     cancelAnimationFrame(this.#frame);
   }
 
-  /** The dot at a point of the canvas, or near it. */
   dotAt(x: number, y: number): Dot | undefined {
     const near = this.#scene.dots
       .map((dot) => ({ dot, at: this.placeOf(dot) }))
@@ -116,7 +114,6 @@ export class TreePainter {
     this.#rings = Math.max(1, ...dots.map(({ ring }) => ring));
   }
 
-  /** Whether there is room for all names. */
   #isNamed(): boolean {
     return this.#scene.dots.length <= namedMax && this.#canvas.clientWidth >= namedWidthMin;
   }

@@ -3,7 +3,6 @@ import { limits, type ElectionName, type HeldRecord, type LeaderRecord } from '@
 import type { Logger } from '@herald/program/log';
 import { dropOldest } from '@herald/wire';
 
-/** Returns a function that has to be called with each record that the node applies. */
 export function createLeaderLog(logger: Logger): (held: HeldRecord, isChange: boolean) => void {
   const logged = new Map<ElectionName, string>();
   return ({ sealed: { record } }, isChange) => {

@@ -34,7 +34,6 @@ import type { PeerIdentity } from '@herald/wire';
 
 const defaultCluster = parseClusterName('default');
 
-/** Heading of the options that nearly every member needs. */
 export const commonOptionsHeading = 'Common options';
 const { insecure, ...tlsFiles } = tlsOptions;
 

@@ -171,7 +171,6 @@ interface NodeLabels {
   readonly zone?: string | undefined;
 }
 
-/** Zone, build and metadata, which gossip spreads to all other members. */
 function factsOf({ metadata, zone = '' }: NodeLabels, build: string): MemberLabels {
   return { zone, build, metadata };
 }

@@ -23,10 +23,6 @@ export const xdsListenOption = {
   group: 'Network',
 } as const;
 
-/**
- * Returns a function that counts one answer. Call it for each xDS answer that carries a leader's
- * address.
- */
 export function countXdsAnswers(registry: Registry): () => void {
   const answers = new Counter({
     name: 'herald_xds_answers_total',

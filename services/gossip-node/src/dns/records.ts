@@ -14,7 +14,6 @@ export function leaderTtlSeconds(validForMs: number): number {
   return Math.min(leaderTtlSecondsMax, Math.floor(validForMs / 1_000));
 }
 
-/** `A` or `AAAA`, depending on the address. */
 export function addressRecord(name: string, address: string, ttl: number): StringAnswer {
   return { name, type: isIPv6(address) ? 'AAAA' : 'A', ttl, data: address };
 }

@@ -6,7 +6,6 @@ import {
   type ServerEvent,
 } from '@herald/program/http';
 
-/** The answer if this process serves too many streams. */
 export const tooManyStreams = {
   503: { description: 'This process has reached its limit of streams; ask another member' },
 } as const;

@@ -10,7 +10,6 @@ import {
 import { timeOfDayMs } from '@herald/program/clock';
 
 export interface AskElector {
-  /** The status of all the elector's elections. */
   status(address: Address): Promise<StatusResponse>;
   /** Any elector can read the history of any election. */
   history(address: Address, election: ElectionName): Promise<History>;

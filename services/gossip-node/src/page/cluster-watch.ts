@@ -42,7 +42,6 @@ export class ClusterWatch {
   #last: Look | undefined;
   #dueMs = -Infinity;
   #isLooking = false;
-  /** The last answer of each elector that was silent, by its id. */
   readonly #silences = new Map<string, ElectorAnswer>();
   readonly #asking = new Map<string, Promise<ElectorAnswer>>();
   #count: { readonly key: string; dueMs: number; news?: ElectionState['news'] } | undefined;
@@ -52,7 +51,6 @@ export class ClusterWatch {
     this.#ask = ask;
   }
 
-  /** The last look, however old it is. */
   get last(): Look | undefined {
     return this.#last;
   }

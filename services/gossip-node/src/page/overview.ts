@@ -18,7 +18,6 @@ import type { Timeline } from './timeline.ts';
 export const updateEveryMs = 250;
 const cpuShareMax = 0.02;
 
-/** The whole state of one part. */
 interface OverviewPart extends ServerEvent {
   readonly event: 'elections' | 'members' | 'reports' | 'timeline' | 'verdict';
   /**
@@ -40,7 +39,6 @@ export class Overview {
   #parts: readonly OverviewPart[] = [];
   #nextUpdateMs = 0;
   #judged: { readonly look: Look | undefined; readonly parts: readonly OverviewPart[] } | undefined;
-  /** The elections of each listed elector, from its last answer. */
   #electionsByElector = new Map<string, readonly string[]>();
 
   constructor(member: OverviewSource, timeline: Timeline, watch?: ClusterWatch) {

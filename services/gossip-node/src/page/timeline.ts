@@ -43,12 +43,10 @@ interface TimelineEntry {
   readonly atMs: number;
   /** When the last member was added. */
   lastMs: number;
-  /** The leader whose leadership ended with this event. */
   readonly endedLeaderId?: string | undefined;
   event: PastEvent;
 }
 
-/** The last leader of an election. */
 interface LastLeader {
   readonly version: Version;
   /** Undefined if there has been none since this member started. */
@@ -124,7 +122,6 @@ export class Timeline {
     return this.#silences.get(election)?.unheardMs(nowMs);
   }
 
-  /** To be called with each record that the member applies. */
   applied(held: HeldRecord): void {
     this.#noticeFreeze(held.appliedAtMs);
     this.#deferred.add(() => this.#apply(held));

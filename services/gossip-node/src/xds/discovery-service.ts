@@ -27,7 +27,6 @@ export interface DiscoveryOptions {
   readonly closing: AbortSignal;
 }
 
-/** Puts the service on `server`. */
 export function addDiscovery(
   server: Server,
   member: LeaderSource,
@@ -95,7 +94,6 @@ class DiscoveryStream {
     call.on('end', () => call.end());
   }
 
-  /** To be called at the end of the stream. */
   release(): void {
     this.#follow(new Set());
     this.#reserve(0);

@@ -6,7 +6,6 @@ import type { DiscoveryRequest, DiscoveryResponse, Endpoint, ResourceKind } from
 
 interface Subscription {
   readonly names: ReadonlySet<string>;
-  /** The nonce of the last answer. */
   nonce: string;
 }
 
