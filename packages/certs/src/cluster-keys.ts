@@ -10,7 +10,7 @@ import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto'
 import { readdir, rename, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { dirname, join } from 'node:path';
-import { parseNodeId, type ClusterName, type NodeId } from '@herald/core';
+import { type ClusterName, type NodeId, parseNodeId, tryRead } from '@herald/core';
 import { describeError, makeKeyFolder, ProcessError, whyNotWritable } from '@herald/program';
 import {
   formatPeerIdentity,
@@ -364,11 +364,7 @@ function endsSoon(cert: X509Certificate, share: number, nowMs: number): boolean 
 
 /** Returns undefined if the text is empty, truncated or not a certificate. */
 function parseCertificate(pem: string): X509Certificate | undefined {
-  try {
-    return new X509Certificate(pem);
-  } catch {
-    return undefined;
-  }
+  return tryRead(() => new X509Certificate(pem));
 }
 
 /** Names must be unique, because each becomes a folder beside those of the roles. */

@@ -35,11 +35,6 @@ function isVersion(part: unknown): part is Version {
   return typeof part === 'object' && part !== null && 'lineage' in part && 'renewal' in part;
 }
 
-/** Formats a time as `2027-03-01T03:00:00Z`, the same form as in `HERALD_DUE`. */
-export function formatTime(ms: number): string {
-  return new Date(ms).toISOString().replace('.000Z', 'Z');
-}
-
 /** Formats names and values as indented, aligned lines. Line breaks in a value are escaped. */
 export function formatFacts(lines: readonly (readonly [string, string])[]): string {
   const width = Math.max(...lines.map(([name]) => name.length));

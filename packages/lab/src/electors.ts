@@ -14,6 +14,7 @@ import {
   type Program,
   type ProgramExit,
 } from '@herald/testbed';
+import { dropOldest } from '@herald/wire';
 import { Leaderships } from './leaderships.ts';
 
 /** Log lines that are kept for the error message if an elector ends. */
@@ -108,8 +109,7 @@ export class Electors extends EventEmitter<ElectorEvents> implements AsyncDispos
       this.#changes.set(change.id, change);
     }
     if (known !== undefined) return;
-    const [oldest] = this.#changes.keys();
-    if (this.#changes.size > changesKeptMax && oldest !== undefined) this.#changes.delete(oldest);
+    dropOldest(this.#changes, changesKeptMax);
     this.emit('published', change);
   }
 }

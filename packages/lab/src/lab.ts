@@ -111,7 +111,6 @@ interface IdleUsage {
   readonly cpuCores: number | undefined;
   readonly rssMiB: number | undefined;
   readonly framesPerNodePerSecond: number;
-  readonly framesOfBusiestPerSecond: number;
   readonly bytesPerNodePerSecond: number | undefined;
 }
 
@@ -424,7 +423,6 @@ export class Lab implements AsyncDisposable {
         (after.usage.cpuSeconds - before.usage.cpuSeconds) / tookSeconds,
       rssMiB: after.usage?.rssMiB,
       framesPerNodePerSecond: frames.reduce((sum, sent) => sum + sent, 0) / perNode,
-      framesOfBusiestPerSecond: Math.max(0, ...frames) / tookSeconds,
       bytesPerNodePerSecond:
         from === undefined || to === undefined ? undefined : (to - from) / perNode,
     };

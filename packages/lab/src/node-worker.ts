@@ -13,7 +13,7 @@ import {
   type Version,
 } from '@herald/core';
 import { addNodeRoutes, createGossipNode, type GossipNode } from '@herald/gossip-node';
-import { gossipService } from '@herald/wire';
+import { dropOldest, gossipService } from '@herald/wire';
 import { createLogger, type Logger, type LogLevel } from '@herald/program/log';
 import { monotonicNowMs } from '@herald/program/clock';
 import { startOperationsServer } from '@herald/program/http';
@@ -142,8 +142,7 @@ async function startNode(
         const change = changeOf(record.version);
         if (record.election !== election || arrivals.has(change)) return;
         arrivals.set(change, { atMs, hops });
-        const [oldest] = arrivals.keys();
-        if (arrivals.size > changesKeptMax && oldest !== undefined) arrivals.delete(oldest);
+        dropOldest(arrivals, changesKeptMax);
       },
     },
   });

@@ -6,8 +6,13 @@ import { limits, parseNodeId, type NodeId } from '@herald/core';
 /**
  * The id of a member without a configured one: host name and port, so that it stays the same after a restart.
  */
-export function defaultNodeId(port?: number): NodeId {
-  return idOnThisHost(port);
+export function defaultNodeId(portOrProcess?: number | string): NodeId {
+  const suffix = portOrProcess === undefined ? '' : `-${portOrProcess}`;
+  const host = hostname()
+    .replace(/[^A-Za-z0-9._-]/g, '-')
+    .replace(/^[^A-Za-z0-9]+/, '')
+    .slice(0, limits.nameBytesMax - suffix.length);
+  return parseNodeId(`${host === '' ? 'member' : host}${suffix}`);
 }
 
 /**
@@ -17,14 +22,5 @@ export function defaultNodeId(port?: number): NodeId {
  */
 export function processNodeId(ordinal = 1): NodeId {
   const thread = isMainThread ? '' : `.${threadId}`;
-  return idOnThisHost(`${process.pid}${thread}${ordinal > 1 ? `-${ordinal}` : ''}`);
-}
-
-function idOnThisHost(portOrProcess: number | string | undefined): NodeId {
-  const suffix = portOrProcess === undefined ? '' : `-${portOrProcess}`;
-  const host = hostname()
-    .replace(/[^A-Za-z0-9._-]/g, '-')
-    .replace(/^[^A-Za-z0-9]+/, '')
-    .slice(0, limits.nameBytesMax - suffix.length);
-  return parseNodeId(`${host === '' ? 'member' : host}${suffix}`);
+  return defaultNodeId(`${process.pid}${thread}${ordinal > 1 ? `-${ordinal}` : ''}`);
 }

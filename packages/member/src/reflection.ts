@@ -20,9 +20,9 @@ type Method = MethodDefinition<unknown, unknown> & {
 /** The only method of the reflection service, in both v1 and v1alpha. */
 const methodName = 'ServerReflectionInfo';
 
-export function addReflection(server: Server, { withHealth = true } = {}): void {
+export function addReflection(server: Server): void {
   // Load the proto definitions now, because an upgrade may replace their file before the first call.
-  const protos = { ...reflectionDefinition(), ...(withHealth && healthDefinition()) };
+  const protos = { ...reflectionDefinition(), ...healthDefinition() };
   let methods: readonly Method[] | undefined;
   for (const version of ['v1', 'v1alpha']) {
     const path = `/grpc.reflection.${version}.ServerReflection/${methodName}`;

@@ -11,18 +11,17 @@ export type {
 export { readCommandLine } from './command-line.ts';
 export { takeEndpoint } from './endpoint.ts';
 export { flagsOf } from './help.ts';
-export { isLoopback, isWildcard, parseListenAddress } from './listen-address.ts';
+export { isLoopback, isWildcard } from './listen-address.ts';
 export { addressesFor, warnOfLoopbackNames } from './loopback-names.ts';
 export type { RequestAddresses } from './loopback-names.ts';
 export type { ListenAddress } from './listen-address.ts';
-export { runCommandLine, runOneCommand, runProgram } from './run-program.ts';
+export { runCommandLine, runProgram } from './run-program.ts';
 export type { ListedCommand, ProgramDefinition } from './run-program.ts';
 export { heraldVersion } from './version.ts';
 export { visibleJson, visibleText } from '@herald/core';
-export type { Resource } from './process-scope.ts';
 export { limitConnections } from './limit-connections.ts';
 export { describeError, exitCodes, listenError, ProcessError } from './process-error.ts';
-export type { ExitCode, ProcessErrorCode } from './process-error.ts';
+export type { ProcessErrorCode } from './process-error.ts';
 export {
   advertisedAddress,
   durationMs,
@@ -51,7 +50,5 @@ export {
 export type { KeyOptions } from './security-options.ts';
 export { makeKeyFolder, whyNotOwn, whyNotWritable } from './paths.ts';
 export { followOwnAddress } from './own-address.ts';
-export type { MovableMember } from './own-address.ts';
-export { takeAdvertised, takeServiceAddress, type Advertised } from './reachable.ts';
-export type { NetworkOptions } from './reachable.ts';
+export { takeAdvertised, type Advertised } from './reachable.ts';
 export { processLimits } from './limits.ts';

@@ -20,9 +20,8 @@ import {
   type Output,
   type Program,
 } from '@herald/testbed';
-import { sampleCommand } from './test-support/sample-command.ts';
+import { programOf, sampleCommand } from './test-support/sample-command.ts';
 import { processLimits } from './limits.ts';
-import { programOf } from './run-program.ts';
 import type { Environment } from './command.ts';
 import { ProgramHere } from './test-support/run-here.ts';
 

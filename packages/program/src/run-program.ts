@@ -130,21 +130,6 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
   );
 }
 
-/** Runs a program with a single command, which is not named on the command line. */
-export function runOneCommand(command: Command, version: string): Promise<never> {
-  return runProgram(programOf(command, version));
-}
-
-export function programOf(command: Command, version: string): ProgramDefinition {
-  const { name, description } = command;
-  const only = {
-    name: '',
-    summary: description,
-    load: () => Promise.resolve({ ...command, name: '' }),
-  };
-  return { name, summary: description, version, commands: [only] };
-}
-
 export async function runCommandLine(program: ProgramDefinition, io: ProgramIo): Promise<number> {
   const { argv, env, noteError = io.note, print } = io;
   const dispatch = findCommand(program, argv);

@@ -1,12 +1,12 @@
 /** P11, checked from outside: against the runs that applications begin, and against each record that is written to etcd. */
 import type { ElectionName } from '@herald/core';
+import { formatTime } from '@herald/core/wording';
 import { BrokenPromise } from '@herald/simulator';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
 import { markKey, readMark } from '#src/lineage/index';
 import {
-  formatTime,
   jobKey,
   ordersKey,
   orderToRun,

@@ -150,14 +150,14 @@ test('health watchers receive NOT_SERVING before the node stops', async () => {
   assert.deepEqual(statuses, ['SERVING', 'NOT_SERVING', 'gone']);
 });
 
-test('reflection lists the services of every node in the process, and health where it is served', async () => {
+test('reflection lists the services of every node in the process, and health', async () => {
   await using first = await start('node-a');
-  await using second = await start('node-b', { health: false });
+  await using second = await start('node-b');
   for (const { address } of [first, second]) {
     const services = await listServices(address);
     assert.match(services, /herald\.v1\.Node/);
     assert.match(services, /herald\.v1\.Gossip/);
-    assert.equal(services.includes('grpc.health.v1.Health'), address === first.address);
+    assert.match(services, /grpc\.health\.v1\.Health/);
   }
 });
 
@@ -178,12 +178,6 @@ function listServices(address: string): Promise<string> {
     client.close();
   });
 }
-
-test('a node with health and reflection disabled answers health checks with UNIMPLEMENTED', async () => {
-  await using node = await start('node-a', { health: false, reflection: false });
-  using probe = new HealthProbe(node.address);
-  await assert.rejects(probe.status(''), { code: status.UNIMPLEMENTED });
-});
 
 test('starting a node on a port in use fails with ADDRESS_IN_USE', async () => {
   await using node = await start('node-a');

@@ -20,12 +20,7 @@ export interface GossipNodeOptions
   extends
     Omit<MemberOptions, 'role' | 'addServices'>,
     NodeServiceOptions,
-    Pick<DiscoveryOptions, 'endpointsSent'> {
-  /** Whether to serve gRPC's standard health service. Default: true. */
-  readonly health?: boolean;
-  /** Whether to serve gRPC's standard reflection service. Default: true. */
-  readonly reflection?: boolean;
-}
+    Pick<DiscoveryOptions, 'endpointsSent'> {}
 
 export interface GossipNode extends AsyncDisposable {
   readonly nodeId: NodeId;
@@ -45,16 +40,15 @@ export interface GossipNode extends AsyncDisposable {
  * @throws MemberError `ADDRESS_IN_USE` or `LISTEN_FAILED`.
  */
 export async function createGossipNode(options: GossipNodeOptions): Promise<GossipNode> {
-  const { health: withHealth = true, reflection: withReflection = true, ...rest } = options;
-  const health = withHealth ? new NodeHealth() : undefined;
+  const health = new NodeHealth();
   const member = await createMember({
-    ...rest,
+    ...options,
     role: 'node',
     addServices: (server, newMember) => {
-      addNodeService(server, nodeServiceHandlers(newMember, rest));
-      addDiscovery(server, newMember, { closing: newMember.closing, ...rest });
-      health?.addTo(server);
-      if (withReflection) addReflection(server, { withHealth });
+      addNodeService(server, nodeServiceHandlers(newMember, options));
+      addDiscovery(server, newMember, { closing: newMember.closing, ...options });
+      health.addTo(server);
+      addReflection(server);
     },
   });
   if (options.seeds.length === 0 && options.logger) {
@@ -63,9 +57,9 @@ export async function createGossipNode(options: GossipNodeOptions): Promise<Goss
       'alone: waits for others to join it',
     );
   }
-  health?.follow(() => member.isIsolated());
+  health.follow(() => member.isIsolated());
   const close = async (): Promise<void> => {
-    health?.stop();
+    health.stop();
     await member.close();
   };
   return {

@@ -2,5 +2,4 @@
 export { createGossipNode } from './gossip-node.ts';
 export type { GossipNode, GossipNodeOptions } from './gossip-node.ts';
 export { addNodeRoutes } from './node-routes.ts';
-export type { HttpMember } from './node-routes.ts';
 export { createAskElector } from './page/index.ts';

@@ -208,6 +208,18 @@ export function connect({ transport }: CommandIo, options: SecurityChoice): Conn
   };
 }
 
+export interface CallLimits {
+  readonly signal: AbortSignal;
+  /** The time limit of each call. */
+  readonly timeoutMs: number;
+}
+
+/** What a command needs to ask the members that its client knows. */
+export interface Inquiry extends CallLimits {
+  readonly client: Client;
+  readonly connection: Connection;
+}
+
 export interface ClientChoice extends SecurityChoice {
   readonly join: readonly string[];
   readonly election?: string | undefined;

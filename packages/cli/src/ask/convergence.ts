@@ -6,7 +6,7 @@
 import { formatVersion, isNewer, type Version } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { exitCodes } from '@herald/program';
-import type { ConvergenceAnswer } from '@herald/wire';
+import { groupsByKey, type ConvergenceAnswer } from '@herald/wire';
 import { convergenceJson } from '../json-fields.ts';
 import { formatTable, toLine, type Screen } from '../output.ts';
 import {
@@ -132,12 +132,7 @@ interface Placed {
 /** Places each entry once, under its parent. The reported parents may be missing or form cycles. */
 function treeOf(entries: readonly CountedMember[]): readonly Placed[] {
   const byHops = [...entries].sort((a, b) => a.hops - b.hops || a.ageMs - b.ageMs);
-  const broughtBy = new Map<string | undefined, CountedMember[]>();
-  for (const entry of byHops) {
-    const siblings = broughtBy.get(entry.parent) ?? [];
-    siblings.push(entry);
-    broughtBy.set(entry.parent, siblings);
-  }
+  const broughtBy = groupsByKey(byHops, ({ parent }) => parent);
   const placed = new Map<CountedMember, Placed>();
   for (const top of [...(broughtBy.get(undefined) ?? []), ...byHops]) {
     const open: Placed[] = [{ entry: top, depth: 0 }];

@@ -1,9 +1,9 @@
 /** The tables that `herald runs` prints without `--json`. */
 import type { ElectionName } from '@herald/core';
-import { formatSpan } from '@herald/core/wording';
+import { formatSpan, formatTime } from '@herald/core/wording';
 import { misdatingOf } from '@herald/elector/command';
 import type { JobInfo, JobRun, ListedJob } from '@herald/wire';
-import { formatTable, formatTime, type Screen } from '../output.ts';
+import { formatTable, type Screen } from '../output.ts';
 import { formatNext, formatResult } from './job-result.ts';
 
 export function formatJob(

@@ -1,10 +1,16 @@
 /** Finds the elections that exist, for a user who has named none, or one that does not exist. */
-import { HeraldClientError, type Client } from '@herald/client';
+import { HeraldClientError } from '@herald/client';
 import { parseElectionName, type ElectionName } from '@herald/core';
 import { ProcessError } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import { adviseOnUnheard, describeKnown, unjoined, standingOf } from '@herald/program/verdict';
-import { openClient, type CommandIo, type ClientChoice, type Connection } from './command-io.ts';
+import {
+  openClient,
+  type CommandIo,
+  type ClientChoice,
+  type Connection,
+  type Inquiry,
+} from './command-io.ts';
 import { reachElector, seedsOf } from './reach.ts';
 
 /** The names are only a hint, so they delay the end of a command by no more than this. */
@@ -12,10 +18,7 @@ const searchMsMax = 1_000;
 /** How long a command that has no time limit waits for the names. */
 const choiceMs = 5_000;
 
-interface Search {
-  readonly client: Client;
-  readonly connection: Connection;
-  readonly signal: AbortSignal;
+interface Search extends Omit<Inquiry, 'timeoutMs'> {
   readonly timeoutMs?: number | undefined;
 }
 
@@ -55,8 +58,7 @@ export function onlyElection(known: readonly string[]): ElectionName {
 }
 
 /** @throws HeraldClientError if no member answers. Electors that do not answer are left out. */
-async function askElectors(search: Search & { readonly timeoutMs: number }): Promise<string[]> {
-  const { client, connection, signal, timeoutMs } = search;
+async function askElectors({ client, connection, signal, timeoutMs }: Inquiry): Promise<string[]> {
   const call = { signal, timeoutMs };
   const { cluster, members } = await client.listMembers(call);
   const answers = await Promise.allSettled(

@@ -2,6 +2,7 @@
  * `herald members` lists the members of a cluster, and `herald links` lists one member's gossip
  * connections, called links.
  */
+import type { Client } from '@herald/client';
 import { byId, membersState, type MembersState } from '@herald/program/verdict';
 import type { MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { counted } from '@herald/core';
@@ -17,8 +18,9 @@ import {
   security,
   timeout,
   type CommandIo,
+  type CallLimits,
 } from './command-io.ts';
-import { mapped } from './reach.ts';
+import { mapped, seedsOf, type Addressee } from './reach.ts';
 
 const memberOptions = { join, timeoutMs: timeout('5s'), json, ...security } as const;
 
@@ -77,7 +79,7 @@ export const linksCommand = (io: CommandIo) =>
  * @param role Default: any.
  * @throws ProcessError `FAILED` if there is none. The message lists the known ids.
  */
-export function findMember(id: string, { members }: MemberList, role?: 'elector'): MemberInfo {
+function findMember(id: string, { members }: MemberList, role?: 'elector'): MemberInfo {
   const candidates = members.filter(({ contact }) => role === undefined || contact.role === role);
   const found = candidates.find(({ contact }) => contact.nodeId === id);
   if (found !== undefined) return found;
@@ -161,4 +163,14 @@ export function countMembers({ heardOf, left, live, total, unreachable }: Member
     ...(heardOf > 0 ? [`${heardOf} heard of`] : []),
   ];
   return `${counted(total, 'member')}: ${counts.join(', ')}`;
+}
+
+export async function findElector(
+  id: string,
+  client: Client,
+  call: CallLimits,
+): Promise<Addressee> {
+  const list = await client.listMembers(call);
+  const { address } = findMember(id, list, 'elector').contact;
+  return { address, cluster: list.cluster, id, seeds: seedsOf(client) };
 }

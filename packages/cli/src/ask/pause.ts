@@ -1,5 +1,4 @@
 /** `herald pause` and `herald resume`: an operator takes an elector out of all elections, and lets it back in. */
-import type { Client } from '@herald/client';
 import { exitCodes, ProcessError } from '@herald/program';
 import { electionStates, electorState, ownIdRemedy } from '@herald/program/verdict';
 import type { StatusResponse } from '@herald/wire';
@@ -18,8 +17,8 @@ import {
 } from './command-io.ts';
 import { awaitHandOver } from './await-hand-over.ts';
 import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
-import { findMember } from './members.ts';
-import { reachElector, seedsOf, type Addressee } from './reach.ts';
+import { findElector } from './members.ts';
+import { reachElector } from './reach.ts';
 import { formatRoute, routeTo, type Route } from './route.ts';
 
 /**
@@ -92,16 +91,6 @@ function oneId([id, ...more]: readonly string[], command: string): string {
   if (id !== undefined && more.length === 0) return id;
   const fix = `name one elector by its id, as in "herald ${command} elector-2"; "herald members" lists them`;
   throw new ProcessError('BAD_CONFIGURATION', fix);
-}
-
-async function findElector(
-  id: string,
-  client: Client,
-  call: { readonly signal: AbortSignal; readonly timeoutMs: number },
-): Promise<Addressee> {
-  const list = await client.listMembers(call);
-  const { address } = findMember(id, list, 'elector').contact;
-  return { address, cluster: list.cluster, id, seeds: seedsOf(client) };
 }
 
 /** Formats an elector's status with the same fields as `herald status --json`. */

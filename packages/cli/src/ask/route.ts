@@ -2,7 +2,7 @@
 import { parseAddress } from '@herald/core';
 import { ProcessError, visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import type { Connection } from './command-io.ts';
+import type { CallLimits, Connection } from './command-io.ts';
 import type { Addressee, Reached } from './reach.ts';
 
 /**
@@ -14,11 +14,6 @@ export interface Route {
    */
   readonly cluster: string | undefined;
   readonly via: { readonly kind: 'elector' | 'etcd'; readonly address: string };
-}
-
-interface Call {
-  readonly signal: AbortSignal;
-  readonly timeoutMs: number;
 }
 
 /**
@@ -46,7 +41,7 @@ export async function routeTo(
   { address: advertised, cluster, id }: Addressee,
   { address, status: { electorId } }: Reached,
   connection: Connection,
-  call: Call,
+  call: CallLimits,
 ): Promise<Route> {
   const found = (await clusterAt(address, connection, call)) ?? cluster;
   const isSameCluster = cluster === undefined || cluster === found;
@@ -69,7 +64,7 @@ export async function routeTo(
 export async function clusterAt(
   address: string,
   { transport }: Connection,
-  { signal, timeoutMs }: Call,
+  { signal, timeoutMs }: CallLimits,
 ): Promise<string | undefined> {
   using limit = timeLimit(timeoutMs, signal);
   try {

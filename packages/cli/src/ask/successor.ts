@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operator } from '@herald/client';
 import type { NodeId } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
+import type { CallLimits } from './command-io.ts';
 
 /**
  * How long the command waits for a successor. A standby takes over within milliseconds. If the
@@ -21,7 +22,7 @@ const askEveryMs = 50;
 export async function awaitSuccessor(
   operator: Pick<Operator, 'status'>,
   ended: { readonly election: string; readonly epoch: bigint },
-  call: { readonly signal: AbortSignal; readonly timeoutMs: number },
+  call: CallLimits,
 ): Promise<NodeId | undefined> {
   using limit = timeLimit(Math.min(patienceMs, call.timeoutMs), call.signal);
   const { signal } = limit;

@@ -112,8 +112,7 @@ export const doctorCommand = (io: CommandIo) =>
     run: async ({ flags, options, print, signal }) => {
       // All addresses are checked at the same time, and each check listens to this signal.
       setMaxListeners(0, signal);
-      const opened = open(io, options);
-      const connection = opened.kind === 'open' ? opened.connection : undefined;
+      const { connection, refusal } = open(io, options);
       const context = { flags, io, options, connection, signal };
       const hosts = [
         ...options.join.map(hostOf),
@@ -122,7 +121,7 @@ export const doctorCommand = (io: CommandIo) =>
       // Names come first, so that a slow name server does not use up the time of the other checks.
       const ofNames = await checkNames(hosts, options.timeoutMs, signal);
       const found = [ofNames, ...(await Promise.all(checks.map((check) => check(context))))].flat();
-      const all = withoutRepeats(opened.kind === 'open' ? found : [opened.finding, ...found]);
+      const all = withoutRepeats(refusal === undefined ? found : [refusal, ...found]);
       const findings = all.map((each) => ({ ...each, isWarning: each.isWarning ?? false }));
       const isWell = findings.every(({ state }) => state !== 'wrong');
       print(options.json ? toLine({ isWell, findings }) : formatFindings(findings, io.screen));
@@ -130,16 +129,15 @@ export const doctorCommand = (io: CommandIo) =>
     },
   });
 
-type Opened =
-  | { readonly kind: 'open'; readonly connection: Connection }
-  | { readonly kind: 'refused'; readonly finding: Finding };
-
-function open(io: CommandIo, options: DoctorOptions): Opened {
+function open(
+  io: CommandIo,
+  options: DoctorOptions,
+): { connection?: Connection; refusal?: Finding } {
   try {
-    return { kind: 'open', connection: connect(io, options) };
+    return { connection: connect(io, options) };
   } catch (error) {
     const remedy = 'fix this first, because no member can be checked until then';
-    return { kind: 'refused', finding: refusedKeys(options, error, remedy) };
+    return { refusal: refusedKeys(options, error, remedy) };
   }
 }
 

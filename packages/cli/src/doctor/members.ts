@@ -6,17 +6,14 @@ import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs, timeLimit, type Timeout } from '@herald/program/clock';
 import { connectionFailureOf, limitAdviceFor, missingUsages } from '@herald/wire';
 import { whyNoAddress } from '@herald/wire/look-up-host';
-import type { CommandIo, Connection } from '../ask/command-io.ts';
+import type { CallLimits, CommandIo, Connection } from '../ask/command-io.ts';
 import type { StalledStage } from '../ask/stalled-stage.ts';
 import { finding, type Finding } from './finding.ts';
 import { failedMember, isExplained } from './member-failures.ts';
 
-export interface Questions extends Pick<Connection, 'tls' | 'transport'> {
+export interface Questions extends Pick<Connection, 'tls' | 'transport'>, CallLimits {
   readonly findStalledStage: CommandIo['findStalledStage'];
-  readonly signal: AbortSignal;
-  /** The time limit of each call. */
-  readonly timeoutMs: number;
-  /** For this long, each page of a list of members restarts that limit. */
+  /** For this long, each page of a list of members restarts the time limit. */
   readonly pagingMs: number;
 }
 

@@ -5,25 +5,17 @@
  * groups that lead the same election.
  */
 import { setMaxListeners } from 'node:events';
-import type { Client } from '@herald/client';
 import type { Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 import { standingOf, type OtherGroup, type Report } from '@herald/program/verdict';
 import type { MemberInfo, MemberList, StatusResponse } from '@herald/wire';
-import type { Connection } from '../ask/command-io.ts';
+import type { Inquiry } from '../ask/command-io.ts';
 import { mapped, seedsOf } from '../ask/reach.ts';
 
 /** A silent address must not delay the command by more than a second, closing included. */
 const searchMsMax = 900;
 /** The sample also has up to 16 electors, whatever the size of the fleet. */
 const sample = { sampleSize: 16 };
-
-interface Search {
-  readonly client: Client;
-  readonly connection: Connection;
-  readonly signal: AbortSignal;
-  readonly timeoutMs: number;
-}
 
 interface Outside {
   readonly groups: readonly OtherGroup[];
@@ -32,7 +24,7 @@ interface Outside {
 }
 
 /** Never rejects, because an address that is silent or refuses the command adds nothing. */
-export async function askOtherGroups(shown: MemberList, search: Search): Promise<Outside> {
+export async function askOtherGroups(shown: MemberList, search: Inquiry): Promise<Outside> {
   const { client, connection, signal, timeoutMs } = search;
   const seeds = seedsOf(client);
   if (seeds.length < 2) return { groups: [], reports: [] };
@@ -91,7 +83,7 @@ function keysOf({ members }: MemberList): ReadonlySet<string> {
 async function reportOf(
   { contact, self }: MemberInfo,
   given: Address,
-  { connection, signal, timeoutMs }: Search,
+  { connection, signal, timeoutMs }: Inquiry,
   searching: AbortSignal,
 ): Promise<Report> {
   const dialled = self ? given : mapped(contact.address, connection);

@@ -13,10 +13,7 @@ import { withoutCredentials } from './credentials.ts';
  */
 const messageCharactersMax = 8_192;
 
-/**
- * The result of `read`, or undefined if it throws. Use this only to inspect a value that comes from
- * the user's program.
- */
+/** The result of `read`, or undefined if it throws. Use this only if the reason does not matter. */
 export function tryRead<Value>(read: () => Value): Value | undefined {
   try {
     return read();

@@ -2,4 +2,4 @@
 export { historyRows, historyTitles } from './history.ts';
 export type { HistoryRow } from './history.ts';
 export { listNames } from './names.ts';
-export { formatMoment, formatSpan } from './time.ts';
+export { formatMoment, formatSpan, formatTime } from './time.ts';

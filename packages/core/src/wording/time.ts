@@ -44,3 +44,9 @@ function partsOf(ms: number): readonly string[] {
   // eslint-disable-next-line no-restricted-globals -- converts a given time, and reads no clock
   return (new Date(ms).toJSON() as string | null)?.split(/[T.]/) ?? [];
 }
+
+/** Such as `2027-03-01T03:00:00Z`, the form of `HERALD_DUE`. */
+export function formatTime(ms: number): string {
+  // eslint-disable-next-line no-restricted-globals -- converts a given time, and reads no clock
+  return new Date(ms).toISOString().replace('.000Z', 'Z');
+}

@@ -157,7 +157,7 @@ export const devCommand = defineCommand({
         services: !once,
         // Two processes at least, so that one can be killed.
         nodesPerProcess: Math.min(labDefaults.nodesPerProcess, Math.ceil(nodes / 2)),
-        env: environmentWith(etcd),
+        env: { ...process.env, HERALD_ETCD: etcd.join(',') },
         logLevel: logger.level as LogLevel,
         progress: (part, state, isDone) => {
           terminal.progress(part, state, isDone);
@@ -211,10 +211,6 @@ function clusterFlagsIn(given: ParsedOptions<typeof options>): readonly string[]
     '--lose-nodes': given.loseNodes !== options.loseNodes.default,
   };
   return Object.entries(changes).flatMap(([flag, isChanged]) => (isChanged ? [flag] : []));
-}
-
-function environmentWith(endpoints: readonly string[]): NodeJS.ProcessEnv {
-  return { ...process.env, HERALD_ETCD: endpoints.join(',') };
 }
 
 const processCodes: Readonly<Record<TestbedErrorCode, ProcessErrorCode>> = {

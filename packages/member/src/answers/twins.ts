@@ -3,7 +3,7 @@
  * several times a second. So the member table has one entry for both, and the address in that entry keeps changing.
  */
 import type { Address, Contact, NodeId } from '@herald/core';
-import { dropOldest } from '@herald/wire';
+import { setNewest } from '@herald/wire';
 
 /**
  * Two processes that compete for one node id raise its generation number in small steps. This is the largest such step,
@@ -57,8 +57,6 @@ export class Twins {
   }
 
   #remember(id: NodeId, change: AddressChange): void {
-    this.#addressChanges.delete(id);
-    this.#addressChanges.set(id, change);
-    dropOldest(this.#addressChanges, trackedIdsMax);
+    setNewest(this.#addressChanges, id, change, trackedIdsMax);
   }
 }

@@ -1,6 +1,4 @@
 /** The logs of Herald's processes. */
 export { createLogger } from './logger.ts';
 export { silentLogger } from './log-levels.ts';
-export { openLogDestination } from './log-sink.ts';
-export type { LogDestination } from './log-sink.ts';
 export type { Logger, LogLevel } from './logger.ts';

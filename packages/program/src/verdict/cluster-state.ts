@@ -1,9 +1,10 @@
 /** The state of a cluster, as the answers of its electors show it. If they differ, the leader's own answer counts, or else the newest record. */
 import { compareVersions, type LeaderClaim, type Vacancy } from '@herald/core';
 import {
-  groupedBy,
   type CertificateExpiry,
   type ElectionStatus,
+  groupedBy,
+  groupsByKey,
   type JobInfo,
   type KnownElection,
   type MemberCondition,
@@ -152,9 +153,7 @@ export function standingsIn(
     const all = electors.flatMap((elector) =>
       elector.elections.map((each) => ({ ...each, elector })),
     );
-    index = new Map(
-      groupedBy(all, (each) => each.election).map((alike) => [alike[0].election, alike]),
-    );
+    index = groupsByKey(all, (each) => each.election);
     indexes.set(electors, index);
   }
   return index.get(election) ?? [];

@@ -1,7 +1,7 @@
 /** Checks that each election has one leader and a standby, that its job runs, and that the members know the leader. */
 import { counted, limits } from '@herald/core';
 import { formatSpan, listNames } from '@herald/core/wording';
-import type { JobInfo } from '@herald/wire';
+import { groupedBy, type JobInfo } from '@herald/wire';
 import {
   standingsIn,
   type CandidacyState,
@@ -55,18 +55,13 @@ export function leaderless(state: ClusterState): readonly Problem[] {
   }
   const vacant = state.elections.filter(({ status }) => status !== 'current');
   // An outage of etcd can leave a thousand elections without a leader, so elections with the same problem share one report.
-  const alike = new Map<string, { readonly first: ElectionState; readonly names: string[] }>();
-  for (const each of vacant) {
-    const key = `${describeVacancy(each, '')} ${remedyOfVacancy(each, state, '')}`;
-    const known = alike.get(key);
-    if (known === undefined) alike.set(key, { first: each, names: [each.election] });
-    else known.names.push(each.election);
-  }
-  return [...alike.values()].map(({ first, names }) => ({
-    elections: names,
-    problem: describeVacancy(first, listNames(names)),
-    remedy: remedyOfVacancy(first, state),
-  }));
+  const keyOf = (each: ElectionState): string =>
+    `${describeVacancy(each, '')} ${remedyOfVacancy(each, state, '')}`;
+  return groupedBy(vacant, keyOf).map((alike) => {
+    const names = alike.map(({ election }) => election);
+    const problem = describeVacancy(alike[0], listNames(names));
+    return { elections: names, problem, remedy: remedyOfVacancy(alike[0], state) };
+  });
 }
 
 /** Members keep the last record of an election after its electors have gone, so they count it in `news`. */

@@ -1,5 +1,5 @@
 /** Limits how often events of one kind are logged. Each log line says how many events were suppressed before it. */
-import { dropOldest } from './oldest.ts';
+import { setNewest } from './oldest.ts';
 
 /** Pause after a logged event. It doubles while events continue, up to the maximum. */
 const pause = { firstMs: 10_000, maxMs: 60_000 };
@@ -34,9 +34,7 @@ export class LogThrottle {
     }
     const goesOn = known !== undefined && sinceMs < 2 * known.pauseMs;
     const pauseMs = goesOn ? Math.min(2 * known.pauseMs, pause.maxMs) : pause.firstMs;
-    this.#kinds.delete(kind);
-    this.#kinds.set(kind, { admittedAtMs, pauseMs, suppressed: 0 });
-    dropOldest(this.#kinds, kindsMax);
+    setNewest(this.#kinds, kind, { admittedAtMs, pauseMs, suppressed: 0 }, kindsMax);
     return known?.suppressed ?? 0;
   }
 }

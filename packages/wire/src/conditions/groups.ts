@@ -55,14 +55,21 @@ function withNewestFlapping(conditions: readonly MemberCondition[]): readonly Me
 }
 
 /** Groups and their items keep the order of `items`. */
-export function groupedBy<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
-  const groups = new Map<string, [T, ...T[]]>();
+export function groupsByKey<T, Key>(
+  items: readonly T[],
+  keyOf: (item: T) => Key,
+): Map<Key, [T, ...T[]]> {
+  const groups = new Map<Key, [T, ...T[]]>();
   for (const each of items) {
     const group = groups.get(keyOf(each));
     if (group === undefined) groups.set(keyOf(each), [each]);
     else group.push(each);
   }
-  return [...groups.values()];
+  return groups;
+}
+
+export function groupedBy<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
+  return [...groupsByKey(items, keyOf).values()];
 }
 
 function merged(

@@ -7,6 +7,7 @@
  */
 import { ADDRCONFIG } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
+import { setNewest } from '../base/oldest.ts';
 import { ofOwnFamilies, type Addresses } from './ip-addresses.ts';
 import { lateLookUpOf, lookUpOf } from './name-queries.ts';
 
@@ -109,10 +110,7 @@ async function lookUpForSocket(host: string, hints: number): Promise<Addresses> 
 }
 
 export function rememberAddresses(host: string, addresses: Addresses): void {
-  lastAddresses.delete(host);
-  lastAddresses.set(host, addresses);
-  const [oldest = host] = lastAddresses.keys();
-  if (lastAddresses.size > lastAddressesMax) lastAddresses.delete(oldest);
+  setNewest(lastAddresses, host, addresses, lastAddressesMax);
 }
 
 /** The next use of `host` waits for the name server. */

@@ -4,7 +4,8 @@
  */
 import { realpathSync } from 'node:fs';
 import { tryRead } from '@herald/core';
-import { formatTime, timezoneProblem, type Run, type Schedule } from '../jobs/index.ts';
+import { formatTime } from '@herald/core/wording';
+import { timezoneProblem, type Run, type Schedule } from '../jobs/index.ts';
 
 /** Half of the shortest interval, so a start always belongs to the nearer of two due times that are a minute apart. */
 const earlyMsMax = 30_000;

@@ -30,7 +30,7 @@ import { SignIn, type EtcdUser, type Token } from './sign-in.ts';
 
 /** The part of etcd's response header that matters here. */
 export interface RawHeader {
-  /** `0` if the response has no cluster id: see `#checkCluster`. */
+  /** `0` if the response has no cluster id: see `checkCluster`. */
   readonly cluster_id: string;
   readonly revision: string;
   readonly raft_term: string;
@@ -275,7 +275,7 @@ export class EtcdSession implements Disposable {
       if (subject === 'data') connection.noteAnswer();
       this.#last[subject].hasTimedOut = false;
       if (token !== undefined) this.#signIn?.prove(token);
-      this.#checkCluster(response.header, connection, anyCluster);
+      this.checkCluster(response.header, connection, anyCluster);
       this.#options.onCall?.(subject, 'ok');
       return response;
     } catch (thrown) {
@@ -350,16 +350,11 @@ export class EtcdSession implements Disposable {
     this.#connections.drop();
   }
 
-  /** Checks the header of an answer that came on a stream. */
-  checkHeader(connection: EtcdConnection, header: RawHeader): void {
-    this.#checkCluster(header, connection);
-  }
-
   /**
    * Throws if the response comes from an unexpected etcd cluster. Cluster id 0 is accepted: `etcd grpc-proxy` sends it
    * when merging a new watch into an existing one (`add` in etcd's `server/proxy/grpcproxy/watch_broadcast.go`).
    */
-  #checkCluster(
+  checkCluster(
     { cluster_id: id }: RawHeader,
     { dial, endpoint }: EtcdConnection,
     anyCluster = false,

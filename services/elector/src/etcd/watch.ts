@@ -61,7 +61,7 @@ export async function* watchPrefixes(
     let missing = prefixes.length;
     for await (const answer of connection.watch(requests, watchAbort.signal)) {
       if (answer.created && --missing === 0) cancelTimer();
-      session.checkHeader(connection, answer.header);
+      session.checkCluster(answer.header, connection);
       if (answer.canceled) throw new ElectorError('WATCH_ENDED', `${what}: ${reasonOf(answer)}`);
       if (answer.events.length > 0) yield answer.events.map(toChange);
     }

@@ -14,10 +14,11 @@
  * | was due later than the next due time        |                                | refuse: a clock is wrong        |
  */
 import { limits, type ElectionName, type FencingToken, type NodeId } from '@herald/core';
+import { formatTime } from '@herald/core/wording';
 import { ElectorError } from '../errors.ts';
 import type { JobChange } from './etcd-job-store.ts';
 import { noOrders, ordersIn, type Order, type Orders } from './orders.ts';
-import { formatTime, type JobRecord, type Run, type RunResult } from './record.ts';
+import type { JobRecord, Run, RunResult } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
 export const attemptsMax = 3;

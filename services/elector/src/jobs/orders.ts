@@ -6,6 +6,7 @@
  * does not change the last due time. It is dropped if the lineage is raised.
  */
 import { limits, type ElectionName } from '@herald/core';
+import { formatTime } from '@herald/core/wording';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
 import {
@@ -16,7 +17,7 @@ import {
   wholeNumberIn,
   type Extensible,
 } from '../etcd/stored-json.ts';
-import { formatRuns, formatTime, readRun, valueBytesMax, type Run } from './record.ts';
+import { formatRuns, readRun, valueBytesMax, type Run } from './record.ts';
 
 export interface Order {
   /** The operator. */

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { formatJob, formatTime, readJob, type JobRecord } from './record.ts';
+import { formatTime } from '@herald/core/wording';
+import { formatJob, readJob, type JobRecord } from './record.ts';
 
 const dueMs = Date.parse('2027-03-01T03:00:00Z');
 const run = { dueMs, attempt: 1, by: parseNodeId('db-1'), epoch: 17n, begunMs: dueMs + 12 };

@@ -3,6 +3,7 @@
  * has no lease, so it outlives every leader. Its value is human-readable JSON.
  */
 import { limits, parseNodeId, type ElectionName, type NodeId } from '@herald/core';
+import { formatTime } from '@herald/core/wording';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
 import {
@@ -142,12 +143,4 @@ export function readRun(run: Readonly<Record<string, unknown>>): Run {
     ...(origin !== undefined && { origin: textIn(origin) }),
     ...asLaterFields(others),
   };
-}
-
-/**
- * The format of `HERALD_DUE`. A due time is a whole second, and must have a single spelling because
- * programs use it as a key.
- */
-export function formatTime(ms: number): string {
-  return new Date(ms).toISOString().replace('.000Z', 'Z');
 }

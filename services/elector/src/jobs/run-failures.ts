@@ -13,12 +13,12 @@ import {
   withoutCredentials,
   type ElectionName,
 } from '@herald/core';
+import { formatTime } from '@herald/core/wording';
 import { silentLogger } from '@herald/program/embedding';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
 import { CommandFailed } from './command-outcome.ts';
 import type { DueRun } from './job-plan.ts';
-import { formatTime } from './record.ts';
 
 /** How often a run checks that the event loop is turning. */
 const tickMs = 500;

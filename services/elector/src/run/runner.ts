@@ -15,6 +15,7 @@
  * `--stop-signal` replaces each SIGTERM of this table.
  */
 import { assert, messageOf } from '@herald/core';
+import { formatTime } from '@herald/core/wording';
 import { exitCodes, visibleText } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import { aborted, untilAborted } from '@herald/wire/wait';
@@ -26,7 +27,7 @@ import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
-import { CommandFailed, formatTime, RunRemark, type DueRun, type Obstacle } from '../jobs/index.ts';
+import { CommandFailed, RunRemark, type DueRun, type Obstacle } from '../jobs/index.ts';
 import { removeNotice, writeNotice } from '../last-will/index.ts';
 import type { CommandCheck } from './command-check.ts';
 import { CommandGroup, type StopOptions } from './command-group.ts';

@@ -4,20 +4,18 @@
  */
 import type { Census, CensusEntry, MemberSummary } from './contract.ts';
 import { holds } from './knowledge.ts';
+import type { RingPosition } from './link-path.ts';
 import { treePositions, type TreePosition } from './tree.ts';
 
 /** More dots would cover each other. */
 const dotsMax = 1_500;
 
-export interface Dot {
+export interface Dot extends RingPosition {
   /** A member, or what the members of a group have in common. */
   readonly id: string;
   /** How many members the dot stands for. */
   readonly count: number;
   readonly parent: Dot | undefined;
-  readonly ring: number;
-  /** In radians, clockwise from the top. */
-  readonly angle: number;
   /** Time from the publication of the news until it arrived. Undefined if it did not. */
   readonly arrivalMs: number | undefined;
   /** Whether the member has the change according to its last answer. */

@@ -4,14 +4,10 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { formatSpan } from '@herald/core/wording';
 import type { Dot } from './dots.ts';
 import type { Role } from './contract.ts';
-import { TreePainter } from './tree-painter.ts';
+import { TreePainter, type TreeScene } from './tree-painter.ts';
 import type { Wave } from './wave.ts';
 
-interface TreeCanvasProps {
-  readonly dots: readonly Dot[];
-  readonly roles: ReadonlyMap<string, Role>;
-  readonly zones: readonly string[];
-  readonly found: ReadonlySet<string> | undefined;
+interface TreeCanvasProps extends Omit<TreeScene, 'focus'> {
   readonly wave: Wave;
   /** Whenever this value changes, the spread of the news is replayed as a wave. */
   readonly playKey: string | undefined;

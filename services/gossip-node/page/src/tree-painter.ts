@@ -22,13 +22,12 @@ const edgeRoom = 16;
 /** One colour for each zone. All further zones share the last one. */
 const zoneColours = 8;
 
-interface TreeScene {
+export interface TreeScene {
   readonly dots: readonly Dot[];
   readonly roles: ReadonlyMap<string, Role>;
   /** In the order of their colours. */
   readonly zones: readonly string[];
   readonly focus?: string | undefined;
-  /** Members whose ids do not contain this text fade. */
   /** The ids that a search has found. Undefined without a search. */
   readonly found: ReadonlySet<string> | undefined;
 }

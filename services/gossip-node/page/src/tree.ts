@@ -5,6 +5,7 @@
  */
 import { hierarchy, tree } from 'd3-hierarchy';
 import type { CensusEntry } from './contract.ts';
+import type { RingPosition } from './link-path.ts';
 
 /**
  * The most rings that are drawn. No real update takes more hops than this, and the limit keeps one
@@ -12,14 +13,10 @@ import type { CensusEntry } from './contract.ts';
  */
 const ringsMax = 16;
 
-export interface TreePosition {
+export interface TreePosition extends RingPosition {
   readonly entry: CensusEntry;
   /** The member that passed the news on. Undefined in the centre, and if it is unknown. */
   readonly parent: TreePosition | undefined;
-  /** 0 is the centre. */
-  readonly ring: number;
-  /** In radians, clockwise from the top. */
-  readonly angle: number;
 }
 
 interface Branch {

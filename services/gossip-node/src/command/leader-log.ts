@@ -1,7 +1,7 @@
 /** Logs each change of leader, after the node has passed it on. Renewals are not logged. */
 import { limits, type ElectionName, type HeldRecord, type LeaderRecord } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import { dropOldest } from '@herald/wire';
+import { setNewest } from '@herald/wire';
 
 export function createLeaderLog(logger: Logger): (held: HeldRecord, isChange: boolean) => void {
   const logged = new Map<ElectionName, string>();
@@ -12,9 +12,7 @@ export function createLeaderLog(logger: Logger): (held: HeldRecord, isChange: bo
     const text = whatIsNew(record);
     const event = `${text} ${lineage}.${epoch}`;
     if (logged.get(election) === event) return;
-    logged.delete(election);
-    logged.set(election, event);
-    dropOldest(logged, limits.electionsMax);
+    setNewest(logged, election, event, limits.electionsMax);
     const leader = record.kind === 'leader' ? record.leader.id : undefined;
     // P3.1: all members behind this one would wait while the line is formatted. A microtask is too
     // early, because node:http2 writes in a native immediate, which runs just before this one.

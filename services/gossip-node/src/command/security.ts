@@ -20,7 +20,10 @@ export function openSecurity(
   { logger, options, own }: CommandContext<typeof memberOptions>,
   etcd?: EtcdPaths,
 ): MemberSecurity {
-  const report = createFileReport(logger);
+  const report: FileReport = (outcome, text) => {
+    if (outcome === 'refused') logger.error({ reason: text }, 'new keys or certificates refused');
+    else logger.info({ reason: text }, 'keys or certificates replaced');
+  };
   const warn = (text: string): void => {
     logger.warn(text);
   };
@@ -44,11 +47,4 @@ export function openSecurity(
     );
   }
   return { cluster, keys };
-}
-
-function createFileReport(logger: CommandContext<typeof memberOptions>['logger']): FileReport {
-  return (outcome, text) => {
-    if (outcome === 'refused') logger.error({ reason: text }, 'new keys or certificates refused');
-    else logger.info({ reason: text }, 'keys or certificates replaced');
-  };
 }

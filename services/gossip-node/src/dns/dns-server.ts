@@ -14,7 +14,7 @@ import {
 } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import { lookUpIPv4First } from '@herald/wire/look-up-host';
-import { dropOldest } from '@herald/wire';
+import { setNewest } from '@herald/wire';
 import { answerQuestion, zoneOf, type DnsSource, type ResolveHost } from './answer.ts';
 import { readQuery, writeReply } from './message.ts';
 import { openUdpPort, type Receive } from './udp-port.ts';
@@ -166,9 +166,7 @@ class QuestionLimiter {
     const nowMs = this.#clock.nowMs();
     const own =
       this.#byAddress.get(address) ?? new TokenBucket(dnsLimits.questionsPerAddress, nowMs);
-    this.#byAddress.delete(address);
-    this.#byAddress.set(address, own);
-    dropOldest(this.#byAddress, dnsLimits.addressesMax);
+    setNewest(this.#byAddress, address, own, dnsLimits.addressesMax);
     return own.take(nowMs) && this.#all.take(nowMs);
   }
 }

@@ -15,7 +15,7 @@ import {
 import { MemberError, type AnsweringMember } from '@herald/member';
 import { limits, type CensusEntry } from '@herald/core';
 import { z } from 'zod';
-import { electionPath, sendUnknownElection } from './parameters.ts';
+import { electionPath, sendUnknownElection, switchParameter } from './parameters.ts';
 
 /**
  * The default length of a list of members, which then takes about 500 kB. Callers that want a
@@ -97,10 +97,9 @@ const convergenceSchema = z.object({
 
 /** `?details` and `?details=true` mean the same. */
 const convergenceQuery = z.strictObject({
-  details: z
-    .enum(['', 'true'])
-    .optional()
-    .describe('List every member, with the path by which the change reached it'),
+  details: switchParameter.describe(
+    'List every member, with the path by which the change reached it',
+  ),
 });
 
 export function addMemberRoutes(

@@ -1,10 +1,13 @@
-/** Checks the election's name in the paths of a node's HTTP routes, and answers 404 for one that is unknown. */
+/** The parameters that a node's HTTP routes share, and the answer 404 for an election that is unknown. */
 import { parseElectionName, type ElectionName } from '@herald/core';
 import { parsedBy } from '@herald/program';
 import { sendProblem, type HttpReply } from '@herald/program/http';
 import { z } from 'zod';
 
 export const electionPath = z.object({ election: parsedBy(parseElectionName) });
+
+/** `?details` and `?details=true` mean the same. Other values are refused. */
+export const switchParameter = z.enum(['', 'true']).optional();
 
 export function sendUnknownElection(reply: HttpReply, election: ElectionName): HttpReply {
   const detail =

@@ -3,7 +3,7 @@
  *
  * Rule P9.3: A slow reader skips outdated events, but never gets a version older than its last or its `Last-Event-ID`.
  */
-import { formatVersion, isNewer, type ElectionName, type Version } from '@herald/core';
+import { type ElectionName, formatVersion, isNewer, tryRead, type Version } from '@herald/core';
 import {
   addApiRoute,
   invalidRequest,
@@ -17,7 +17,7 @@ import {
 import type { AnsweringMember } from '@herald/member';
 import { z } from 'zod';
 import { knownLeaderIn } from './leader-routes.ts';
-import { electionPath } from './parameters.ts';
+import { electionPath, switchParameter } from './parameters.ts';
 import { tooManyStreams, sendEvents } from './send-events.ts';
 
 const eventStream = z
@@ -27,9 +27,8 @@ const eventStream = z
       `${JSON.stringify(Object.keys(leaderReplySchema.shape))}, or election and the status unknown`,
   );
 
-/** `?renewals` and `?renewals=true` mean the same. Other values are refused. */
 const watchQuery = z.strictObject({
-  renewals: z.enum(['', 'true']).optional().describe('Also send each renewal of the lease'),
+  renewals: switchParameter.describe('Also send each renewal of the lease'),
 });
 
 export function addWatchRoute(
@@ -69,12 +68,7 @@ export function addWatchRoute(
  * none skipped.
  */
 function parseEventId(lastEventId: string | string[] | undefined): Version | undefined {
-  if (typeof lastEventId !== 'string') return undefined;
-  try {
-    return parseVersion(lastEventId);
-  } catch {
-    return undefined;
-  }
+  return typeof lastEventId === 'string' ? tryRead(() => parseVersion(lastEventId)) : undefined;
 }
 
 /**
