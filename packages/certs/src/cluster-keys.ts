@@ -38,7 +38,6 @@ export interface ClusterKeysOptions {
   readonly electors: readonly NodeId[];
   /** The host names at which the members of etcd are dialled. Empty if etcd gets its certificates elsewhere. */
   readonly etcd: readonly string[];
-  /** How long new certificates are valid. */
   readonly validForMs: number;
   /** Milliseconds since 1970; default: the wall clock. */
   readonly nowMs?: number;
@@ -329,7 +328,6 @@ async function restoreAuthority(text: string) {
   return { authority, cert: found, cluster };
 }
 
-/** Whether a certificate can be kept: it has the right names, issuer and key, is valid now, and does not expire soon. */
 function isGood(
   { cert, key }: IssuedCertificate,
   issuer: X509Certificate,

@@ -5,7 +5,6 @@ import { visibleJson, visibleText } from '@herald/program';
 
 const tones = { bold: 'bold', dim: 'dim', good: 'green', bad: 'red' } as const;
 
-/** Where answers are shown. */
 export interface Screen {
   /** Undefined for files and pipes, so their tables are never cut. */
   readonly size: { readonly columns: number; readonly rows: number } | undefined;

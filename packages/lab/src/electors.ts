@@ -17,7 +17,6 @@ import {
 import { dropOldest } from '@herald/wire';
 import { Leaderships } from './leaderships.ts';
 
-/** Log lines that are kept for the error message if an elector ends. */
 const keptLinesMax = 200;
 /**
  * The number of changes that are kept. A lab may stay up for days, but measures a change within

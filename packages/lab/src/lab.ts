@@ -35,7 +35,6 @@ import { spreadOf, type Spread } from './statistics.ts';
 const quietMs = 300;
 /** A node that has not heard of a change within this time counts as not reached. */
 const spreadTimeoutMs = 30_000;
-/** The number of nodes that electors and clients get as seeds. */
 const seedsMax = 3;
 const keysLifetimeMs = 30 * 24 * 3_600_000;
 
@@ -73,7 +72,6 @@ export interface LabOptions {
   readonly signal?: AbortSignal;
   /** Reports the progress of the start. The last call for each part has `isDone` set. */
   readonly progress?: (part: string, text: string, isDone: boolean) => void;
-  /** Called with each line that the nodes log. */
   readonly onLine?: (line: string) => void;
 }
 
@@ -120,7 +118,6 @@ interface LabParts {
   readonly prefix: string;
   readonly nodes: Nodes;
   readonly electors: Electors;
-  /** Where the first node answers over HTTP. */
   readonly httpUrl: string;
   /** Members that are neither nodes nor electors of the lab. */
   readonly guests: number;
@@ -248,7 +245,6 @@ export function describeEtcd({ version, source, endpoints }: EtcdCluster): strin
   }
 }
 
-/** Waits for a leader above `afterEpoch`, and for the news to reach the nodes. */
 async function measureChange(
   { electors, nodes }: Pick<LabParts, 'electors' | 'nodes'>,
   afterEpoch: bigint,

@@ -51,7 +51,6 @@ export interface Arrival {
   readonly hops: number;
 }
 
-/** A node's count of the members. */
 export interface LiveAndGone {
   readonly live: number;
   /** Unreachable, or left. */

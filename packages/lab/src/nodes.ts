@@ -73,7 +73,6 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     for (const group of this.groups) this.#watch(group);
   }
 
-  /** The nodes whose process is running. */
   get live(): readonly LabNode[] {
     return this.#liveGroups.flatMap(({ nodes }) => nodes);
   }

@@ -21,7 +21,6 @@ const healthPath = '/healthz';
 const leadershipSchema = z.object({ epoch: z.string() });
 
 export interface LabService extends AsyncDisposable {
-  /** The flags with which its elector publishes and checks the service, and answers its requests. */
   readonly electorFlags: readonly string[];
 }
 

@@ -14,7 +14,6 @@ const styles = { bold: 'bold', dim: 'dim', good: 'green', bad: 'red' } as const;
 export class Terminal {
   readonly #output: NodeJS.WriteStream;
   readonly #isLive: boolean;
-  /** Whether a progress row is on the screen, without a newline. */
   #hasProgress = false;
   #lastProgress = { label: '', atMs: 0 };
 

@@ -36,7 +36,6 @@ export function hasHostName(address: Address): boolean {
   return hostKind(host) === 'other' && isIP(bareHost(host)) === 0;
 }
 
-/** The result of the last DNS lookup of a seed's host name. */
 interface ResolvedName {
   /** All resolved IP addresses, including this member's, sorted and comma-separated. Used to detect changes. */
   readonly hosts: string;

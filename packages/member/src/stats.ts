@@ -25,7 +25,6 @@ export interface MemberStats extends FrameCounts {
   readonly membership: Readonly<MembershipCounters>;
 }
 
-/** The components of a member that count something. */
 interface CountingParts {
   readonly admission: Admission;
   readonly engine: Engine;

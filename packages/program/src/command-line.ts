@@ -23,7 +23,6 @@ type CommandLine<Table extends OptionTable> =
       readonly operands: readonly string[];
       readonly flags: ReadonlySet<string>;
       readonly chosen: ReadonlySet<string>;
-      /** Misspelt variables that were probably meant for this command. */
       readonly warnings: readonly string[];
     }
   | { readonly kind: 'help' }
@@ -152,7 +151,6 @@ interface OptionResult {
   readonly problems: readonly OptionProblem[];
 }
 
-/** Where an option's value comes from, and the name under which its problems are reported. */
 interface OptionSource {
   readonly kind: 'flag' | 'variable' | 'default';
   readonly field: string;

@@ -57,10 +57,8 @@ interface RepeatableOption extends OptionEntry {
 
 export type CommandOption = SingleOption | RepeatableOption;
 
-/** Options by the names under which the command reads them. */
 export type OptionTable = Readonly<Record<string, CommandOption>>;
 
-/** The values of a table's options after all checks. */
 export type ParsedOptions<Table extends OptionTable> = {
   readonly [Name in keyof Table]:
     | z.output<Table[Name]['schema']>
@@ -123,7 +121,6 @@ export interface Command<Table extends OptionTable = OptionTable> {
   run(context: CommandContext<Table>): Promise<number | undefined> | Promise<void>;
 }
 
-/** What a command can use while it runs. */
 export interface CommandContext<Table extends OptionTable> {
   readonly options: ParsedOptions<Table>;
   readonly operands: readonly string[];
@@ -161,7 +158,6 @@ export function defineOptions<const Table extends OptionTable>(table: Table): Ta
   return table;
 }
 
-/** Gives `run` and `check` the types of the command's own options. */
 export function defineCommand<const Table extends OptionTable>(
   command: Command<Table>,
 ): Command<Table> {

@@ -61,7 +61,6 @@ function underHeadings<Item extends { readonly group?: string }>(
   return [...groups].map(([heading, rows]) => [`${heading}:`, ...rows].join('\n'));
 }
 
-/** The part of the help that applies to every command. */
 const generalHelp = [
   wrap(
     'Flags override environment variables. Repeatable options also take ' +

@@ -9,7 +9,6 @@ import { lookUpHost, type Addresses } from '@herald/wire/look-up-host';
 import type { ListenAddress } from './listen-address.ts';
 import type { NetworkOptions } from './reachable.ts';
 
-/** The client's and the server's IP address of a request. */
 export interface RequestAddresses {
   readonly remoteAddress?: string | undefined;
   readonly localAddress?: string | undefined;

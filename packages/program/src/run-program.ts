@@ -62,7 +62,6 @@ interface ProgramIo {
   readonly openLog?: (to: 'stdout' | 'stderr') => LogDestination;
 }
 
-/** Runs the command that this process was started with, and then exits the process. */
 export async function runProgram(program: ProgramDefinition): Promise<never> {
   const stopping = new AbortController();
   const stop = (reason: string): void => {

@@ -28,7 +28,6 @@ interface HandOverWait {
    */
   readonly silenceMs: number;
   readonly signal: AbortSignal;
-  /** Shows a line of progress to the user. */
   readonly report: (line: string) => void;
 }
 

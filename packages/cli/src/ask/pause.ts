@@ -93,7 +93,6 @@ function oneId([id, ...more]: readonly string[], command: string): string {
   throw new ProcessError('BAD_CONFIGURATION', fix);
 }
 
-/** Formats an elector's status with the same fields as `herald status --json`. */
 function electorLine(route: Route, status: StatusResponse): string {
   const elections = electionStates([status]).map(({ isCountLate: _, news: __, ...state }) => ({
     ...state,
@@ -103,7 +102,6 @@ function electorLine(route: Route, status: StatusResponse): string {
   return toLine({ electors, elections, ...route });
 }
 
-/** Reports the result of `herald pause`, and the current leader of each election. */
 function formatPaused(status: StatusResponse): string {
   const { electorId } = status;
   if (isLeading(status))

@@ -5,7 +5,6 @@
 import type { Inspection } from '@herald/elector/inspect-etcd';
 
 export interface Corruption {
-  /** Whether the member that has answered is one of them. */
   readonly isOwn: boolean;
   readonly names: readonly string[];
 }

@@ -31,7 +31,6 @@ export function note(check: Finding['check'], subject: string, text: string): Fi
   return finding(check, subject, `note: ${text}`);
 }
 
-/** The finding of a check that could not be run. */
 export function skipped(check: Finding['check'], found: string): Finding {
   return { check, subject: '-', state: 'skipped', found: visibleText(found), remedy: undefined };
 }

@@ -59,7 +59,6 @@ export function isAnswer({ outcome }: Attempt): boolean {
   return !(withoutAnswer as readonly string[]).includes(outcome);
 }
 
-/** The newest attempts of a call, and counters that cover all of its attempts. */
 export class AttemptLog {
   readonly attempts: Attempt[] = [];
   /**

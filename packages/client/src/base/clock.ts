@@ -55,7 +55,6 @@ export function startStallTolerantTimer(
   };
 }
 
-/** Resolves when `delayMs` have passed or `signal` aborts, whichever comes first. */
 export function sleep(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
   return firstOf([(then) => clock.startTimer(delayMs, then)], signal);
 }

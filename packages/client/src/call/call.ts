@@ -29,7 +29,6 @@ interface CallPlan {
 
 /** The progress of the work of `withLeader`. `work.ts` updates it. */
 interface WorkProgress {
-  /** How many times the work was started. */
   runs: number;
   readonly trace: WorkTrace;
   /** The last retryable error that the work threw. */
@@ -118,13 +117,11 @@ export class PendingCall implements Disposable {
     });
   }
 
-  /** Stores the leader that the call used, for the observer's `onEnd` hook. */
   reportLeader(leader: LeaderResult): LeaderResult {
     this.#leader = leader;
     return leader;
   }
 
-  /** Runs `body`, and reports to the call's observer how it ended. */
   async observe<T>(body: () => Promise<T>): Promise<T> {
     const onEnd = this.observer?.onEnd;
     if (onEnd === undefined) return body();

@@ -8,7 +8,6 @@ export class WorkTrace {
     return this.#mayHaveRun;
   }
 
-  /** Records that the work was started and may have had an effect. */
   noteRun(): void {
     this.#mayHaveRun = true;
   }

@@ -28,7 +28,6 @@ export const policyName = 'herald_leader';
 
 export const loadBalancingConfig = [{ [policyName]: {} }];
 
-/** The key of the resolver attribute that holds the leader record's version, as text. */
 export const versionAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_version`;
 
 /** The key of the resolver attribute that says which calls wait for a leader: `all`, `limited` or `none`. */

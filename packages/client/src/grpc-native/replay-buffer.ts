@@ -11,7 +11,6 @@ import type { NextCall } from '@grpc/grpc-js';
  */
 export const replayMessagesMax = 32;
 
-/** The next call in the grpc-js interceptor chain. */
 export type LowerCall = ReturnType<NextCall>;
 export type MessageContext = Parameters<LowerCall['sendMessageWithContext']>[0];
 
@@ -38,7 +37,6 @@ export class ReplayBuffer<Message> {
   #isWriting = false;
   #call: Receiver<Message> | undefined;
 
-  /** Whether all sent messages are still kept. */
   get canReplay(): boolean {
     return this.#canReplay;
   }
@@ -49,7 +47,6 @@ export class ReplayBuffer<Message> {
     this.#pump();
   }
 
-  /** No more messages will come. */
   close(): void {
     this.#isClosed = true;
     this.#pump();

@@ -18,7 +18,6 @@ import { fromUri, type HeraldTarget } from './target.ts';
 
 type ResolverListener = experimental.ResolverListener;
 
-/** The settings that `leaderChannelOptions` passes to the resolver in the channel's options. */
 export interface ResolverSettings {
   readonly source: ElectionSource;
   readonly allowExpired: boolean;
@@ -63,7 +62,6 @@ class LeaderResolver implements experimental.Resolver {
   readonly #options: ChannelOptions;
   /** Set from the first `updateResolution` until `destroy`. */
   #following: { readonly election: Election; readonly stopping: AbortController } | undefined;
-  /** Why the client has no record. */
   #lookupError: HeraldClientError | undefined;
   #cancelWait: CancelTimer = () => undefined;
 

@@ -241,7 +241,6 @@ export class StubCall implements LowerCall {
     else void this.#retryAtLeader(retryLoop, election, peer, error);
   }
 
-  /** Sends the call to the leader, until a server accepts it or the time is up. */
   async #retryAtLeader(
     retryLoop: RetryLoop,
     election: Election,

@@ -66,7 +66,6 @@ type WithLeader = (
   limit: TimeLimit,
 ) => Promise<Response>;
 
-/** The state that a request shares with its redirects. */
 interface FetchCall {
   readonly limit: TimeLimit;
   tries?: LeaderAttempts;

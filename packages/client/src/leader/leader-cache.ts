@@ -273,14 +273,12 @@ export class LeaderCache {
 
 /** The conditions that a record must meet for one call. */
 export interface Requirement {
-  /** The lowest epoch that the call accepts. */
   readonly minEpoch: bigint;
   /** The lineage of `minEpoch`. Any leader of a later lineage is accepted. Default: the record's lineage. */
   readonly lineage?: number | undefined;
   /** The lineage that a bare `minEpoch` belongs to. A later lineage is accepted only if epochs have restarted since. */
   readonly askedIn?: number | undefined;
   readonly maxAgeMs: number;
-  /** Whether the call accepts a leader whose record has expired. */
   readonly allowExpired: boolean;
 }
 

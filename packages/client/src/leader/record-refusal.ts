@@ -4,13 +4,11 @@
  */
 import type { HeldRecord, LeaderClaim, Version } from '@herald/core';
 
-/** Why the client rejected an incoming leader record. */
 export interface RecordRefusal {
   /**
    * `set-back`: epochs went backwards, because etcd was wiped or restored. `objection`: the record failed validation.
    */
   readonly kind: 'set-back' | 'objection';
-  /** The cause and the remedy, as human-readable text. */
   readonly text: string;
 }
 

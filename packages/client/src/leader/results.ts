@@ -71,7 +71,6 @@ export interface LeaderResult extends LeaderFacts {
   readonly retries: number;
 }
 
-/** How a result came about. */
 type ResultOrigin = Omit<LeaderResult, keyof LeaderFacts>;
 
 export const fromCache: ResultOrigin = {

@@ -87,7 +87,6 @@ function noteUnclaimed(server: string, at: number): void {
     lastUnclaimed.delete(lastUnclaimed.keys().next().value ?? '');
 }
 
-/** A request of undici or `node:http`. */
 interface Request {
   readonly method: string;
   readonly origin?: string | URL;

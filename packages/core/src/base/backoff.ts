@@ -25,7 +25,6 @@ export class Backoff {
     this.#ceilingMs = range.baseMs;
   }
 
-  /** The delay after one more failure. */
   nextMs(): number {
     const ceilingMs = Math.min(this.#range.capMs, this.#ceilingMs);
     this.#ceilingMs = 2 * ceilingMs;

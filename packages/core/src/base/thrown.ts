@@ -22,7 +22,6 @@ export function tryRead<Value>(read: () => Value): Value | undefined {
   }
 }
 
-/** An `instanceof` check that returns false instead of throwing. */
 export function isInstance<Instance>(
   value: unknown,
   kind: abstract new (...args: never[]) => Instance,

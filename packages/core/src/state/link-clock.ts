@@ -25,7 +25,6 @@ interface RoundTrip {
   quickestMs: number;
 }
 
-/** Converts a clock reading to the form that frames carry. */
 export function timestamp(nowMs: number): number {
   return Math.floor(nowMs) | 0;
 }
@@ -51,7 +50,6 @@ export class LinkClock {
     return this.#roundTrips.length;
   }
 
-  /** Records a reply that arrived `roundTripMs` after its request was sent. */
   measured(roundTripMs: number, sentAtMs: number, nowMs: number): void {
     if (this.#roundTrips.length >= roundTripsMax) this.#roundTrips.shift();
     const quickestMs = this.#differenceMs(sentAtMs, nowMs);

@@ -24,7 +24,6 @@ export interface Target {
   readonly id: string;
   readonly role: 'elector' | 'process';
   readonly name: string;
-  /** The ids of the nodes that run in this process. */
   readonly members?: readonly string[];
   readonly state: ProcessCondition;
   readonly actions: readonly ActionName[];
@@ -37,7 +36,6 @@ const possible: Readonly<Record<ProcessCondition, readonly ActionName[]>> = {
   dead: ['start'],
 };
 
-/** What an elector and a process of nodes have in common. */
 interface ControlledProcess extends Pick<Target, 'id' | 'role' | 'name' | 'members'> {
   readonly isRunning: boolean;
   readonly process: Pick<Program, 'pause' | 'resume'> & { readonly kill: () => Promise<unknown> };

@@ -23,7 +23,6 @@ export class LabPage {
     return `${this.#origin}/#token=${this.#token}`;
   }
 
-  /** Where the page's member answers clients. */
   get memberAddress(): string {
     return this.#memberAddress;
   }
@@ -32,7 +31,6 @@ export class LabPage {
     this.#controls = controls;
   }
 
-  /** Serves the page until the returned resource is disposed of. */
   async start({ keys: folder, seeds }: MemberPlace, logger: Logger): Promise<AsyncDisposable> {
     const { cluster, host } = labNames;
     const keys = readKeys(folder, 'node');

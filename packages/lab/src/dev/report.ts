@@ -105,7 +105,6 @@ export function roundedOrNull(value: number | undefined): number | null {
   return value === undefined ? null : rounded(value, 2);
 }
 
-/** Observations that are not part of the report. */
 export interface Observed {
   readonly overlaps: number;
   readonly leaderships: number;
@@ -119,7 +118,6 @@ export interface PromiseCheck {
   readonly seen: string;
 }
 
-/** One finding for each promise that was put to the test. */
 export function judge(report: LabReport, observed: Observed): readonly PromiseCheck[] {
   const { changes, client, electors, etcd, members, nodes } = report;
   const { epochInEtcd, epochInHerald, leaderships, overlaps } = observed;

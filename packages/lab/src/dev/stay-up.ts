@@ -22,13 +22,11 @@ interface StayUpOptions {
   readonly lab: Lab;
   readonly controls: Pick<Controls, 'staysDead'>;
   readonly pageUrl: string;
-  /** The path of the script that points a shell at the lab. */
   readonly script: string;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
 }
 
-/** Runs until the signal aborts. */
 export async function stayUp(options: StayUpOptions): Promise<void> {
   const { lab, controls, terminal, signal } = options;
   const { electors, nodes } = lab;

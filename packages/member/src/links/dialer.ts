@@ -47,7 +47,6 @@ export class Dialer {
   readonly #gatekeeper: Gatekeeper | undefined;
   readonly #listener: DialerListener;
   readonly #frameCounter: FrameCounter;
-  /** The cancel function of each dial in progress. */
   readonly #cancelByLink = new Map<LinkId, () => void>();
   /** Host names whose DNS lookup was slow and then failed. */
   readonly #unresolvableHosts = new Set<string>();

@@ -44,7 +44,6 @@ export function dialedStream(
   };
 }
 
-/** A stream that another member has opened. */
 export function acceptedStream(
   call: ServerDuplexStream<ReceivedMessage, SentMessage>,
 ): FrameStream {

@@ -12,7 +12,6 @@ import type { Socket } from 'node:net';
 export interface HandshakeQueueOptions {
   /** The maximum number of concurrent handshakes. Each may block the event loop for some milliseconds. */
   readonly inProgressMax: number;
-  /** The maximum number of handshakes that start in one event loop iteration. */
   readonly perIterationMax: number;
   /** The maximum number of waiting connections. Beyond it, the oldest is closed. */
   readonly waitingMax: number;

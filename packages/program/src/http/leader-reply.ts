@@ -56,7 +56,6 @@ type LeaderReply = Omit<z.output<typeof leaderReplySchema>, 'version'> & {
   readonly version: Version;
 };
 
-/** A record as this process knows it now. */
 export interface KnownLeader {
   readonly record: LeaderRecord;
   readonly status: RecordStatus;

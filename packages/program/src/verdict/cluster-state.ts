@@ -52,7 +52,6 @@ export interface ElectionState {
   /** `current`: somebody leads; `expired`: the last leader's lease may be over; `vacant`: nobody leads. */
   readonly status: 'current' | 'expired' | 'vacant' | 'unknown';
   readonly leaderId: string | undefined;
-  /** The address of the leader's service. */
   readonly address: string | undefined;
   /**
    * The address of the leader's elector. Set only if the leader is known from its gossip record
@@ -74,11 +73,9 @@ export interface ElectionState {
   readonly job: JobInfo | undefined;
   /** Undefined when the members were not counted. */
   readonly news: NewsState | undefined;
-  /** Whether the count of members timed out. */
   readonly isCountLate: boolean;
 }
 
-/** How many members hold the newest change of an election. */
 export interface NewsState {
   readonly members: number;
   readonly informed: number;
@@ -92,7 +89,6 @@ export interface ElectorState {
   readonly address: string;
   /** Why the elector did not answer, such as `could not be reached: connection refused`. Undefined if it answered. */
   readonly silence: string | undefined;
-  /** Set if keys are the cause of `silence`. */
   readonly keyFailure?: KeyFailure | undefined;
   /** The id of another elector that answered at this address. One of the two advertises an address that is not its own. */
   readonly answeredBy: string | undefined;

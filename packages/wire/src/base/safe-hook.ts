@@ -5,7 +5,6 @@
  */
 import { messageOf, tryRead, visibleLines, visibleText } from '@herald/core';
 
-/** Reports the error that the callback `name` threw or rejected with. */
 type FailureReport = (name: string, thrown: unknown) => void;
 
 /** Wraps a callback, so that it reports a failure and returns undefined instead of throwing. */

@@ -118,7 +118,6 @@ export function forgetAddresses(host: string): void {
   lastAddresses.delete(host);
 }
 
-/** Why `host` cannot be dialled yet, if the name server is the cause. */
 export function whyNoAddress(host: string): string | undefined {
   return lastAddresses.has(host) ? undefined : lateLookUpOf(host);
 }

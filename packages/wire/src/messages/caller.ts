@@ -72,7 +72,6 @@ const dialledKey = 'herald-dialled';
 /** The headers by which HTTP proxies make themselves known. */
 const proxyKeys = ['via', 'forwarded', 'x-forwarded-for', 'x-forwarded-proto', 'x-real-ip'];
 
-/** The header in which `client.fetch` names the address that it connects to. */
 export function dialledHeader(address: string): Record<string, string> {
   // An address may have characters that a header cannot carry.
   return { [dialledKey]: Buffer.from(address).toString('latin1') };

@@ -13,7 +13,6 @@ import {
 import { WireError } from '../base/errors.ts';
 import { missingIn, pemBlocks, privateKeysIn } from './pem.ts';
 
-/** An elector's own key. */
 export interface SigningKey {
   readonly keyId: string;
   readonly privateKey: KeyObject;

@@ -61,7 +61,6 @@ export class FileSet<Name extends string, Opened> implements Disposable {
     this.#opened = this.#open(this.#texts);
   }
 
-  /** The value that is currently in use. */
   get opened(): Opened {
     return this.#opened;
   }

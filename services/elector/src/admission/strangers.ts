@@ -27,7 +27,6 @@ import type { CandidateKey } from '../candidates/election-cache.ts';
  */
 export const findableMs = 3_000;
 
-/** The part of a campaign that is judged here. */
 interface Campaign {
   readonly election: ElectionName;
   readonly profile: Profile;
@@ -69,7 +68,6 @@ export class Strangers {
     return reason && `the cluster refuses this elector, so it is not a candidate: ${reason}`;
   }
 
-  /** Returns a warning if one of the election's candidates has another CA or cluster name. */
   warningIn(campaign: Campaign): string | undefined {
     const [stranger] = this.#strangersAmong(otherElectorsIn(campaign));
     return stranger && `the cluster refuses the candidate ${stranger.text}`;

@@ -42,7 +42,6 @@ export function chooseBackers({ backer, campaigns, context }: Holder): Backers {
   return chosen;
 }
 
-/** What a leader knows about its list after a renewal. */
 export interface ListFacts {
   readonly hasStandby: boolean;
   /** Whether the list has to be written, so that it names the standbys. */

@@ -78,7 +78,6 @@ export class Vouching {
     for (const [id, untilMs] of this.#expected) if (untilMs < nowMs) this.#expected.delete(id);
   }
 
-  /** Watches the leader that a read has shown, and returns whether its record is overdue. */
   watch(campaign: Campaign, view: ElectionView, changedCount: number): boolean {
     const [leader] = view.candidates;
     const leaderBefore = this.#watched.get(campaign)?.leader;

@@ -15,7 +15,6 @@ import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import type { EtcdCommandOptions } from './etcd-options.ts';
 import { operatorName } from './operator-name.ts';
 
-/** The operations that those commands use. */
 export interface StoredInEtcd {
   /** The names of the elections that have a history or a job. A name can appear twice. */
   elections(): Promise<readonly string[]>;

@@ -38,7 +38,6 @@ export interface Inspection {
   readonly ids: { readonly clusterId: string; readonly memberId: string } | undefined;
   /** Undefined if it did not list them. A proxy has none, because it lists only itself. */
   readonly members: readonly EtcdMember[] | undefined;
-  /** Whether it is `etcd grpc-proxy`, and this user has signed in with a password. */
   readonly hasTokenAtProxy?: boolean;
 }
 

@@ -65,7 +65,6 @@ export class EtcdAddresses {
     return Math.min(countMachines(this.#names.get(endpoint)?.cached ?? []), membersPerNameMax) || 1;
   }
 
-  /** Creates the object that chooses the IP addresses for a new connection. */
   dial(endpoint: string): Dial {
     const name = this.#names.get(endpoint);
     assert(name !== undefined, 'a session dials only its own endpoints');
@@ -150,12 +149,10 @@ export class Dial implements Dialling {
     return peer;
   }
 
-  /** Describes the DNS problem, if that is why this connection has no address yet. */
   whyNoAddress(): string | undefined {
     return this.#order === undefined ? whyNoAddress(this.#name.host) : undefined;
   }
 
-  /** Describes the failed DNS lookup, if cached addresses were dialled instead. */
   failedLookUp(): string | undefined {
     const { failure, host } = this.#name;
     if (failure === undefined || this.#order === undefined) return undefined;

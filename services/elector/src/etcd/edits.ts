@@ -71,7 +71,6 @@ export function splitEdits(
   return parts;
 }
 
-/** Converts one batch from `splitEdits` to the operations of its transaction. */
 export function toOperations(part: readonly KeyEdit[]): IRequestOp[] {
   const operations = part.map(toOperation);
   if (operations.length <= ungroupedOperationsMax) return operations;

@@ -28,7 +28,6 @@ import { openGrpcChannel } from './grpc-channel.ts';
 import { hedge } from './hedge.ts';
 import { SignIn, type EtcdUser, type Token } from './sign-in.ts';
 
-/** The part of etcd's response header that matters here. */
 export interface RawHeader {
   /** `0` if the response has no cluster id: see `checkCluster`. */
   readonly cluster_id: string;
@@ -123,7 +122,6 @@ export class EtcdSession implements Disposable {
   readonly #signIn: SignIn | undefined;
   readonly #connections: Connections;
   readonly #ttlMs: number;
-  /** How long the last answer took, and whether a call has timed out since. */
   readonly #last = {
     data: { latencyMs: firstAnswerMs, hasTimedOut: false },
     lease: { latencyMs: firstAnswerMs, hasTimedOut: false },

@@ -63,7 +63,6 @@ const keepAliveMs = 120_000;
  */
 const reauthIntervalMs = 900_000;
 
-/** The methods of `EtcdConnection` that `keepAlive` uses. */
 interface Member {
   call(method: 'txn', request: object, untilMs: number): Promise<unknown>;
   authenticate(user: EtcdUser, timeoutMs: number): Promise<string>;
@@ -133,7 +132,6 @@ export class SignIn {
     }
   }
 
-  /** Records that a call has succeeded with `token`. */
   prove(token: Token): void {
     if (token.isProven) return;
     token.isProven = true;

@@ -93,7 +93,6 @@ function reasonOf({ cancel_reason, compact_revision }: IWatchResponse): string {
   return `cancelled: ${cancel_reason || 'etcd gave no reason'}`;
 }
 
-/** Converts the range to the fields of an etcd request. */
 export function prefixRange(range: KeyRange): { readonly key: Buffer; readonly range_end: Buffer } {
   const { first, last } = typeof range === 'string' ? { first: range, last: range } : range;
   const [key, end] = [Buffer.from(first), Buffer.from(last)];

@@ -28,7 +28,6 @@ export function isUpgraded(request: AnyRequest): boolean {
   return isDetached(request) && !offers.test(request.headers?.upgrade ?? '');
 }
 
-/** Whether the caller may still be sending the request's body. */
 export function isArriving(request: AnyRequest): boolean {
   return request.complete === false && request.readableEnded !== true && !isDetached(request);
 }

@@ -27,7 +27,6 @@ interface Closable {
 
 interface Shutdown {
   readonly sinceMs: number;
-  /** Resolves when all electors have closed. */
   readonly closed: Promise<void>;
   readonly warn: Warn | undefined;
   isEnding?: true;

@@ -73,7 +73,6 @@ export function failedCheck(
  */
 export class NoAnswer extends Error {}
 
-/** Why a service is unhealthy. */
 export class CheckError extends ElectorError {
   readonly #detail: string;
   readonly #isHang: boolean;

@@ -72,7 +72,6 @@ interface HistoryWriterOptions extends Pick<
 }
 
 interface Notes {
-  /** Entries that etcd does not hold in this form. */
   unwritten: readonly Entry[];
   /** Leaderships of this elector whose predecessor's cause is not known yet. */
   unexplained: readonly Takeover[];
@@ -90,7 +89,6 @@ interface Takeover {
   readonly isPrompt: boolean;
   /** How many waits for the predecessor's cause have begun. Only a read begins one, so an outage uses up none. */
   waits: number;
-  /** When the current wait ends. */
   untilMs: number;
 }
 

@@ -35,7 +35,6 @@ export type AskedCandidacy = Pick<
   'election' | 'currentLeadership' | 'isHanging' | 'profile' | 'state'
 >;
 
-/** Whether the service can take calls in this leadership. */
 export type IsReady = (leadership: Leadership) => boolean;
 
 /** Called right before a 200 goes to a service, which may then work for `leadingForMs`. A proxy's check begins no work. */

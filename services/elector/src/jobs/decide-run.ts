@@ -190,7 +190,6 @@ function endOrBegin(
   return undefined;
 }
 
-/** Returns the stored record if it has this schedule, or else a new record that keeps its runs. */
 function recordFor(held: JobRecord | undefined, self: JobLeader, nowMs: number): JobRecord {
   const { schedule, token } = self;
   const { text, timezone } = schedule;

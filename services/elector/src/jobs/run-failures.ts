@@ -25,7 +25,6 @@ const tickMs = 500;
 /** etcd grants no lease below 2 s, so a stall of less than half of that cannot cost the lease. */
 const stallMsMin = 1_000;
 
-/** The fields of a job's warnings that a line on standard error shows. */
 interface Shown {
   readonly due?: Date;
   readonly trouble?: string;

@@ -25,7 +25,6 @@ const signInMsMax = 5_000;
 const signInsMax = 3;
 const retryMs = 100;
 
-/** gRPC status codes. */
 const status = { ok: 0, deadlineExceeded: 4, notFound: 5, unavailable: 14 } as const;
 
 interface Answer {

@@ -54,7 +54,6 @@ export class MemoryKeys {
   }
 }
 
-/** What the parts of an in-memory elector ask of etcd and its lineage. */
 type Needs = ElectorContext & PauseKeyOptions & ElectorJobsOptions;
 
 export function etcdOver(keys: MemoryKeys): Needs['etcd'] {

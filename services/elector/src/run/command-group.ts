@@ -37,7 +37,6 @@ const gateSteps = [
 export interface StopOptions extends StopManner {
   /** The time between the stop signal and SIGKILL. */
   readonly stopTimeoutMs: number;
-  /** Whether processes that leave the session still belong to the command. */
   readonly endsDaemons?: boolean;
 }
 
@@ -106,7 +105,6 @@ export class CommandGroup {
     return this.#exited.signal;
   }
 
-  /** Aborts when no process of the session is left. */
   get over(): AbortSignal {
     return this.#over.signal;
   }
@@ -140,7 +138,6 @@ export class CommandGroup {
     this.#gate.end([...entries.reverse(), '\n'].join('\n'));
   }
 
-  /** Ends the shell of a command that has not begun. */
   discard(): void {
     this.#gate.destroy();
   }

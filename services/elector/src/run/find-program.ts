@@ -6,7 +6,6 @@ import { access, constants, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { withFile } from '@herald/wire';
 
-/** What a shell searches if PATH is not set. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** Linux reads at most this much of a script's first line. */
 const firstLineBytesMax = 256;

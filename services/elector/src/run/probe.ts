@@ -57,7 +57,6 @@ export class Probe implements Checker, Disposable {
   readonly #sweeper = new Sweeper();
   /** Extra checks share their own probes, or a regular check could get an old one of theirs. */
   readonly #latest: { regular?: Shared; extra?: Shared } = {};
-  /** The last probe that had to be killed, until its processes are gone. */
   #killed: ProcessSession | undefined;
   #mayBeMistyped = true;
 

@@ -67,7 +67,6 @@ export interface TermOptions extends WaitLimits {
   readonly election: ElectionName;
 }
 
-/** A wait of a hand-over request for some of the work. */
 interface Wait {
   readonly sinceMs: number;
   readonly isAwaited: WorkFilter;

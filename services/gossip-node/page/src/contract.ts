@@ -74,7 +74,6 @@ export interface ElectionReport {
 export interface JobFacts {
   readonly nextDueMs?: number | undefined;
   readonly isOverdue: boolean;
-  /** The operator who put the job on hold. */
   readonly heldBy?: string | undefined;
   readonly last?:
     | {

@@ -13,7 +13,6 @@ const dotsMax = 1_500;
 export interface Dot extends RingPosition {
   /** A member, or what the members of a group have in common. */
   readonly id: string;
-  /** How many members the dot stands for. */
   readonly count: number;
   readonly parent: Dot | undefined;
   /** Time from the publication of the news until it arrived. Undefined if it did not. */

@@ -35,7 +35,6 @@ export function rowsOf(
 
 interface ElectionsProps {
   readonly rows: readonly Row[];
-  /** When the node sent the facts. */
   readonly updatedAtMs: number;
   readonly dayOffsetMs: number;
   readonly isLost: boolean;

@@ -56,7 +56,6 @@ export const noNews: News = {
   isConnecting: true,
 };
 
-/** Calls `onNews` until the returned function is called. */
 export function followNode(onNews: (news: News) => void): () => void {
   let news = noNews;
   let source: EventSource | undefined;

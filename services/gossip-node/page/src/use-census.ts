@@ -21,7 +21,6 @@ const againMs = { min: 2_000, max: 32_000 } as const;
 interface ElectionCensus {
   readonly election: string;
   readonly census?: Census;
-  /** Earlier answers about this change. */
   readonly earlier?: readonly CensusEntry[];
   readonly problem?: string;
 }

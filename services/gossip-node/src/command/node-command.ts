@@ -155,7 +155,6 @@ export const nodeCommand = defineCommand({
   },
 });
 
-/** A node is ready when it has a link, or when it has no members to join. */
 function describeReadiness({ member }: GossipNode, isAlone: boolean): Readiness {
   const { inbound, outbound } = member.stats().links;
   const links = inbound + outbound;

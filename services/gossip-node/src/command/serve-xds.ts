@@ -34,7 +34,6 @@ export function countXdsAnswers(registry: Registry): () => void {
   };
 }
 
-/** Serves xDS at the address of `--xds-listen` until the process ends. */
 export async function servePlainXds(
   { logger, options, own }: XdsContext,
   member: Member,

@@ -36,7 +36,6 @@ export function checkListeners(
   });
 }
 
-/** Serves HTTP at the address of `--http-listen` until the process ends. */
 export async function serveHttp(
   { logger, options, own, signal, version }: CommandContext<typeof memberOptions>,
   registry: Registry,
@@ -59,7 +58,6 @@ export async function serveHttp(
   logger.info({ url: server.url }, 'HTTP server ready');
 }
 
-/** Serves DNS at the address of `--dns-listen` until the process ends. */
 export async function serveDns(
   { logger, options, own }: CommandContext<typeof memberOptions>,
   registry: Registry,
@@ -74,7 +72,6 @@ export async function serveDns(
   logger.info({ address: joinAddress(address), zone }, 'DNS server ready');
 }
 
-/** Explains why a member could not start, and names the option and the remedy. */
 export function startError(error: unknown, listen: ListenAddress, option = '--listen'): unknown {
   if (!(error instanceof MemberError)) return error;
   if (error.code === 'WRONG_CERTIFICATE') {

@@ -41,7 +41,6 @@ type MemberKind = Exclude<PastEvent['kind'], 'frozen' | 'leader' | 'vacant' | 'e
 
 interface TimelineEntry {
   readonly atMs: number;
-  /** When the last member was added. */
   lastMs: number;
   readonly endedLeaderId?: string | undefined;
   event: PastEvent;
@@ -65,7 +64,6 @@ export class Timeline {
   readonly #entries: TimelineEntry[] = [];
   readonly #leaderships = new Map<ElectionName, LastLeader>();
   readonly #silences = new Map<ElectionName, LeaderSilence>();
-  /** How each lost member was lost. */
   readonly #causesByMember = new Map<string, string>();
   readonly #deferred = new DeferredWork();
   readonly #toDate: (ms: number) => Date;

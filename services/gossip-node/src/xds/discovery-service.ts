@@ -18,7 +18,6 @@ import { Subscriptions } from './subscriptions.ts';
 export interface DiscoveryOptions {
   /** The limit on the number of streams plus the number of elections that they follow. */
   readonly watchesMax?: number | undefined;
-  /** Called for each answer that carries a leader's address. */
   readonly endpointsSent?: (() => void) | undefined;
   /**
    * When this signal aborts, all streams are ended. They never end by themselves, so a stopping
@@ -66,7 +65,6 @@ class DiscoveryStream {
   readonly #quota: WatchQuota;
   readonly #endpointsSent: (() => void) | undefined;
   readonly #subscriptions = new Subscriptions();
-  /** For each followed election, the function that ends its watch. */
   readonly #unfollow = new Map<string, () => void>();
   /**
    * The kinds of resources to send as soon as the client has read the last answer. A slow client
