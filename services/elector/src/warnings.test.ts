@@ -8,6 +8,7 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, beforeEach, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { CertificateAuthority } from '@herald/certs';
 import { silentLogger } from '@herald/program/embedding';
 import { createLogger } from '@herald/program/log';
 import {
@@ -274,6 +275,17 @@ test('an etcd that has lost its history causes one warning at once, and its symp
   await assertWarned(
     /^HISTORY_LOST: etcd's history was lost: .*; run "herald status" for details$/,
   );
+});
+
+test('an elector with keys names herald init if its cluster is not founded', async () => {
+  const { signingKey, trustedKey: trustedKeys } = generateKeyPair();
+  const authority = await CertificateAuthority.create();
+  const issued = await authority.issue({ uris: [`herald://${cluster}/elector`] });
+  const tls = { ca: authority.ca, ...issued };
+  await using elector = await start({ insecure: false, signingKey, tls, trustedKeys });
+  await eventually('the warning', () => warnings.length > 0);
+  await elector.close();
+  await assertWarned(/^NOT_FOUNDED: no cluster is founded .*; first check .*: herald init/);
 });
 
 test('an invalid value in the etcd key of the leadership history causes a warning', async () => {
