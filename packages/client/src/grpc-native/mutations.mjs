@@ -2,7 +2,7 @@
 export const lists = [
   {
     file: 'leader-wait.ts',
-    tests: ['./leader-channel'],
+    tests: ['./leader-wait'],
     edits: [['P5.14', 'a call waits for ever', 'systemClock.nowMs() >= this.untilMs', 'false']],
   },
 ];
