@@ -9,6 +9,7 @@ export { Member } from './member.ts';
 export type { MemberLogger, MemberObserver } from './base/options.ts';
 export { MemberError } from './base/errors.ts';
 export { listenOn } from './server/listen.ts';
+export { drain } from './server/response-limiting-server.ts';
 export { stoppingError, tooManyError } from './base/refusals.ts';
 export { connectionsWithin } from './server/admission.ts';
 export { nodeServiceHandlers, nodeWatchesMax } from './node-service.ts';

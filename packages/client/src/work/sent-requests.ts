@@ -9,6 +9,7 @@ import { randomBytes } from 'node:crypto';
 import { subscribe } from 'node:diagnostics_channel';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
+import { setNewest } from '@herald/wire';
 import { peerOf, peersIn, serversAt, type Peer } from '../call/peers.ts';
 
 const runHeader = 'herald-run';
@@ -80,11 +81,7 @@ const keyOf = ({ host, port }: Peer): string => `${host} ${String(port)}`;
 
 function noteUnclaimed(server: string, at: number): void {
   const last = Math.max(at, lastUnclaimed.get(server) ?? 0);
-  // Deleting first keeps the map in the order of use.
-  lastUnclaimed.delete(server);
-  lastUnclaimed.set(server, last);
-  if (lastUnclaimed.size > serversMax)
-    lastUnclaimed.delete(lastUnclaimed.keys().next().value ?? '');
+  setNewest(lastUnclaimed, server, last, serversMax);
 }
 
 interface Request {

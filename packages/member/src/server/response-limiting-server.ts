@@ -163,10 +163,10 @@ export class ResponseLimitingServer extends Server {
   }
 }
 
-/** Stops accepting calls. Resolves when all streams have ended, or after `drainTimeoutMs`. */
-export function drain(server: Server): Promise<void> {
+/** Stops accepting calls. Resolves when all streams have ended, or after `timeoutMs`. */
+export function drain(server: Server, timeoutMs = drainTimeoutMs): Promise<void> {
   return new Promise((resolve) => {
-    const timeoutTimer = setTimeout(resolve, drainTimeoutMs);
+    const timeoutTimer = setTimeout(resolve, timeoutMs);
     server.tryShutdown(() => {
       clearTimeout(timeoutTimer);
       resolve();

@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { joinAddress, limits } from '@herald/core';
-import { listenOn } from '@herald/member';
+import { drain, listenOn } from '@herald/member';
 import { limitConnections, type ListenAddress } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import { channelOptions } from '@herald/wire';
@@ -40,13 +40,7 @@ export async function startPlainDiscovery(
     async [Symbol.asyncDispose]() {
       closing.abort();
       listener.close();
-      await new Promise<void>((resolve) => {
-        const timeout = setTimeout(resolve, drainMs);
-        server.tryShutdown(() => {
-          clearTimeout(timeout);
-          resolve();
-        });
-      });
+      await drain(server, drainMs);
       server.forceShutdown();
     },
   };
