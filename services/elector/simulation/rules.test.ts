@@ -122,6 +122,19 @@ test('P1.4: no renewal counts at another etcd, although that has the lease and t
   await world.until('a refuses', () => refuses(a), 50);
 });
 
+test('P1.4: no renewal counts at an etcd that was set back, although that has the lease and the key', async () => {
+  const { world, a } = await loneLeader();
+  const { model } = world.etcd;
+  const snapshot = model.snapshot();
+  const b = await join(world, 'b');
+  await world.run(world.ttlMs);
+  b.crash(Infinity);
+  // The cluster id stays, so only the revision of a renewal's read can show the loss.
+  a.network.disturb(({ method }) => (method === 'watch' ? lost : undefined));
+  world.lines.endLineage(() => model.restore(snapshot, {}));
+  await world.until('a ends', () => !leads(a), world.ttlMs);
+});
+
 test('P2.4: an elector that refuses etcd publishes nothing', async () => {
   const { world, a } = await loneLeader();
   const { model } = world.etcd;
