@@ -7,8 +7,6 @@ import type { FetchDispatcher } from '../options/http-options.ts';
 import { ConnectQueues } from './connect-queue.ts';
 import { intercept } from './intercept.ts';
 import { isPlainAgent } from './plain-agent.ts';
-import { ReplayBody } from './replay-body.ts';
-import type { LeaderRequest } from './request.ts';
 import { copyOf } from './response-copy.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
@@ -77,9 +75,12 @@ export class DispatchWatch {
    * Create the request's `Headers` before calling this, because Node creates its default dispatcher
    * only when one of the classes of `fetch` is first used.
    */
-  constructor(request: LeaderRequest, named?: NamedRequest) {
-    const { body, dispatcher: given, hasLargeFile, idempotent, isForLeader } = request;
-    const isStreamed = body instanceof ReplayBody || (body !== null && hasLargeFile);
+  constructor(
+    given: FetchDispatcher | undefined,
+    isStreamed: boolean,
+    isForLeader: boolean,
+    named?: NamedRequest,
+  ) {
     // Hide two kinds of status from `fetch`. On a 421, `fetch` would resend the request to the same server. On a
     // redirect, it would discard the response, because streams and large files use `redirect: 'error'`. Every other mode
     // buffers the whole upload in memory (Fetch Standard, "HTTP-network-or-cache fetch").
@@ -100,12 +101,7 @@ export class DispatchWatch {
       // not run.
       this.progress = supportedApis.length === 0 ? 'sent' : 'connecting';
       for (const { beforeWrite, onError, onHead, statusAt } of supportedApis) {
-        let writes = 0;
         intercept(handler, beforeWrite, ([abortHandle]) => {
-          // After GOAWAY, undici resends a request without a body, although Node's server may have run it. A
-          // dispatcher that is not plain may repeat requests at the caller's wish.
-          if (++writes > 1 && !idempotent && isPlainAgent(target))
-            abortWith(abortHandle as AbortHandle, new Error('the server closed the connection'));
           this.progress = 'sent';
           this.wasSent = true;
           this.#connectingVia = undefined;

@@ -173,7 +173,7 @@ async function attemptAtLeader(
   const named = startsWithIP.test(address)
     ? undefined
     : { origin: new URL(url).origin, signal: context.signal };
-  const watch = new DispatchWatch(request, named);
+  const watch = createDispatchWatch(request, named);
   tries.watch = watch;
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
   context.cancelIfUnsent = () => watch.cancelIfUnsent();
@@ -256,7 +256,7 @@ async function sendElsewhere(
       request,
       href,
       { signal: ending.signal, headers: {} },
-      new DispatchWatch(request),
+      createDispatchWatch(request),
     );
   } catch (error) {
     if (error === ending.signal.reason) throw error;
@@ -271,6 +271,14 @@ async function sendElsewhere(
 const bodyFinalizers = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
+
+function createDispatchWatch(
+  { body, dispatcher, hasLargeFile, isForLeader }: LeaderRequest,
+  named?: NamedRequest,
+): DispatchWatch {
+  const isStreamed = body instanceof ReplayBody || (body !== null && hasLargeFile);
+  return new DispatchWatch(dispatcher, isStreamed, isForLeader, named);
+}
 
 async function send(
   request: LeaderRequest,

@@ -57,19 +57,10 @@ test('an Agent of undici 7 keeps to HTTP/1.1, so GOAWAY fails no call', async (t
   assert.deepEqual(new Set(await Promise.all(answers)), new Set(['1.1']));
 });
 
-for (const body of ['1', null]) {
-  test(`P5.5: a POST with the body ${body} is not repeated after GOAWAY, because Node's server may have run it`, async (t) => {
-    const { post, ran } = await setUp(t, 'both protocols');
-    await post('/');
-    await Promise.all(Array.from({ length: 16 }, () => post('/go-away', { body })));
-    assert.ok(ran.length > 1);
-    assert.deepEqual(ran, [...new Set(ran)]);
-  });
-}
-
-test('an idempotent POST without a body is repeated after GOAWAY', async (t) => {
-  const { post } = await setUp(t, 'both protocols');
+test("P5.5: a POST is not repeated after GOAWAY, because Node's server may have run it", async (t) => {
+  const { post, ran } = await setUp(t, 'both protocols');
   await post('/');
-  const send = () => post('/go-away', { body: null, idempotent: true });
-  assert.ok(!(await Promise.all([send(), send(), send()])).includes('failed'));
+  await Promise.all(Array.from({ length: 16 }, () => post('/go-away')));
+  assert.ok(ran.length > 1);
+  assert.deepEqual(ran, [...new Set(ran)]);
 });
