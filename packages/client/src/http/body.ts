@@ -17,14 +17,14 @@ function tagOf(body: unknown): string {
 
 /** Smaller files are sent as `fetch` usually sends them, which holds a copy in memory. */
 const largeFileBytes = 2 ** 20;
-/** So are all files once the program has wrapped `fetch`. If the wrapper lost our dispatcher, each redirect would fail. */
-const fetchAtLoad = globalThis.fetch;
+/** So are all files if the program wraps `fetch`. If the wrapper lost our dispatcher, each redirect would fail. */
+const isNodesFetch = (): boolean => String(fetch).includes('internal/deps/undici');
 
 /** Whether the body is a large Blob, or a form whose files are large together. */
 export function hasLargeFile(body: BodyInput | null | undefined): boolean {
   const parts = tagOf(body) === 'FormData' ? [...(body as FormData).values()] : [body];
   const bytes = parts.reduce((sum: number, part) => sum + ((part as Blob | null)?.size ?? 0), 0);
-  return bytes > largeFileBytes && globalThis.fetch === fetchAtLoad;
+  return bytes > largeFileBytes && isNodesFetch();
 }
 
 /**
