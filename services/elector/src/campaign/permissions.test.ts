@@ -29,8 +29,14 @@ after(async () => {
 const role = (change: string, ...words: string[]) =>
   asRoot('role', `${change}-permission`, 'leading', ...words);
 
+/** These versions do not check a nested transaction (docs/ETCD.md), unless a distribution has patched them. */
+function mayAllowAnyWrite(): boolean {
+  const [, minor = 0, patch = 0] = server.version.split('.').map(Number);
+  return patch < ({ 4: 42, 5: 28, 6: 9 }[minor] ?? 0);
+}
+
 for (const left of ['read', 'write']) {
-  test(`a user that may only ${left} one election leads none and reports why, until that is corrected`, async () => {
+  test(`a user that may only ${left} one election leads none and reports why, until that is corrected`, async (t) => {
     const path = `${left}/${cluster}/`;
     const ofReports = [`${path}reports/`, `${path}reports0`];
     await role('grant', 'readwrite', path, `${path}reports/`);
@@ -45,9 +51,15 @@ for (const left of ['read', 'write']) {
       moreElections: ['reports'],
     });
     const all = [...a.runtime.candidacies.values()];
-    const refusal = await eventually('the condition', () =>
-      a.candidacy.conditions.list().find(({ code }) => code === 'ETCD_REFUSED'),
-    );
+    const findRefusal = () =>
+      a.candidacy.conditions.list().find(({ code }) => code === 'ETCD_REFUSED');
+    await eventually('the condition', () => findRefusal() ?? all.every((each) => each.isLeader()));
+    const refusal = findRefusal();
+    if (refusal === undefined) {
+      assert.ok(left === 'read' && mayAllowAnyWrite(), `it leads on etcd ${server.version}`);
+      t.diagnostic(`etcd ${server.version} has accepted the write without the permission`);
+      return;
+    }
     assert.match(refusal.text, /permission denied/);
     assert.match(refusal.remedy, /has to allow all keys under --prefix/);
     assert.ok(all.every((each) => !each.isLeader()));
