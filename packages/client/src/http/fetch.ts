@@ -23,7 +23,7 @@ import {
   type ClassifiedFailure,
 } from '../call/work-failure.ts';
 import type { InternalWork, InternalWorkContext, WorkContext } from '../work/work.ts';
-import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
+import { DispatchWatch, redirectStatuses, type NamedRequest } from './dispatch-watch.ts';
 import {
   addLeader,
   addTo,
