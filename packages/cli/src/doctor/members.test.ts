@@ -10,11 +10,11 @@ import { listenOnLoopback } from '@herald/testbed';
 import { findStalledStage } from '../ask/stalled-stage.ts';
 import { cluster, run } from '../test-support/memory-cluster.ts';
 
-/** The last address of this machine, which is not on loopback if it has a network. It is dialled only in memory. */
-const { address: host = '' } =
+/** The first outward address, because those of Docker's bridges come and go. It is dialled only in memory. */
+const { address: host = '127.0.0.1' } =
   Object.values(networkInterfaces())
     .flat()
-    .findLast((each) => each?.family === 'IPv4') ?? {};
+    .find((each) => each?.family === 'IPv4' && !each.internal) ?? {};
 const own = joinAddress({ host, port: 7400 });
 const openPorts = (asked: readonly string[] = []): Promise<string[]> =>
   Promise.resolve(asked.filter((each) => each === own));
