@@ -180,7 +180,7 @@ const limitRows = {
   'jobs that `herald runs` lists': count(wireBounds.jobsMax),
   'bytes of a stream that `client.fetch` can send again': count(clientLimits.fetchBodyBytesMax),
   'elections that one client follows': count(clientLimits.electionsMax),
-  'pending calls, and listeners, of all clients of a process': `one of each for every ${clientLimits.heapBytesPerCall / 1_000} kB of the heap's limit above 96 MiB, or of its half if that is more`,
+  'pending calls, and listeners, of all clients of a process': `one of each for every ${clientLimits.heapBytesPerCall / 1_000} kB of the heap's limit above 96 MiB, or of its half if that is more, but at most of \`--max-old-space-size\``,
   'calls that wait for the leader of one election, and its open watches': `${count(clientLimits.waitingCallsMax)}, and ${count(clientLimits.watchesMax)}`,
   'entries of `addressMap`': count(limits.membersMax),
   'addresses in `join`, and in `etcd`, of `createElector`': count(electorLimits.addressesMax),

@@ -9,7 +9,7 @@ const flood = `
   const client = tier.createClient({ timeoutMs: 600_000 });
   const seen = new Set();
   const refused = (error) => void seen.add(error.message.replace(/\\d+/, 'N'));
-  const count = Number(process.argv[1]);
+  const count = Number(process.argv.at(-1));
   const calls = [];
   for (let made = 0; made < count; made++) {
     calls.push(client.withLeader(() => 'done').catch(refused));
@@ -28,13 +28,30 @@ const flood = `
   console.log([...seen].sort().join(), await next.withLeader(() => 'done'));
   await next.close();`;
 
-for (const [megabytes, count, printed] of [
-  [512, 30_000, 'done'],
-  [128, 20_000, 'too many listeners (limit N),too many pending calls (limit N) done'],
+/** The young generation of Node 24 on a large machine. */
+const young = '--max-semi-space-size=64';
+const inWorker = `
+  import { Worker } from 'node:worker_threads';
+  const code = new URL(${JSON.stringify(`data:text/javascript,${encodeURIComponent(flood)}`)});
+  const resourceLimits = { maxOldGenerationSizeMb: 128, maxYoungGenerationSizeMb: 192 };
+  new Worker(code, { argv: [process.argv.at(-1)], resourceLimits });`;
+const refusals = 'too many listeners (limit N),too many pending calls (limit N) done';
+
+for (const [heap, count, printed, words, NODE_OPTIONS] of [
+  ['512 MB', 30_000, 'done', ['--max-old-space-size=512', '-e', flood], '--max-old-space-size=64'],
+  ['128 MB', 20_000, refusals, ['--max-old-space-size=128', '-e', flood], ''],
+  [
+    '128 MB and a large young one',
+    20_000,
+    refusals,
+    [young, '-e', flood],
+    '--max_old_space_size=128',
+  ],
+  ['128 MB in a worker', 20_000, refusals, ['-e', inWorker], ''],
 ] as const) {
-  test(`${count} calls and listeners in a heap of ${megabytes} MB: ${printed}`, async () => {
-    const flags = [`--max-old-space-size=${megabytes}`, '--input-type=module', '--eval', flood];
-    const { stderr, stdout } = await runProgram([process.execPath, ...flags, String(count)]);
+  test(`${count} calls and listeners in a heap of ${heap}: ${printed}`, async () => {
+    const command = [process.execPath, '--input-type=module', ...words, String(count)];
+    const { stderr, stdout } = await runProgram(command, { env: { NODE_OPTIONS } });
     assert.equal(stdout.trim(), printed, stderr);
   });
 }

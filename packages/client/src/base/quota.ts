@@ -1,10 +1,15 @@
 /** Counts the pending calls or the listeners of all clients of this process, because they share its heap. */
 import { getHeapStatistics } from 'node:v8';
+import { resourceLimits } from 'node:worker_threads';
 import { clientLimits } from './tuning.ts';
 
-/** The heap's limit includes the young generation, which holds nothing for long, and has up to 96 MiB. */
+// V8's limit includes the young generation, which holds nothing for long. By default that is a small part. But it keeps
+// its size, of up to 192 MiB, if a program sets that of the old generation, which V8 does not report.
 const { heap_size_limit: limitBytes } = getHeapStatistics();
-const heapBytes = Math.max(limitBytes / 2, limitBytes - 96 * 2 ** 20);
+const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+const flag = /.*--max.old.space.size=([1-9]\d*)/s.exec(flags)?.[1];
+const setBytes = Number(flag ?? resourceLimits.maxOldGenerationSizeMb ?? Infinity) * 2 ** 20;
+const heapBytes = Math.min(setBytes, Math.max(limitBytes / 2, limitBytes - 96 * 2 ** 20));
 
 class Quota {
   readonly max = Math.floor(heapBytes / clientLimits.heapBytesPerCall);
