@@ -1,6 +1,6 @@
 # `docker build -t herald .`, then `docker run herald elector …`, `docker run herald node …`.
-# NODE_IMAGE is any image with Node 20.19 or newer, npm and a shell. The classic builder suffices.
-ARG NODE_IMAGE=node:24-bookworm-slim
+# NODE_IMAGE is any image with Node 26 or newer, npm and a shell. The classic builder suffices.
+ARG NODE_IMAGE=node:26-bookworm-slim
 
 # This stage holds only the manifests, so that a change of a source file does not reinstall the dependencies.
 FROM ${NODE_IMAGE} AS manifests

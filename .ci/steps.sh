@@ -21,7 +21,7 @@ step() {
   return "$code"
 }
 
-# `on_node 26 COMMAND` runs the command with the newest Node 26, which it installs if it has not yet.
+# `on_node 24 COMMAND` runs the command with the newest Node 24, which it installs if it has not yet.
 on_node() (
   package=node-linux-$(node --print process.arch)
   [[ -d $work/node-$1 ]] || npm install --prefix "$work/node-$1" --no-audit --ignore-scripts "$package@$1" || return

@@ -9,14 +9,10 @@ updates:
     groups:
       compatible:
         update-types: [minor, patch]
-    # These follow the oldest supported Node (CONTRIBUTING.md).
+    # The types follow the supported Node (CONTRIBUTING.md).
     ignore:
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']
-      - dependency-name: testcontainers
-        update-types: ['version-update:semver-major']
-      - dependency-name: light-my-request
-        update-types: ['version-update:semver-major', 'version-update:semver-minor']
   - package-ecosystem: github-actions
     directory: /
     schedule:

@@ -21,7 +21,7 @@ const entries = {
 };
 
 /** Libraries whose unused code is dropped. All others may have side effects when they are loaded. */
-export const pure = /\/node_modules\/(zod|pino|prom-client|@opentelemetry)\//;
+export const pure = /\/node_modules\/(zod|pino|@prometheus-io|@opentelemetry)\//;
 
 /**
  * Libraries that others require only for features that Herald does not use: channelz and ORCA of grpc-js, and Fastify's
@@ -94,10 +94,9 @@ export async function bundleProgram(folder, placeOf, installed) {
   }
 }
 
-/** Node 20 has these symbols in its main context only, and Jest 29 runs tests in another one. */
-const disposeSymbols = ['dispose', 'asyncDispose']
-  .map((name) => `Symbol.${name} ??= Symbol.for('nodejs.${name}');`)
-  .join('\n');
+/** As in `bin/herald.js`: an older Node would otherwise fail much later, and name no cause. */
+const versionCheck = `if (RegExp.escape === undefined)
+  throw new Error('this is Node ' + process.versions.node + ', and Herald needs Node 26 or later');`;
 
 /**
  * Writes `library/` in a package's folder. Each entry has its code in `NAME.js`, and `NAME.mjs` exports the same
@@ -133,7 +132,7 @@ export async function bundleLibrary(folder, placeOf, entries, installed) {
     esModule: true,
     // Jest cannot run `import()`.
     dynamicImportInCjs: false,
-    intro: disposeSymbols,
+    intro: versionCheck,
     entryFileNames: '[name].js',
     chunkFileNames: 'shared/[name]-[hash].js',
     // Users see the names of classes in logs and in the debugger.

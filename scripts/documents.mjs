@@ -153,9 +153,7 @@ export async function compile(home, ...options) {
     for (const { file, text } of document.blocks) writeFileSync(join(folder, file), text);
   }
   const within = { cwd: home, env: environmentOf(home) };
-  // Node 20 has no `await using` yet, and TypeScript has a way without it.
-  const target = ['--target', 'es2023', '--lib', 'esnext'];
-  await execute('tsc', ['--init', '--types', 'node', ...target], within);
+  await execute('tsc', ['--init', '--types', 'node'], within);
   const { stdout } = await execute('tsc', options, within).catch((error) => error);
   assert.equal(stdout, '');
   const scripts = documents.flatMap((document) =>
@@ -171,7 +169,7 @@ export async function compile(home, ...options) {
     '--skipLibCheck',
     '--strictNullChecks',
   ];
-  const module = ['--module', 'nodenext', '--types', 'node', ...target];
+  const module = ['--module', 'nodenext', '--types', 'node'];
   const checked = await execute('tsc', [...asTheyStand, ...module, ...scripts], within).catch(
     (error) => error,
   );

@@ -88,7 +88,7 @@ function lineOf({ verdict, rule, name, detail }) {
 /** As the build does, for one file. */
 function translate(source, fileName) {
   const compilerOptions = {
-    target: 'es2023',
+    target: 'es2025',
     module: 'esnext',
     verbatimModuleSyntax: true,
     rewriteRelativeImportExtensions: true,

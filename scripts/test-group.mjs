@@ -2,11 +2,6 @@
 import { dirname } from 'node:path';
 import { after, describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { setFlagsFromString } from 'node:v8';
-
-// Node 20 spends a sixth of a group's CPU on optimising code whose test is about to end. This makes it wait 15 times as
-// long. Later versions do not have the flag.
-if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=1000000');
 
 /** The time limit from the end of the last test to the exit of the process. */
 const EXIT_MS = 60_000;

@@ -24,18 +24,6 @@ jobs:
     with:
       scripts: '["release", "other-etcd", "mutations"]'
 
-  oldest-node:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          persist-credentials: false
-      - uses: actions/setup-node@v7
-        with:
-          node-version: '20.19'
-      - run: npm test
-
   # A job of its own, because a new advisory fails it without any change here. Development dependencies count too,
   # because the page bundles some of them.
   audit:
@@ -47,7 +35,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm audit
 
   # Herald allows only one minor version of grpc-js. If this passes with a later one, try to widen the range.
@@ -61,7 +49,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: FORCE_GRPC_JS=latest npm test -- --slow --verbose packaging/ranges
 
   # The README's two commands, on a machine that has only Node.
@@ -74,7 +62,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm start -- --once
       - run: npm test -- --ci run
         if: ${{ !cancelled() }}

@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - name: Check that the tag is this version
         run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"

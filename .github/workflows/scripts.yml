@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       # The Go of the machine may be too old to build etcd.
       - uses: actions/setup-go@v6
         with:

@@ -8,8 +8,7 @@
  *
  * A broken promise or a missed goal is named below its table, and `page` ends with 1 after the last table. A process
  * that holds hundreds of nodes, clients or watchers has twice Node's usual young heap, so it collects garbage less
- * often. The cost of a TLS handshake depends on the key exchange that OpenSSL's configuration prefers: on Node 20,
- * P-384 takes about twice the CPU of X25519.
+ * often. The cost of a TLS handshake depends on the key exchange that OpenSSL's configuration prefers.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

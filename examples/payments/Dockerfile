@@ -1,5 +1,5 @@
 # Build it in a copy of the example, in which `npm install ./herald.tgz` has written the lock file.
-ARG NODE_IMAGE=node:24-bookworm-slim
+ARG NODE_IMAGE=node:26-bookworm-slim
 FROM ${NODE_IMAGE}
 WORKDIR /app
 # Each file is named, so that the folder `keys` stays out of the image.

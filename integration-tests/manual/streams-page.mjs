@@ -17,7 +17,7 @@ export async function writeSamples() {
     text: readFileSync(join(given, file), 'utf8'),
   }));
   for (const { file, text } of [...blocks, ...others]) {
-    const code = ts.transpile(text, { module: 'esnext', target: 'es2023' });
+    const code = ts.transpile(text, { module: 'esnext', target: 'es2025' });
     writeFileSync(join(folder.path, file.replace(/ts$/, 'js')), code);
   }
   writeFileSync(join(folder.path, 'package.json'), '{ "type": "module" }');

@@ -74,7 +74,7 @@ before(async () => {
   tarballs = { herald, client };
   [tools, shared] = await Promise.all([
     install('tools', ...toolVersions),
-    install('shared', herald, client, '@types/node@20.19.43'),
+    install('shared', herald, client, '@types/node@26.6.13'),
   ]);
   etcd = await startEtcd();
 });

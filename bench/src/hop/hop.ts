@@ -55,8 +55,12 @@ export const hop = defineBenchmark({
   },
   run: async ({ log, options: { messages }, signal }) => {
     await using folder = await temporaryFolder('herald-bench');
-    await using resources = new Resources();
-    const bench: Workbench = { keys: await makeKeys(folder.path), own: resources.own, signal };
+    await using resources = new AsyncDisposableStack();
+    const bench: Workbench = {
+      keys: await makeKeys(folder.path),
+      own: (resource) => resources.use(resource),
+      signal,
+    };
     const bare = sideOf(await startBareChain(bench));
     const sides: Record<string, Side> = {
       'bare relay': bare,
@@ -125,21 +129,4 @@ async function measureHop(chain: Chain, news: News): Promise<number> {
   await chain.pass(news);
   await delay(aftermathMs);
   return mainThreadUs(chain.relay.pid) - beforeUs;
-}
-
-/** Ends the newest resource first. Node 20 has no `AsyncDisposableStack`. */
-class Resources implements AsyncDisposable {
-  readonly #all: (AsyncDisposable | Disposable)[] = [];
-
-  readonly own: Workbench['own'] = (resource) => {
-    this.#all.push(resource);
-    return resource;
-  };
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const resource of this.#all.toReversed()) {
-      if (Symbol.asyncDispose in resource) await resource[Symbol.asyncDispose]();
-      else resource[Symbol.dispose]();
-    }
-  }
 }

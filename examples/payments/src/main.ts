@@ -3,7 +3,7 @@ import Fastify, { type FastifyBaseLogger } from 'fastify';
 import { createElector, shutDownOnSignal } from 'herald';
 import pg from 'pg';
 import { pino } from 'pino';
-import { register } from 'prom-client';
+import { register } from '@prometheus-io/client';
 import { addService } from './service.ts';
 import { createStore } from './store.ts';
 

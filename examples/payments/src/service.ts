@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import websocket from '@fastify/websocket';
 import type { FastifyInstance, FastifyReply, preHandlerHookHandler } from 'fastify';
 import { leaderGuard, type Elector, type LeaderGuard } from 'herald';
-import { register } from 'prom-client';
+import { register } from '@prometheus-io/client';
 import { FencedError, type Payment, type Store } from './store.ts';
 
 export type Bank = (payment: Payment) => Promise<void>;

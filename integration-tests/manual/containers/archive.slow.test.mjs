@@ -12,7 +12,7 @@ import { writeArchive } from '../../../scripts/archive.mjs';
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const {
   ETCD_IMAGE = 'gcr.io/etcd-development/etcd:v3.6.18',
-  NODE_IMAGE = 'node:24-bookworm-slim',
+  NODE_IMAGE = 'node:26-bookworm-slim',
 } = process.env;
 const hasDocker = (await runProgram(['sh', '-c', 'docker info'])).exit === 0;
 const named = (what) => `herald-archive-${process.pid}-${what}`;

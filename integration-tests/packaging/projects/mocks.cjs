@@ -25,12 +25,7 @@ async function main() {
     msw.close();
   }
 
-  // This release blocks sockets too, and needs a function that Node 20 lacks.
-  Promise.withResolvers ??= () => {
-    const all = {};
-    all.promise = new Promise((resolve, reject) => Object.assign(all, { resolve, reject }));
-    return all;
-  };
+  // This release blocks sockets too.
   require('nock').restore();
   (await import('nock-15')).default.disableNetConnect();
   await assert.rejects(startTestEtcd(), /nock blocks the connection to etcd: allow loopback/);

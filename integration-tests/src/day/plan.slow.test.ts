@@ -19,14 +19,12 @@ test('half of the days have a slow party, of every kind', () => {
   assert.equal(new Set(slow.map(({ kind, party }) => `${kind} ${party}`)).size, 6);
 });
 
-test('a pause lasts up to a third of the lease, and less only for callers on Node 20', () => {
-  const longestMs = (party: string, nodeMajor: number): number => {
-    const slow = days.flatMap((_, seed) => drawDay(seed, nodeMajor).setting.slowParty ?? []);
-    return Math.max(...slow.filter((each) => each.party === party).map(({ ms }) => ms));
-  };
-  assert.equal(longestMs('callers', 20), 200);
-  for (const ms of [longestMs('callers', 22), longestMs('leader', 20)])
+test('a pause lasts up to a third of the lease', () => {
+  const slow = days.flatMap(({ setting }) => setting.slowParty ?? []);
+  for (const party of ['callers', 'leader']) {
+    const ms = Math.max(...slow.filter((each) => each.party === party).map((each) => each.ms));
     assert.ok(ms > 900 && ms <= 1_000, `${ms} ms`);
+  }
 });
 
 test('a day replaces nodes and stops the balancer exactly if it has them', () => {

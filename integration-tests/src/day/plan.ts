@@ -34,8 +34,6 @@ const pausedParties = ['callers', 'leader', 'standbys', 'etcd'] as const;
 /** Up to a third of the default lease. */
 const pauseMs = { min: 300, max: 1_000 } as const;
 const pauseAfterMsMax = 300;
-/** The condition of docs/HANDOVER.md for HTTP callers on Node 20. */
-const callerPauseMsMaxOnNode20 = 200;
 
 /** What a connection to the address of a replaced process meets. */
 export type OldAddress = 'refuses' | 'is silent';
@@ -58,7 +56,7 @@ export interface DayPlan {
 /** A day has each event that its setting allows, and this many of them twice. */
 const repeatedEvents = 2;
 
-export function drawDay(seed: number, nodeMajor = parseInt(process.versions.node)): DayPlan {
+export function drawDay(seed: number): DayPlan {
   const random = seededRandom(seed);
   const either = <const T>(one: T, other: T): T => (random() < 0.5 ? one : other);
   const setting = {
@@ -81,20 +79,17 @@ export function drawDay(seed: number, nodeMajor = parseInt(process.versions.node
   const ordered = pickSome(events, events.length, random);
   // A new setting is drawn last, so that a seed keeps its other settings and its events.
   const hasPassword = either(true, false);
-  const slowParty = either(true, false) ? drawSlowParty(random, nodeMajor) : undefined;
+  const slowParty = either(true, false) ? drawSlowParty(random) : undefined;
   const isProduction = !hasPassword && either(true, false);
   return { setting: { ...setting, hasPassword, slowParty, isProduction }, events: ordered };
 }
 
-function drawSlowParty(random: () => number, nodeMajor: number): SlowParty {
+function drawSlowParty(random: () => number): SlowParty {
   const upTo = (max: number): number => Math.floor(random() * (max + 1));
   const afterMs = upTo(pauseAfterMsMax);
-  const drawnMs = pauseMs.min + upTo(pauseMs.max - pauseMs.min);
+  const ms = pauseMs.min + upTo(pauseMs.max - pauseMs.min);
   const possible: SlowParty[] = [
-    ...pausedParties.map((party) => {
-      const ms = party === 'callers' && nodeMajor < 22 ? callerPauseMsMaxOnNode20 : drawnMs;
-      return { kind: 'pause', party, afterMs, ms } as const;
-    }),
+    ...pausedParties.map((party) => ({ kind: 'pause', party, afterMs, ms }) as const),
     { kind: 'turns', party: 'callers', ms: 100 },
     { kind: 'round trip', party: 'callers', ms: 80 },
   ];

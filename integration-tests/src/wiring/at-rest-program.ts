@@ -59,7 +59,7 @@ mock.method(http2, 'connect', (...args: Parameters<typeof connect>) => {
   const [request, ping] = [session.request.bind(session), session.ping.bind(session)];
   session.request = (headers, more) => {
     const stream = request(headers, more);
-    if (String(headers?.[':path']).endsWith('/Watch')) return stream;
+    if (String((headers as Record<string, unknown>)[':path']).endsWith('/Watch')) return stream;
     awaitedCount++;
     return stream.once('close', () => awaitedCount--);
   };

@@ -23,7 +23,7 @@ import {
   type EtcdServer,
 } from '@herald/testbed';
 import { channelOptions, generateKeyPair, NodeClient } from '@herald/wire';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { TemporaryCertificates, type Issued } from '../test-support/temporary-certificates.ts';
 import { keeperOf, leaderRecord, startMember, tlsCluster } from '../test-support/tls-party.ts';
 

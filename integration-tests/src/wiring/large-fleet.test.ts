@@ -13,7 +13,7 @@ import { Engine } from '@herald/core/engine';
 import { createElector } from '@herald/elector';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import { pino } from 'pino';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 
 interface Table {
   visits: number;

@@ -22,10 +22,8 @@ export interface Timeout extends Disposable {
 type StartTimer = (delayMs: number, then: () => void) => () => void;
 
 /**
- * Returns a time limit that aborts after the delay, or when `signal` aborts. Use it instead of
- * `AbortSignal.timeout`. On Node 20, the garbage collector can free a timeout signal that only
- * `AbortSignal.any` refers to, and that signal then never fires. Here the timer keeps a reference
- * to the controller that it aborts.
+ * Returns a time limit that aborts after the delay, or when `signal` aborts. Unlike `AbortSignal.timeout`, it can be
+ * cleared, and can run on another clock.
  */
 export function timeLimit(
   delayMs: number,

@@ -8,7 +8,7 @@
  *   HERALD_TEST_HOST            an IPv4 address of this machine that pods reach. etcd and PostgreSQL listen there
  *   HERALD_TEST_CUT_OFF         a shell command that makes the machine $1 unreachable
  *   HERALD_TEST_RECONNECT       a shell command that undoes it
- *   HERALD_TEST_NODE_IMAGE      an image with `node` that runs as root; default: node:24-bookworm-slim
+ *   HERALD_TEST_NODE_IMAGE      an image with `node` that runs as root; default: node:26-bookworm-slim
  *   HERALD_TEST_HAPROXY_IMAGE   default: the chart's
  *
  * The commands for kind with three workers, whose machines are containers, would be `docker pause "$1"` and
@@ -75,7 +75,7 @@ export function givenCluster(env = process.env): Cluster | undefined {
     kubeconfig,
     image: { repository, tag },
     paymentsImage: required('HERALD_TEST_PAYMENTS_IMAGE'),
-    nodeImage: env['HERALD_TEST_NODE_IMAGE'] ?? 'node:24-bookworm-slim',
+    nodeImage: env['HERALD_TEST_NODE_IMAGE'] ?? 'node:26-bookworm-slim',
     haproxyImage: env['HERALD_TEST_HAPROXY_IMAGE'],
     host: required('HERALD_TEST_HOST'),
     cutOff: command('HERALD_TEST_CUT_OFF'),

@@ -6,7 +6,7 @@
 import { formatVersion, isNewer, type Version } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { exitCodes } from '@herald/program';
-import { groupsByKey, type ConvergenceAnswer } from '@herald/wire';
+import { type ConvergenceAnswer } from '@herald/wire';
 import { convergenceJson } from '../json-fields.ts';
 import { formatTable, toLine, type Screen } from '../output.ts';
 import {
@@ -132,7 +132,7 @@ interface Placed {
 /** Places each entry once, under its parent. The reported parents may be missing or form cycles. */
 function treeOf(entries: readonly CountedMember[]): readonly Placed[] {
   const byHops = [...entries].sort((a, b) => a.hops - b.hops || a.ageMs - b.ageMs);
-  const broughtBy = groupsByKey(byHops, ({ parent }) => parent);
+  const broughtBy = Map.groupBy(byHops, ({ parent }) => parent);
   const placed = new Map<CountedMember, Placed>();
   for (const top of [...(broughtBy.get(undefined) ?? []), ...byHops]) {
     const open: Placed[] = [{ entry: top, depth: 0 }];

@@ -86,8 +86,7 @@ export class ReplayBuffer<Message> {
         this.#isWriting = false;
         this.#pump();
       };
-      // Uses `Object.assign`, because `{ ...context, callback }` is slow on Node 20.
-      call.sendMessageWithContext(Object.assign({}, next.context, { callback }), next.message);
+      call.sendMessageWithContext({ ...next.context, callback }, next.message);
     }
     // There is no need to wait for the last write, because grpc-js half-closes after it.
     const areAllMessagesSent = this.#sentCount === this.#messages.length;

@@ -68,8 +68,6 @@ export class DispatchWatch {
   /** The dispatcher, while the request waits for its first connection. */
   #connectingVia: object | undefined;
   #isCancelled = false;
-  /** A weak reference, so that the caller's long-lived signal does not keep the response alive through this object. */
-  #abortHandle: WeakRef<AbortHandle> | undefined;
 
   /**
    * Create the request's `Headers` before calling this, because Node creates its default dispatcher
@@ -106,8 +104,6 @@ export class DispatchWatch {
           this.wasSent = true;
           this.#connectingVia = undefined;
           if (this.#isCancelled) abortWith(abortHandle as AbortHandle, new Error('cancelled'));
-          if (isStreamed && abortHandle)
-            this.#abortHandle = new WeakRef(abortHandle as AbortHandle);
         });
         // A wrapper of `fetch` may retry a failed request without this dispatcher, where we cannot see or cancel it. So
         // after a failure, `cancelIfUnsent` must no longer promise that the request is unsent.
@@ -131,14 +127,6 @@ export class DispatchWatch {
       fallback === undefined
         ? { redirect: 'manual' }
         : { dispatcher, redirect: isStreamed ? 'error' : 'manual' };
-  }
-
-  /**
-   * Aborts the response to a streamed upload. The signal is not enough: if `redirect` is `error`,
-   * Node 20 and 22 stop listening to the signal after a garbage collection.
-   */
-  abort(reason: unknown): void {
-    abortWith(this.#abortHandle?.deref(), reason);
   }
 
   /**

@@ -43,7 +43,10 @@ test('the error mentions an HTTP proxy that refused the tunnel', async (t) => {
   const proxy = createServer().on('connect', (_request, socket) => {
     socket.on('error', () => undefined).end('HTTP/1.1 403 Forbidden\r\n\r\n');
   });
-  const dispatcher = new ProxyAgent(`http://127.0.0.1:${await listenOnLoopback(proxy)}`);
+  const dispatcher = new ProxyAgent({
+    uri: `http://127.0.0.1:${await listenOnLoopback(proxy)}`,
+    proxyTunnel: true,
+  });
   t.after(() => proxy.close());
   t.after(() => dispatcher.destroy());
   const { message } = await failureAt(`127.0.0.1:${await closedPort()}`, { dispatcher });

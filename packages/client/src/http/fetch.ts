@@ -287,8 +287,6 @@ async function send(
   watch: DispatchWatch,
 ): Promise<Response> {
   const { body, method } = request;
-  // Keep plain fields before the spreads. An object literal that starts with a spread is about ten times slower on Node
-  // 20.
   const init = {
     method,
     body: body instanceof ReplayBody ? body.open() : await body,
@@ -301,10 +299,10 @@ async function send(
   } as RequestInit;
   if (request.signal === undefined) return watch.restoreStatus(await fetch(url, init));
 
-  // Avoids `AbortSignal.any`, which on Node 20 leaks an entry in a long-lived signal on each use.
+  // Avoids `AbortSignal.any`, which does not follow a polyfill's signal, although `fetch` does.
   const combined = new AbortController();
   onAbort(context.signal, () => combined.abort(context.signal.reason));
-  const stopListening = onAbort(request.signal, createAbortListener(request, combined, watch));
+  const stopListening = onAbort(request.signal, createAbortListener(request, combined));
   init.signal = combined.signal;
   try {
     const response = await fetch(url, init);
@@ -321,15 +319,8 @@ async function send(
  * Creates the abort listener. This is a separate function so that the listener's closure keeps the
  * request alive, but not the response.
  */
-function createAbortListener(
-  request: LeaderRequest,
-  controller: AbortController,
-  watch: DispatchWatch,
-): () => void {
-  return () => {
-    controller.abort(request.signal?.reason);
-    watch.abort(controller.signal.reason);
-  };
+function createAbortListener(request: LeaderRequest, controller: AbortController): () => void {
+  return () => controller.abort(request.signal?.reason);
 }
 
 function withHeaders(own: Headers, added: WorkContext['headers']): Headers {

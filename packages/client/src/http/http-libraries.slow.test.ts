@@ -1,15 +1,11 @@
 /** `withLeader` reads the errors that real HTTP libraries throw. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import type { RequestListener } from 'node:http';
 import { constants, type ServerHttp2Stream } from 'node:http2';
-import { createRequire } from 'node:module';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
-import { temporaryFolder } from '@herald/testbed';
 import { HeraldClientError } from '../errors.ts';
 import { atSuccessor, closedPort, failOver, startServer } from '../test-support/http-leaders.ts';
-import { nodeMajor, pem, serveTls } from '../test-support/https-service.ts';
+import { pem, serveTls } from '../test-support/https-service.ts';
 import { NotLeaderError, type HttpResponseHead } from '../call/work-failure.ts';
 
 /** Sends a POST, follows redirects, and reads the whole answer. */
@@ -19,16 +15,6 @@ type Library = Record<string, unknown>;
 
 /** Untyped, because the libraries' declarations would slow down every build. */
 const load = (name: string) => import(name) as Promise<Library>;
-
-/** These need Node 22.19. As dependencies of this package, they would make `npm ci` warn on Node 20. */
-async function loadCurrentMajors(): Promise<Record<'got' | 'undici', Library> | undefined> {
-  if (nodeMajor < 24) return undefined;
-  const { path } = await temporaryFolder('herald-libraries');
-  const flags = ['--prefer-offline', '--no-audit', '--ignore-scripts', '--prefix', path];
-  await promisify(execFile)('npm', ['install', ...flags, 'got@16.3.2', 'undici@8.14.1']);
-  const find = createRequire(`${path}/`).resolve;
-  return { got: await load(find('got')), undici: await load(find('undici')) };
-}
 
 const postWith =
   (send: unknown): Post =>
@@ -41,8 +27,8 @@ const postWith =
 type Send = (url: string, options: object) => Promise<HttpResponseHead>;
 const axios = (await load('axios'))['default'] as Send;
 const got = (await load('got'))['default'] as Send;
+const undici7 = await load('undici-7');
 const undici = await load('undici');
-const current = await loadCurrentMajors();
 
 const withAxios =
   (more = {}): Post =>
@@ -67,30 +53,24 @@ const withRequest =
 
 const libraries: Record<string, Post> = {
   fetch: postWith(fetch),
-  'fetch of undici 7': postWith(undici['fetch']),
+  'fetch of undici 7': postWith(undici7['fetch']),
   'node-fetch 2': postWith((await load('node-fetch-2'))['default']),
   'node-fetch 3': postWith((await load('node-fetch'))['default']),
   axios: withAxios(),
-  'got 14': withGot(got),
-  'request of undici 7': withRequest(undici),
-  ...(current && {
-    'fetch of undici 8': postWith(current.undici['fetch']),
-    'got 16': withGot(current.got['default']),
-    'request of undici 8': withRequest(current.undici),
-  }),
+  got: withGot(got),
+  'request of undici 7': withRequest(undici7),
+  'fetch of undici 8': postWith(undici['fetch']),
+  'request of undici 8': withRequest(undici),
 };
 
 const gotOverHttp2 = { http2: true, https: { certificateAuthority: pem } };
 
 const overHttp2: Record<string, Post> = {
   axios: withAxios({ httpVersion: 2 }),
-  'got 14': withGot(got, gotOverHttp2),
-  'request of undici 7': withRequest(undici),
-  ...(nodeMajor >= 26 && { fetch: postWith(fetch) }),
-  ...(current && {
-    'got 16': withGot(current.got['default'], gotOverHttp2),
-    'request of undici 8': withRequest(current.undici),
-  }),
+  fetch: postWith(fetch),
+  got: withGot(got, gotOverHttp2),
+  'request of undici 7': withRequest(undici7),
+  'request of undici 8': withRequest(undici),
 };
 
 const refuse =
@@ -209,8 +189,6 @@ for (const [name, post] of Object.entries(overHttp2)) {
     for (const [how, reset] of Object.entries(resets)) {
       // In these cases axios throws nothing, and waits until its signal aborts.
       if (name === 'axios' && !/INTERNAL_ERROR|part/.test(how)) continue;
-      // This version returns the part as if it were the whole answer.
-      if (name === 'got 14' && how.includes('part')) continue;
       using leader = await serveTls('HTTP/2', ({ stream }) =>
         reset(stream.on('error', () => undefined)),
       );

@@ -1,11 +1,11 @@
-/** The protocol of `client.fetch` over TLS. Before Node 26, the default agent knows only HTTP/1.1. */
+/** The protocol of `client.fetch` over TLS. */
 import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { patienceMs } from '@herald/testbed';
 import { Agent } from 'undici';
 import { createTestTier } from '../memory/index.ts';
-import { nodeMajor, serveTls, type TlsServer } from '../test-support/https-service.ts';
+import { serveTls, type TlsServer } from '../test-support/https-service.ts';
 
 /** The leader answers with the protocol of each request. At `/go-away` it first sends GOAWAY, once in each connection. */
 async function setUp(t: TestContext, kind: TlsServer) {
@@ -42,16 +42,14 @@ const outcomeOf = (sent: Promise<Response>): Promise<string> =>
 for (const kind of ['both protocols', 'HTTP/2'] as const) {
   test(`a leader with ${kind} gets the same protocol as from the standard fetch`, async (t) => {
     const { leader, post } = await setUp(t, kind);
-    const before26 = kind === 'HTTP/2' ? 'failed' : '1.1';
-    const standard = await outcomeOf(fetch(`https://${leader.address}/`));
-    assert.equal(standard, nodeMajor >= 26 ? '2.0' : before26);
-    assert.equal(await post('/', standard === 'failed' ? { timeoutMs: 200 } : {}), standard);
+    assert.equal(await outcomeOf(fetch(`https://${leader.address}/`)), '2.0');
+    assert.equal(await post('/'), '2.0');
   });
 }
 
-test('an Agent of undici 7 keeps to HTTP/1.1, so GOAWAY fails no call', async (t) => {
+test('an Agent without allowH2 keeps to HTTP/1.1, so GOAWAY fails no call', async (t) => {
   const { post } = await setUp(t, 'both protocols');
-  const dispatcher = new Agent();
+  const dispatcher = new Agent({ allowH2: false });
   t.after(() => dispatcher.destroy());
   const answers = Array.from({ length: 16 }, () => post('/go-away', { dispatcher }));
   assert.deepEqual(new Set(await Promise.all(answers)), new Set(['1.1']));

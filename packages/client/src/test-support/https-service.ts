@@ -8,8 +8,6 @@ import { createSecureServer, type Http2ServerRequest, type Http2ServerResponse }
 import type { Socket } from 'node:net';
 import { portOf } from '@herald/testbed';
 
-export const nodeMajor = Number.parseInt(process.versions.node);
-
 process.env['NODE_TLS_REJECT_UNAUTHORIZED'] = '0';
 const request =
   'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN=test -addext subjectAltName=IP:127.0.0.1';

@@ -2,8 +2,8 @@
  * Observes the HTTP requests that the work of `withLeader` sends, because its error describes only the last one. The
  * work may have sent an earlier request, or its library may have followed a redirect.
  *
- * Node's diagnostics channels report every request of the process, but not who sent it. `AsyncLocalStorage` would show
- * that, but before Node 24 it slows down every promise of the program. So each run has an id in its `headers`.
+ * Node's diagnostics channels report every request of the process, but not who sent it. So each run has an id in
+ * its `headers`.
  */
 import { randomBytes } from 'node:crypto';
 import { subscribe } from 'node:diagnostics_channel';

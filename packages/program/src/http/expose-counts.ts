@@ -2,7 +2,7 @@
  * Exposes counts that a component keeps itself as a counter with one label. The values are copied
  * at each scrape.
  */
-import { Counter, type Registry } from 'prom-client';
+import { Counter, type Registry } from '@prometheus-io/client';
 
 interface CountsDescription {
   readonly name: string;

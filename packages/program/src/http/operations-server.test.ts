@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
-import { Gauge, Registry } from 'prom-client';
+import { Gauge, Registry } from '@prometheus-io/client';
 import { eventually, patienceMs } from '@herald/testbed';
 import { processLimits } from '../limits.ts';
 import { createLogger } from '../log/logger.ts';

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { hostToListenOn, joinAddress, messageOf, toVisibleJson, tryRead } from '@herald/core';
 import type { FastifyInstance } from 'fastify';
 import type { Logger } from 'pino';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { z } from 'zod';
 import { addApiRoute, noParameters, refuseOtherMethods } from './api-route.ts';
 import { refuseUnreadable, sendProblem } from './problem.ts';
@@ -217,12 +217,15 @@ async function addMetrics(
   { registry }: OperationsServerOptions,
 ): Promise<void> {
   if (registry === undefined) return;
-  const { collectDefaultMetrics } = await import('prom-client');
-  collectDefaultMetrics({ register: registry });
+  const { collectDefaultMetrics } = await import('@prometheus-io/client');
+  // The utilization, which is removed below, would be sampled ten times a second.
+  collectDefaultMetrics({ register: registry, eventLoopUtilizationTimeout: 3_600_000 });
   // Remove some default metrics. Prometheus objects to some of their names, and they are of no use
   // here.
   const unwanted = registry.getMetricsAsArray().map(({ name }) => name);
-  for (const name of unwanted.filter((each) => /^nodejs_(active|heap_space)_/.test(each))) {
+  for (const name of unwanted.filter((each) =>
+    /^nodejs_(active|heap_space|eventloop_utilization)_/.test(each),
+  )) {
     registry.removeSingleMetric(name);
   }
   addApiRoute(app, {

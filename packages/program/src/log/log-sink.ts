@@ -33,15 +33,14 @@ export function openLogDestination(fd: number): OpenLog {
   const writer = new sonic.SonicBoom({ fd, maxLength: processLimits.logBufferBytesMax });
   const [isToJournal, isFile] = [isJournal(fd), fstatSync(fd).isFile()];
   let droppedLines = 0;
-  let writing: Promise<void> | undefined;
-  let resolveWriting = (): void => undefined;
+  let writing: PromiseWithResolvers<void> | undefined;
   const write = (line: string, level?: string): void => {
-    writing ??= new Promise((resolve) => (resolveWriting = resolve));
+    writing ??= Promise.withResolvers();
     writer.write(isToJournal ? withPriority(line, level ?? levelOf(line)) : line);
   };
   const endWriting = (): void => {
+    writing?.resolve();
     writing = undefined;
-    resolveWriting();
   };
   // After a failure, the writer tries again with the next line. If that is dropped, an empty text does the same.
   writer.on('error', endWriting).on('drop', () => {
@@ -64,8 +63,11 @@ export function openLogDestination(fd: number): OpenLog {
       return writing !== undefined && !isFile;
     },
     write,
-    drained: async () => writing,
+    drained: async () => writing?.promise,
     flush: () =>
-      Promise.race([writing, pause(processLimits.logFlushTimeoutMs, undefined, { ref: false })]),
+      Promise.race([
+        writing?.promise,
+        pause(processLimits.logFlushTimeoutMs, undefined, { ref: false }),
+      ]),
   };
 }

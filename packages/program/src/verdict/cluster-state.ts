@@ -4,7 +4,6 @@ import {
   type CertificateExpiry,
   type ElectionStatus,
   groupedBy,
-  groupsByKey,
   type JobInfo,
   type KnownElection,
   type MemberCondition,
@@ -149,7 +148,7 @@ export function standingsIn(
     const all = electors.flatMap((elector) =>
       elector.elections.map((each) => ({ ...each, elector })),
     );
-    index = groupsByKey(all, (each) => each.election);
+    index = Map.groupBy(all, (each) => each.election);
     indexes.set(electors, index);
   }
   return index.get(election) ?? [];

@@ -2,7 +2,7 @@
  * Finds out which electors lead at the same time. Answers arrive at different moments, so a hand-over between two of them
  * shows two leaders. Both are therefore asked again. Two leaderships that appear in both rounds have overlapped.
  */
-import { groupsByKey, type StatusResponse } from '@herald/wire';
+import { type StatusResponse } from '@herald/wire';
 
 export interface ReportedLeadership {
   readonly election: string;
@@ -38,7 +38,7 @@ export async function settleLeaderships(reports: readonly Report[]): Promise<Rep
 export function rivalsByElection(
   leaderships: readonly ReportedLeadership[],
 ): ReadonlyMap<string, readonly ReportedLeadership[]> {
-  const all = groupsByKey(leaderships, ({ election }) => election);
+  const all = Map.groupBy(leaderships, ({ election }) => election);
   return new Map([...all].filter(([, rivals]) => rivals.length > 1));
 }
 

@@ -100,7 +100,7 @@ class Lane {
     this.#from = from;
     this.#to = to;
     this.#owner = owner;
-    from.on('data', (chunk) => {
+    from.on('data', (chunk: Buffer) => {
       this.#take(chunk);
     });
     // A graceful close and an error both end the stream for the other side.

@@ -55,21 +55,8 @@ function withNewestFlapping(conditions: readonly MemberCondition[]): readonly Me
 }
 
 /** Groups and their items keep the order of `items`. */
-export function groupsByKey<T, Key>(
-  items: readonly T[],
-  keyOf: (item: T) => Key,
-): Map<Key, [T, ...T[]]> {
-  const groups = new Map<Key, [T, ...T[]]>();
-  for (const each of items) {
-    const group = groups.get(keyOf(each));
-    if (group === undefined) groups.set(keyOf(each), [each]);
-    else group.push(each);
-  }
-  return groups;
-}
-
 export function groupedBy<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
-  return [...groupsByKey(items, keyOf).values()];
+  return [...Map.groupBy(items, keyOf).values()] as [T, ...T[]][];
 }
 
 function merged(

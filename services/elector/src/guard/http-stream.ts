@@ -137,7 +137,7 @@ export function upgradedStream(socket: Socket, { closed }: Connection): Response
 
 /** `server.close()` closes only the connections that are idle at that moment, and waits for the others. */
 function closeWithServer(response: ServerResponse): void {
-  const socket: (Socket & { readonly server?: Server }) | null = response.socket;
+  const socket: (Socket & { readonly server?: Server | null }) | null = response.socket;
   response.once('finish', () => {
     if (socket?.server?.listening === false) linger(socket);
   });

@@ -3,11 +3,10 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { createSecureServer } from 'node:http2';
+import { createSecureServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import tls from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { eventually, startProgram, temporaryFolder, type TemporaryFolder } from '@herald/testbed';
 
@@ -51,31 +50,24 @@ const trusting = [
   'SSL_CERT_FILE=etcd.pem --use-openssl-ca',
   'SSL_CERT_DIR=missing:store NODE_OPTIONS=--use-openssl-ca',
   '--env-file=openssl.env',
+  'SSL_CERT_FILE=etcd.pem --use-system-ca',
+  'SSL_CERT_DIR=store NODE_OPTIONS=--use-system-ca',
+  'SSL_CERT_FILE=etcd.pem NODE_USE_SYSTEM_CA=1',
+  'SSL_CERT_FILE=etcd.pem --experimental-config-file=system.json',
+  'SSL_CERT_FILE=etcd.pem --experimental-config-file=openssl.json',
+  '--require=./set-etcd.cjs',
+  '--use-openssl-ca --require=./set-etcd.cjs',
+  'NODE_EXTRA_CA_CERTS=etcd.pem --require=./set-other-later.cjs',
+  '--require=./set-etcd.cjs --require=./set-other-later.cjs',
 ];
 const distrusting = [
   'GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=other.pem NODE_EXTRA_CA_CERTS=etcd.pem',
   'SSL_CERT_FILE=etcd.pem --title=my-config-file',
+  'NODE_EXTRA_CA_CERTS=etcd.pem --require=./set-other.cjs',
+  'SSL_CERT_FILE=etcd.pem NODE_EXTRA_CA_CERTS=other.pem --require=./set-other.cjs',
+  'SSL_CERT_FILE=etcd.pem --experimental-config-file=empty.json',
+  'SSL_CERT_FILE=etcd.pem --require=./late.cjs',
 ];
-// Node 20 has none of these ways, and cannot list its CAs.
-if ('setDefaultCACertificates' in tls) {
-  trusting.push(
-    'SSL_CERT_FILE=etcd.pem --use-system-ca',
-    'SSL_CERT_DIR=store NODE_OPTIONS=--use-system-ca',
-    'SSL_CERT_FILE=etcd.pem NODE_USE_SYSTEM_CA=1',
-    'SSL_CERT_FILE=etcd.pem --experimental-config-file=system.json',
-    'SSL_CERT_FILE=etcd.pem --experimental-config-file=openssl.json',
-    '--require=./set-etcd.cjs',
-    '--use-openssl-ca --require=./set-etcd.cjs',
-    'NODE_EXTRA_CA_CERTS=etcd.pem --require=./set-other-later.cjs',
-    '--require=./set-etcd.cjs --require=./set-other-later.cjs',
-  );
-  distrusting.push(
-    'NODE_EXTRA_CA_CERTS=etcd.pem --require=./set-other.cjs',
-    'SSL_CERT_FILE=etcd.pem NODE_EXTRA_CA_CERTS=other.pem --require=./set-other.cjs',
-    'SSL_CERT_FILE=etcd.pem --experimental-config-file=empty.json',
-    'SSL_CERT_FILE=etcd.pem --require=./late.cjs',
-  );
-}
 
 function isRunning(pid: number): boolean {
   try {
@@ -95,7 +87,7 @@ async function callsWith(
   let connections = 0;
   const server = createSecureServer({ cert: await read('etcd.pem'), key: await read('etcd.key') });
   server.on('connection', () => connections++);
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     calls.add(String(headers[':path']?.split('/').at(-1)));
     stream.on('error', () => undefined).resume();
     stream.respond({ 'content-type': 'application/grpc', 'grpc-status': 0 }, { endStream: true });

@@ -21,7 +21,7 @@ const names = ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE', 'SSL_CERT_DIR'];
 const paths = names.map((name) => [name, pathIn(name)] as const).filter(([, path]) => path);
 const caFile = pathIn('GRPC_DEFAULT_SSL_ROOTS_FILE_PATH');
 
-/** Since Node 22.15. The lists of other runtimes may omit CAs that they trust. */
+/** The lists of other runtimes may omit CAs that they trust. */
 const { getCACertificates: list } = ('Bun' in globalThis || 'Deno' in globalThis ? {} : tls) as {
   readonly getCACertificates?: (source: string) => string[];
 };

@@ -76,24 +76,15 @@ export class WorkInProgress {
   }
 }
 
-/**
- * Lets `close()` and `stepDown()` detect the work that calls them. Up to Node 22 this slows down
- * every promise of the process, so it is enabled only during runs of a job, which are rare.
- */
+/** Lets `close()` and `stepDown()` detect the work that calls them. */
 const context = new AsyncLocalStorage<Work>();
-let contextUsers = 0;
 
 /**
  * Makes `callingWork` return `work` inside `act` and everything that `act` starts. If `act` throws,
  * the promise rejects.
  */
 export async function runAs<T>(work: Work, act: () => T): Promise<Awaited<T>> {
-  contextUsers++;
-  try {
-    return await context.run(work, act);
-  } finally {
-    if (--contextUsers === 0) context.disable();
-  }
+  return await context.run(work, act);
 }
 
 export function callingWork(): Work | undefined {

@@ -1,6 +1,6 @@
 /** A member of etcd that answers every call with one refusal, as a learner does. */
 import { once } from 'node:events';
-import { createServer } from 'node:http2';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
 import { portOf } from '@herald/testbed';
 
 interface RefusingMember extends AsyncDisposable {
@@ -14,7 +14,7 @@ export async function startRefusingMember(code: number, message: string): Promis
   const refused: string[] = [];
   const status = { 'grpc-status': String(code), 'grpc-message': message };
   const server = createServer().listen(0, '127.0.0.1');
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     refused.push(String(headers[':path']));
     stream.on('error', () => undefined).resume();
     const fields = { ':status': 200, 'content-type': 'application/grpc', ...status };

@@ -14,7 +14,7 @@ import {
   type OptionProblem,
 } from '@herald/program';
 import type { Readiness } from '@herald/program/http';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { watchKeyFiles } from '@herald/wire';
 import { aborted } from '@herald/wire/wait';
 import { createGossipNode, type GossipNode } from '../gossip-node.ts';

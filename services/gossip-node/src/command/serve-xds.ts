@@ -4,7 +4,7 @@
  */
 import type { Member } from '@herald/member';
 import { isLoopback, listenAddress, type CommandContext } from '@herald/program';
-import { Counter, type Registry } from 'prom-client';
+import { Counter, type Registry } from '@prometheus-io/client';
 import { joinAddress } from '@herald/core';
 import { startPlainDiscovery, type DiscoveryOptions } from '../xds/index.ts';
 import { startError } from './serve.ts';

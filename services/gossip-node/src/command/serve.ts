@@ -12,7 +12,7 @@ import {
   type CommandContext,
   type ListenAddress,
 } from '@herald/program';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { joinAddress } from '@herald/core';
 import { startDnsServer, type DnsSource } from '../dns/index.ts';
 import type { memberOptions } from './member-options.ts';
