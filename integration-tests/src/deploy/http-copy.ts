@@ -5,7 +5,6 @@
  *   http-copy ID                      under `herald run`
  *   http-copy ID ETCD HOST ELECTION   with an elector and a guard of its own
  */
-import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -27,7 +26,8 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
     beginStream(request, response);
     return;
   }
-  const work = path === '/slow' ? once(process, 'SIGUSR2') : delay(workMs);
+  const work =
+    path === '/slow' ? new Promise((resolve) => process.once('SIGUSR2', resolve)) : delay(workMs);
   log('call began', { path, pid: process.pid });
   await Promise.all([text(request), work]);
   response.end(id);

@@ -14,7 +14,7 @@ const run = promisify(execFile);
 export async function runTool(
   program: string,
   args: readonly string[],
-  env: NodeJS.ProcessEnv = process.env,
+  env = process.env,
 ): Promise<string> {
   const { stdout } = await run(program, args, { env }).catch((error: unknown) => {
     const { message, stdout: printed = '' } = error as Error & { readonly stdout?: string };

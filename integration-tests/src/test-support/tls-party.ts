@@ -5,7 +5,6 @@ import {
   parseClusterName,
   parseElectionName,
   parseNodeId,
-  type ClusterName,
   type LeaderRecord,
   type Role,
 } from '@herald/core';
@@ -29,7 +28,7 @@ import {
   type TlsMaterial,
 } from '@herald/wire';
 
-export const tlsCluster: ClusterName = parseClusterName('tls-tests');
+export const tlsCluster = parseClusterName('tls-tests');
 
 export function uriOf(role: PeerRole, name?: string, cluster: string = tlsCluster): string {
   return `herald://${cluster}/${role}${name === undefined ? '' : `/${name}`}`;

@@ -396,5 +396,5 @@ function refusal(message: string): ProcessError {
 
 function publicKeyOf(signingKey: string): string {
   const { privateKey } = parseSigningKey(signingKey);
-  return createPublicKey(privateKey).export({ format: 'pem', type: 'spki' }).toString();
+  return createPublicKey(privateKey).export({ format: 'pem', type: 'spki' });
 }

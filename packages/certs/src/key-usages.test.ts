@@ -28,7 +28,7 @@ async function issue(own: x509.Extension[] = [], ofCa: x509.Extension[] = []) {
     const made = await x509.X509CertificateGenerator.create(request, webcrypto);
     chain.unshift({ ...self, pem: `${made.toString('pem')}\n` });
   }
-  const key = String(KeyObject.from(chain[0]!.key).export({ type: 'pkcs8', format: 'pem' }));
+  const key = KeyObject.from(chain[0]!.key).export({ type: 'pkcs8', format: 'pem' });
   return { ca: chain[2]!.pem, cert: chain[0]!.pem + chain[1]!.pem, key };
 }
 

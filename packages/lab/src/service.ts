@@ -66,7 +66,7 @@ async function epochAt(url: string): Promise<string | undefined> {
   using limit = timeLimit(askTimeoutMs);
   try {
     const response = await fetch(url, { signal: limit.signal });
-    const body: unknown = await response.json();
+    const body = await response.json();
     return response.ok ? leadershipSchema.parse(body).epoch : undefined;
   } catch {
     return undefined;

@@ -93,10 +93,7 @@ export class SuspendAwareClock implements LeaseClock {
    * @param since The clock offsets at the moment from which suspended time is counted. Default: the
    *   current offsets.
    */
-  constructor(
-    sources: ClockSources = systemClockSources,
-    since: SuspendedTime = clockOffsetsOf(sources),
-  ) {
+  constructor(sources: ClockSources = systemClockSources, since = clockOffsetsOf(sources)) {
     this.#sources = sources;
     this.#bootAheadAtStartMs = since.bootMs;
     this.#wallAheadMs = since.wallMs;

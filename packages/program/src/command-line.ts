@@ -172,7 +172,7 @@ function readOption(
     const message = `needs a value, as in ${option.flag}`;
     return { problems: [{ field: source.field, message }] };
   }
-  const result: z.ZodSafeParseResult<unknown> =
+  const result =
     option.repeatable === true
       ? option.schema.safeParse(texts)
       : option.schema.safeParse(texts.at(-1) ?? '');

@@ -29,6 +29,7 @@ export function parsedBy<T>(parse: (text: string) => T): z.ZodType<T, string> {
       return parse(text);
     } catch (error) {
       context.addIssue({ code: 'custom', message: messageFor(error) });
+      // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- zod's way to give no value
       return z.NEVER;
     }
   });

@@ -102,7 +102,7 @@ export function listenError(what: string, address: string, cause: unknown): Proc
 /** Describes an error and its causes in one line, without stacks. */
 export function describeError(error: unknown): string {
   const parts: string[] = [];
-  let current: unknown = error;
+  let current = error;
   // Bounded, because a chain of causes can be circular.
   for (let depth = 0; depth < processLimits.describedCausesMax; depth++) {
     if (current === undefined || current === null) break;

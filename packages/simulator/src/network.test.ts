@@ -7,7 +7,7 @@ import { describe, it } from 'node:test';
 
 import { linkId, seededRandom, type Frame } from '@herald/core';
 
-import { lan, wan, type Latency } from './latency.ts';
+import { lan, wan } from './latency.ts';
 import { Network, home, streamGivesUpMs, type Delivery, type StreamEnd } from './network.ts';
 
 const away = 1;
@@ -30,7 +30,7 @@ class Bench {
   readonly network: Network;
   readonly ours: StreamEnd;
 
-  constructor(latency: Latency = lan) {
+  constructor(latency = lan) {
     this.network = new Network(latency, seededRandom(1), {
       arrive: (atMs, end, arrival) => this.arrived.push({ atMs, end, arrival }),
       expire: (atMs, end, sinceMs) => this.expiries.push({ atMs, end, sinceMs }),

@@ -3,7 +3,6 @@ import { seededRandom, type EngineTuning } from '@herald/core';
 import { describeBreak } from './checks/broken-promise.ts';
 import type { GuestScenario } from './guest-scenario.ts';
 import { scenarios, type ScenarioName } from './scenarios/index.ts';
-import type { Scenario } from './scenarios/scenario.ts';
 import { Stage, type Figures } from './stage.ts';
 
 interface SimulationPlan {
@@ -42,7 +41,7 @@ const conditionsSalt = 0x0ddba11;
 
 export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): SimulationResult {
   const costs = startCosts();
-  const scenario: Scenario = scenarios[run.scenario];
+  const scenario = scenarios[run.scenario];
   const conditions = scenario.conditions?.(seededRandom(run.seed ^ conditionsSalt));
   const { formed = false, nodes, seed } = run;
   const stage = new Stage({ formed, nodes, seed, ...(tuning && { tuning }), ...conditions }, log);

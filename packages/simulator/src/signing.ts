@@ -18,7 +18,7 @@ function privateKeyOf(number: number) {
 
 /** @param number 0 to 255. Each number gives a different key. */
 export function simulatedSigner(number: number, cluster: ClusterName): RecordSigner {
-  const signingKey = privateKeyOf(number).export({ format: 'pem', type: 'pkcs8' }).toString();
+  const signingKey = privateKeyOf(number).export({ format: 'pem', type: 'pkcs8' });
   return createRecordSigner({ cluster, signingKey });
 }
 
@@ -30,7 +30,5 @@ export const electorSigner = simulatedSigner(electorsKey, simulatedCluster);
 /** All members trust only that key. */
 export const simulatedTrust = createTrustSet({
   cluster: simulatedCluster,
-  trustedKeys: createPublicKey(privateKeyOf(electorsKey))
-    .export({ format: 'pem', type: 'spki' })
-    .toString(),
+  trustedKeys: createPublicKey(privateKeyOf(electorsKey)).export({ format: 'pem', type: 'spki' }),
 });

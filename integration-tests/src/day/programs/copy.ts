@@ -82,7 +82,7 @@ async function lead(): Promise<void> {
 }
 
 const leading = lead();
-const stopped = once(process, 'SIGTERM');
+const stopped = new Promise((resolve) => process.once('SIGTERM', resolve));
 blockTurns(turnMs);
 console.log('ready');
 

@@ -1,12 +1,11 @@
 /** A replica without a logger, as most programs are. Herald's warnings go to its standard error. */
-import { once } from 'node:events';
 import { createElector } from '@herald/elector';
 
 const [id = '', listen = '', endpoints = '', ttlSeconds = ''] = process.argv.slice(2);
 // Stands for the replica's own work.
 setInterval(() => undefined, 60_000);
 // Loading can outlast a lease, so a restart loads before the former process is killed.
-const told = once(process, 'SIGUSR2');
+const told = new Promise((resolve) => process.once('SIGUSR2', resolve));
 console.log(JSON.stringify({ msg: 'loaded' }));
 await told;
 const elector = await createElector({

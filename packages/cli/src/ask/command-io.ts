@@ -70,7 +70,7 @@ export const overGrpc: CommandIo = {
  * An address to dial. 0.0.0.0 is replaced by the loopback address, because Windows cannot dial
  * 0.0.0.0. The user is not warned, because the command passes the address to no other process.
  */
-export const address = parsedBy((given: string) =>
+export const address = parsedBy((given) =>
   takeDestination(given, 'address', { isLocal: true, warn: () => undefined }),
 );
 const timeoutMsMax = 3_600_000;
@@ -246,7 +246,7 @@ export async function localMembers(
   { openPorts: others, transport }: CommandIo,
   { insecure, timeoutMs }: Omit<ClientChoice, 'join'>,
   { tls }: Connection,
-  usual: readonly string[] = usualMembers,
+  usual = usualMembers,
 ): Promise<readonly string[]> {
   if (others === undefined) return usual;
   const found = await findLocalMember({

@@ -6,7 +6,7 @@
 import { formatVersion, isNewer, type Version } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { exitCodes } from '@herald/program';
-import { type ConvergenceAnswer } from '@herald/wire';
+import type { ConvergenceAnswer } from '@herald/wire';
 import { convergenceJson } from '../json-fields.ts';
 import { formatTable, toLine, type Screen } from '../output.ts';
 import {

@@ -5,7 +5,7 @@ import { systemClock } from '../base/clock.ts';
 /** Monitors the certificate's expiry until the result is disposed of or `tls` is garbage-collected. */
 export function warnOfExpiry(tls: TlsKeeper): Disposable {
   const held = new WeakRef(tls);
-  const conditions: Conditions = new Conditions({
+  const conditions = new Conditions({
     nowMs: () => systemClock.nowMs(),
     warn: (field, text) => {
       warnOnce(`${field}: ${text}`);

@@ -38,7 +38,7 @@ export function takeBody(body: BodyInput, headers: Headers): Body {
   if (tag === 'ArrayBuffer') return new Uint8Array(body as ArrayBuffer).slice();
   if (tag === 'Blob' || tag === 'File') return body as Blob;
   if (tag === 'FormData') return markRejectionHandled(encodeForm(body as FormData, headers));
-  if (Symbol.asyncIterator in Object(body)) {
+  if (Symbol.asyncIterator in (Object(body) as object)) {
     // If the stream was read before, `Response` throws the standard TypeError. Such a stream would
     // otherwise arrive incomplete or empty.
     const stream = new Response(body).body;
@@ -65,15 +65,15 @@ export function takeBodyOf(source: Request | undefined): Body {
  * the difference, so this uses the mode `no-cors`, in which the Fetch Standard refuses a stream.
  */
 function copyUnlessStreamed(source: Request): Request | undefined {
-  const Copy =
-    source instanceof Request ? Request : ((source as object).constructor as typeof Request);
+  const own = source.constructor as typeof Request;
+  const Copy = source instanceof Request ? Request : own;
   try {
     return new Copy(source, {
       method: 'POST',
       mode: 'no-cors',
       cache: 'default',
       signal: null,
-    } as RequestInit);
+    });
   } catch {
     return undefined;
   }

@@ -85,7 +85,9 @@ export function parseRequest(
 ): LeaderRequest {
   // A `Request` is recognised by its fields, because it may come from another copy of undici.
   const source =
-    typeof input === 'object' && 'url' in Object(input) ? (input as Request) : undefined;
+    typeof input === 'object' && 'url' in (Object(input) as object)
+      ? (input as Request)
+      : undefined;
   return checked(() => {
     const {
       body,

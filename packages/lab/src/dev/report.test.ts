@@ -37,7 +37,7 @@ const good: LabReport = {
 };
 const seen: Observed = { overlaps: 0, leaderships: 2, epochInEtcd: 9n, epochInHerald: 9n };
 
-function broken(report: LabReport, observed: Observed = seen): readonly string[] {
+function broken(report: LabReport, observed = seen): readonly string[] {
   return judge(report, observed)
     .filter(({ held }) => !held)
     .map(({ promise }) => promise);

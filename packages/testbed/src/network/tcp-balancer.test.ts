@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { patienceMs } from '../eventually.ts';
 import { takeFreePorts } from './free-ports.ts';
@@ -22,7 +22,7 @@ test(
     }
     const [port = 0] = await takeFreePorts(1);
     await using balancer = new TcpBalancer({ host, port }, () => targets);
-    const greeting = async (socket: Socket = connect(port, host)): Promise<string> =>
+    const greeting = async (socket = connect(port, host)): Promise<string> =>
       String(await once(socket, 'data'));
 
     await balancer.start();

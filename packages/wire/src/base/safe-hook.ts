@@ -51,7 +51,7 @@ type AnyLogger = Partial<
 /** A logger with the levels and the `child` of pino, none of which throws. */
 export function safeLogger<Logger extends object>(logger: Logger): Logger {
   const given: AnyLogger = logger;
-  if ('transports' in Object(logger) && !warnedOf.has('winston')) {
+  if ('transports' in (Object(logger) as object) && !warnedOf.has('winston')) {
     warnedOf.add('winston');
     const adapter = 'pass the adapter of "A winston logger" in docs/reference/elector-library.md';
     process.emitWarning(

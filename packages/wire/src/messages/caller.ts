@@ -36,7 +36,7 @@ const keys = {
  *
  * @param onto Is modified and returned. The entries of an earlier caller are replaced.
  */
-export function callerMetadata(caller: Caller, onto: Metadata = new Metadata()): Metadata {
+export function callerMetadata(caller: Caller, onto = new Metadata()): Metadata {
   onto.set(keys.election, caller.election);
   onto.set(keys.lineage, String(caller.lineage));
   onto.set(keys.epoch, String(caller.epoch));

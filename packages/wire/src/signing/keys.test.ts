@@ -93,11 +93,7 @@ describe('a signing key', () => {
       [pair.trustedKey, 'INVALID_VALUE', /holds PUBLIC KEY; it must hold a private key/],
       [pair.signingKey + other.signingKey, 'INVALID_VALUE', /holds several private keys/],
       [pair.signingKey.slice(0, -10), 'MALFORMED', /without its end/],
-      [
-        encrypted.toString(),
-        'INVALID_VALUE',
-        /is encrypted; write it without its passphrase: openssl/,
-      ],
+      [encrypted, 'INVALID_VALUE', /is encrypted; write it without its passphrase: openssl/],
       [rsa().privateKey, 'INVALID_VALUE', /holds a key of type rsa, not Ed25519/],
       [block('PRIVATE KEY', 'AAAA'), 'MALFORMED', /cannot be read/],
     ];

@@ -48,8 +48,8 @@ export function generateKeyPair(): KeyPairPem {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
   return {
     keyId: keyIdOf(publicKey),
-    signingKey: privateKey.export({ format: 'pem', type: 'pkcs8' }).toString(),
-    trustedKey: publicKey.export({ format: 'pem', type: 'spki' }).toString(),
+    signingKey: privateKey.export({ format: 'pem', type: 'pkcs8' }),
+    trustedKey: publicKey.export({ format: 'pem', type: 'spki' }),
   };
 }
 

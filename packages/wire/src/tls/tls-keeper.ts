@@ -39,7 +39,7 @@ export class TlsKeeper {
   #channels = new Map<ChannelPurpose, ChannelCredentials>();
 
   /** @throws WireError `INVALID_VALUE` that names `ca`, `cert` or `key`, and the fix. */
-  constructor(material: TlsMaterial, nowMs: WallClock = wallClock) {
+  constructor(material: TlsMaterial, nowMs = wallClock) {
     this.#nowMs = nowMs;
     this.#checked = checkTlsMaterial(material, nowMs());
   }

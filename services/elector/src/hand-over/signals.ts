@@ -34,7 +34,8 @@ interface Shutdown {
 }
 
 /** A listener, or the wrapper that `once` puts around it. */
-type RawListener = NodeJS.SignalsListener & { readonly listener?: NodeJS.SignalsListener };
+type Listener = (signal: NodeJS.Signals) => void;
+type RawListener = Listener & { readonly listener?: Listener };
 
 /** How long after the hand-over to warn of a process that stays. Kubernetes kills it 30 s after the signal. */
 const staysMs = 20_000;

@@ -81,7 +81,7 @@ export function decideRun(
   found: JobRecord | undefined,
   self: JobLeader,
   nowMs: number,
-  given: Orders = noOrders,
+  given = noOrders,
 ): RunStep {
   const { duty = 'all', retry, schedule, token } = self;
   // Ignore the record of an earlier lineage. etcd was restored, so it lacks the runs since the

@@ -1,7 +1,7 @@
 /** When a job is due next, and the wait for that time. */
 import { pace } from '../config.ts';
 import type { Clock } from '../time/clock.ts';
-import { noOrders, type Orders } from './orders.ts';
+import { noOrders } from './orders.ts';
 import type { JobRecord } from './record.ts';
 import { storedSchedule, type DueTimes } from './schedule.ts';
 
@@ -14,7 +14,7 @@ import { storedSchedule, type DueTimes } from './schedule.ts';
  */
 export function nextDueMs(
   record: JobRecord,
-  { hold, release }: Orders = noOrders,
+  { hold, release } = noOrders,
   known?: DueTimes,
 ): number | undefined {
   if (hold !== undefined) return undefined;

@@ -12,7 +12,7 @@ import type { Elector } from '../elector.ts';
 import type { EtcdTls, Method, OpenChannel } from '../etcd/channel.ts';
 import { openGrpcChannel } from '../etcd/grpc-channel.ts';
 import type { ElectorOptions, EtcdOptions } from '../options/options.ts';
-import { processClock, type Clock } from '../time/clock.ts';
+import { processClock } from '../time/clock.ts';
 
 interface EtcdCall {
   readonly method: Method;
@@ -49,10 +49,7 @@ export class ConditionScene implements AsyncDisposable {
   }
 
   /** Starts the elector `one` in the election `a`. */
-  async start(
-    options: Partial<ElectorOptions> = {},
-    clock: Clock = processClock,
-  ): Promise<Elector> {
+  async start(options: Partial<ElectorOptions> = {}, clock = processClock): Promise<Elector> {
     const openChannel: OpenChannel = (_endpoint, tls, token) => {
       const real = openGrpcChannel(this.#etcd.endpoint, undefined, token);
       return {

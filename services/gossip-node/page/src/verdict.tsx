@@ -1,6 +1,6 @@
 /** The top of the page: the verdict that the node has found. The page judges nothing itself. */
 import type { VNode } from 'preact';
-import type { Finding, VerdictFacts } from './contract.ts';
+import type { VerdictFacts } from './contract.ts';
 import { counted } from './texts.ts';
 
 /** More would push the elections off the screen. */
@@ -30,7 +30,7 @@ export function Verdict({ kind, headline, findings, unchecked }: VerdictFacts): 
 function Findings({ findings }: Pick<VerdictFacts, 'findings'>): VNode {
   return (
     <ul>
-      {findings.map(({ remedy, severity, text }: Finding) => (
+      {findings.map(({ remedy, severity, text }) => (
         <li class={severity}>
           {text}
           {remedy !== undefined && <p class="muted">{remedy}</p>}

@@ -165,7 +165,7 @@ export class Twins implements AsyncDisposable {
       dropLeasesOfKeysOnly(request, real as ITxnResponse);
     }
     const model = await Promise.resolve()
-      .then(() => this.model[method](request as never, token.model))
+      .then(() => this.model[method](request, token.model))
       .catch(messageOf);
     const ignored =
       method === 'leaseTimeToLive' ? hideTimeLeft : (answer: object | string) => answer;
