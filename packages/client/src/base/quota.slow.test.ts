@@ -39,6 +39,13 @@ const refusals = 'too many listeners (limit N),too many pending calls (limit N) 
 
 for (const [heap, count, printed, words, NODE_OPTIONS] of [
   ['512 MB', 30_000, 'done', ['--max-old-space-size=512', '-e', flood], '--max-old-space-size=64'],
+  [
+    'the default size',
+    30_000,
+    'done',
+    ['--max-old-space-size=0', '-e', flood],
+    '--max-old-space-size=128',
+  ],
   ['128 MB', 20_000, refusals, ['--max-old-space-size=128', '-e', flood], ''],
   [
     '128 MB and a large young one',

@@ -7,9 +7,11 @@ import { clientLimits } from './tuning.ts';
 // its size, of up to 192 MiB, if a program sets that of the old generation, which V8 does not report.
 const { heap_size_limit: limitBytes } = getHeapStatistics();
 const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-const flag = /.*--max.old.space.size=([1-9]\d*)/s.exec(flags)?.[1];
+const flag = /^.*--max.old.space.size=([1-9]\d*)/s.exec(flags)?.[1];
 const setBytes = Number(flag ?? resourceLimits.maxOldGenerationSizeMb ?? Infinity) * 2 ** 20;
-const heapBytes = Math.min(setBytes, Math.max(limitBytes / 2, limitBytes - 96 * 2 ** 20));
+// A size that does not fit the limit is not in force. The program may have set NODE_OPTIONS only for its children.
+const capBytes = limitBytes - setBytes <= 192 * 2 ** 20 ? setBytes : Infinity;
+const heapBytes = Math.min(capBytes, Math.max(limitBytes / 2, limitBytes - 96 * 2 ** 20));
 
 class Quota {
   readonly max = Math.floor(heapBytes / clientLimits.heapBytesPerCall);

@@ -68,6 +68,8 @@ export class DispatchWatch {
   /** The dispatcher, while the request waits for its first connection. */
   #connectingVia: object | undefined;
   #isCancelled = false;
+  /** A weak reference, so that the caller's long-lived signal does not keep the response alive through this object. */
+  #abortHandle: WeakRef<AbortHandle> | undefined;
 
   /**
    * Create the request's `Headers` before calling this, because Node creates its default dispatcher
@@ -104,6 +106,8 @@ export class DispatchWatch {
           this.wasSent = true;
           this.#connectingVia = undefined;
           if (this.#isCancelled) abortWith(abortHandle as AbortHandle, new Error('cancelled'));
+          if (isStreamed && abortHandle)
+            this.#abortHandle = new WeakRef(abortHandle as AbortHandle);
         });
         // A wrapper of `fetch` may retry a failed request without this dispatcher, where we cannot see or cancel it. So
         // after a failure, `cancelIfUnsent` must no longer promise that the request is unsent.
@@ -127,6 +131,14 @@ export class DispatchWatch {
       fallback === undefined
         ? { redirect: 'manual' }
         : { dispatcher, redirect: isStreamed ? 'error' : 'manual' };
+  }
+
+  /**
+   * Aborts the response to a streamed upload. The signal is not enough: a wrapper of `fetch` may have replaced
+   * it, or may follow it only until a garbage collection.
+   */
+  abort(reason: unknown): void {
+    abortWith(this.#abortHandle?.deref(), reason);
   }
 
   /**

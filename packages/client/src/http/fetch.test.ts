@@ -240,6 +240,25 @@ test('the redirect after a file is followed, although a wrapper of fetch loses t
   assert.equal(await (await fetch('/', { ...post, body: largeFile })).text(), 'GET');
 });
 
+test('an abort ends the response to a stream, although a wrapper of fetch replaces the signal', async (t) => {
+  const standard = globalThis.fetch;
+  t.mock.method(globalThis, 'fetch', (url: string, init: object) =>
+    standard(url, { ...init, signal: null }),
+  );
+  const { fetch } = await setUp(t, (_request, response) => response.write('a part'));
+  const caller = new AbortController();
+  const response = await fetch('/', {
+    ...post,
+    body: streamOf('a'),
+    duplex: 'half',
+    signal: caller.signal,
+  });
+  let hasFailed = false;
+  response.text().catch(() => (hasFailed = true));
+  caller.abort();
+  await eventually('the read fails', () => hasFailed);
+});
+
 test("a file's request ends with its call, also after a garbage collection", async (t) => {
   let open: ServerResponse | undefined;
   const { client, fetch } = await setUp(t, (_request, response) => (open = response));

@@ -302,7 +302,7 @@ async function send(
   // Avoids `AbortSignal.any`, which does not follow a polyfill's signal, although `fetch` does.
   const combined = new AbortController();
   onAbort(context.signal, () => combined.abort(context.signal.reason));
-  const stopListening = onAbort(request.signal, createAbortListener(request, combined));
+  const stopListening = onAbort(request.signal, createAbortListener(request, combined, watch));
   init.signal = combined.signal;
   try {
     const response = await fetch(url, init);
@@ -319,8 +319,15 @@ async function send(
  * Creates the abort listener. This is a separate function so that the listener's closure keeps the
  * request alive, but not the response.
  */
-function createAbortListener(request: LeaderRequest, controller: AbortController): () => void {
-  return () => controller.abort(request.signal?.reason);
+function createAbortListener(
+  request: LeaderRequest,
+  controller: AbortController,
+  watch: DispatchWatch,
+): () => void {
+  return () => {
+    controller.abort(request.signal?.reason);
+    watch.abort(controller.signal.reason);
+  };
 }
 
 function withHeaders(own: Headers, added: WorkContext['headers']): Headers {
