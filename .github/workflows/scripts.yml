@@ -33,6 +33,10 @@ jobs:
         with:
           go-version: stable
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       # As root, because the tests install etcd and other tools, and create network namespaces. Ubuntu would keep the
       # users of those tests from creating their own, and from entering the clone.
       - run: |

@@ -176,7 +176,9 @@ class Client {
 `,
     );
     const classpath = (await readFile(join(folder, 'classpath'), 'utf8')).trim();
-    return ['java', '-XX:TieredStopAtLevel=1', '-cp', classpath, program];
+    // Java 25 would otherwise print warnings about Netty and protobuf.
+    const allowed = ['--enable-native-access=ALL-UNNAMED', '--sun-misc-unsafe-memory-access=allow'];
+    return ['java', ...allowed, '-XX:TieredStopAtLevel=1', '-cp', classpath, program];
   },
 };
 
