@@ -574,7 +574,8 @@ describe('P12.7: a WebSocket', () => {
   it('gets a compressed goodbye that waits in front of the thread pool for longer than a round', async () => {
     const leader = await newWebSocketLeader({ perMessageDeflate: true });
     const callers = await Promise.all(Array.from({ length: 150 }, leader.open));
-    const goodbye = randomBytes(50_000).toString('hex');
+    // Slow to compress, and then below 16 kB, so that it needs no further pass through the pool.
+    const goodbye = Array.from(randomBytes(60_000), (byte) => byte % 2).join('');
     leader.term.held.signal.addEventListener('abort', () => {
       for (const socket of leader.sockets) socket.send(goodbye);
     });

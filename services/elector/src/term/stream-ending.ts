@@ -50,8 +50,8 @@ const roundMs = 50;
 /** The maximum number of polls, so that a permanently busy libuv thread pool cannot keep streams open. */
 const roundsMax = 100;
 
-/** A compressed final message goes through the thread pool for the flush, the end, and each 16 kB of its output. */
-const poolPasses = 8;
+/** A compressed final message goes through the thread pool three times: for the write, the flush and the end. */
+const poolPasses = 3;
 
 /**
  * For how many polls a stream can delay its closing by writing. Later writes are ordinary data, not a final message.
