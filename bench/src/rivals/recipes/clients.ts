@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 export const clientVersions = {
-  undici: '6.21.3',
+  undici: '8.14.1',
   consul: '2.0.1',
   'node-zookeeper-client': '1.1.3',
-  '@kubernetes/client-node': '1.4.0',
+  '@kubernetes/client-node': '2.0.3',
 } as const satisfies Record<keyof Clients, string>;
 
 export type ClientName = keyof Clients;
