@@ -14,7 +14,7 @@ async function logOf(adapt) {
   const elector = await createElector({ ...options, elections: ['logs'], logger: adapt(logger) });
   await elector.election('logs').leadership().next();
   await elector.close();
-  return String(stream.read());
+  return String(stream.read(stream.readableLength));
 }
 
 assert.match(await logOf(fromWinston), /"election":"logs".*"message":"leadership started"/);
