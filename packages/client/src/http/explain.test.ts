@@ -10,7 +10,7 @@ import type { LeaderFetch } from './request.ts';
 // Make Node create its default dispatcher before undici is imported. Otherwise undici would install its own for all
 // tests in this process.
 new Headers();
-const { Agent, ProxyAgent } = await import('undici');
+const { Agent, ProxyAgent } = await import('undici-8');
 
 type Failure = Error & { readonly code?: string };
 

@@ -27,8 +27,8 @@ const postWith =
 type Send = (url: string, options: object) => Promise<HttpResponseHead>;
 const axios = (await load('axios'))['default'] as Send;
 const got = (await load('got'))['default'] as Send;
-const undici7 = await load('undici-7');
-const undici = await load('undici');
+const undici7 = await load('undici');
+const undici = await load('undici-8');
 
 const withAxios =
   (more = {}): Post =>

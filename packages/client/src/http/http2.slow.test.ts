@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { patienceMs } from '@herald/testbed';
-import { Agent } from 'undici';
+import { Agent } from 'undici-8';
 import { createTestTier } from '../memory/index.ts';
 import { serveTls, type TlsServer } from '../test-support/https-service.ts';
 
