@@ -129,7 +129,7 @@ leaderService:
 nodes:
   enabled: true
   env: []
-  # A node needs about 130 MiB while 5,000 members come and go. The limit also has room for its 4,096
+  # A node on Node 20 needs about 130 MiB while 5,000 members come and go. The limit also has room for its 4,096
   # watches, each from a caller of its own. With a lower limit, it refuses callers sooner.
   resources:
     requests: { cpu: 50m, memory: 192Mi }

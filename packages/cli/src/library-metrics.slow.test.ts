@@ -16,7 +16,9 @@ import {
 import { createElector, type Elector, type ElectorOptions } from './index.ts';
 
 const require = createRequire(import.meta.url);
-const loadedByHerald = Object.keys(require.cache).filter((path) => path.includes('prom-client'));
+const loadedByHerald = Object.keys(require.cache).filter((path) =>
+  /prom-client|@prometheus-io/.test(path),
+);
 const prom = await import('prom-client');
 
 let etcd: EtcdServer;
@@ -34,7 +36,7 @@ async function seriesOf(registry: Registry, name: string): Promise<readonly stri
   return (await registry.metrics()).split('\n').filter((line) => line.startsWith(`${name}{`));
 }
 
-test('the library does not load prom-client', () => {
+test('the library does not load a Prometheus client', () => {
   assert.deepEqual(loadedByHerald, []);
 });
 

@@ -27,7 +27,7 @@ export function leaderAnswer(
   const behind = isBehind(isBare && version ? { ...version, lineage: 0 } : version, minVersion);
   const ask = behind ? suggestedAddresses(engine.links()) : [];
   // The fields are listed one by one, because an object spread took 3 % of the CPU of an overloaded
-  // member.
+  // member on Node 20.
   const { carried, sentAtMs, status, validForMs } = answerFieldsOf(held, nowMs);
   return { status, carried, validForMs, sentAtMs, behind, ask, nodeId: engine.self.nodeId };
 }
