@@ -389,6 +389,27 @@ test('listMembers waits for a slow node until its deadline if there is no other 
   assert.equal((await error).code, 'DEADLINE_EXCEEDED');
 });
 
+test('listMembers reaches the one seed that answers within a short limit, in any order', async () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    await using f = fixture({ seed, seeds: ['a:1', 'b:1', 'c:1', 'd:1'] });
+    for (const address of ['a:1', 'b:1', 'c:1']) f.network.at(address).behaviour = 'hangs';
+    const list = f.client.listMembers({ timeoutMs: 2_000 });
+    await f.clock.advance(2_000);
+    assert.equal((await list).members[0]?.contact.address, 'd:1');
+  }
+});
+
+test('listMembers takes the answer of a slow node that it has passed over, and asks no further', async () => {
+  await using f = fixture({ seeds: ['a:1', 'b:1', 'c:1'] });
+  for (const address of ['a:1', 'b:1', 'c:1']) f.network.at(address).latencyMs = 900;
+  const list = f.client.listMembers({ timeoutMs: 2_000 });
+  await f.clock.advance(900);
+  assert.equal((await list).members[0]?.contact.address, f.network.questions[0]?.endpoint);
+  assert.ok(f.client.stats().endpoints.every(({ ejected }) => !ejected));
+  await f.clock.advance(10_000);
+  assert.equal(f.network.questions.length, 2);
+});
+
 test('a waiting call returns as soon as a successor is known', async () => {
   await using f = fixture({ backoffBaseMs: 400, backoffCapMs: 400 });
   const seeds = ['a:1', 'b:1', 'c:1'];

@@ -198,7 +198,7 @@ test('P13.3: a slow first answer on a watch does not make later records look exp
   atMost(fleet.client.leader?.ageMs ?? Infinity, 10, 'age of a renewal in ms');
 });
 
-test('P13.3: listMembers gives the next node more time after a timeout', async () => {
+test('P13.3: listMembers asks only one more node while the first is slow', async () => {
   await using fleet = new WatchedFleet();
   await fleet.start();
   for (const node of fleet.nodes) node.latencyMs = 1_200;
