@@ -35,6 +35,7 @@ export function eventStream(
     else if (isArriving(request) && response.socket !== null) linger(response.socket);
     else response.destroy();
   };
+  const isCompressed = (): boolean => response.hasHeader('content-encoding');
   return {
     expectGoodbye: cutAtBareEnd(response, cutGently, isWriting),
     mute: () => {
@@ -44,7 +45,10 @@ export function eventStream(
       if (isArriving(request) || request.readableLength > 0) discardInput(request, 'hide-end');
     },
     written: () => socketOf(request, response)?.bytesWritten ?? 0,
-    isCompressed: () => response.hasHeader('content-encoding'),
+    isCompressed,
+    // If data is queued at the socket, the compression is waiting for the reader.
+    heldOutput: () =>
+      isCompressed() && output.isEndDelayed() && response.writableLength === 0 ? 'last' : undefined,
     cut,
     cutGently,
   };
@@ -62,7 +66,6 @@ function reset(response: ServerResponse & { readonly stream?: EventEmitter }, tu
   // The error is only for the caller. In the handler it would reject `once(request.socket, 'close')`.
   const emit = stream.emit.bind(stream);
   stream.emit = (name, ...args: unknown[]) => args[0] !== error && emit(name, ...args);
-  // Not `stream.close(code)`, which can hang Node 20.
   response.destroy(isSent ? undefined : error);
   // After an error Node leaves this false, so a call of `end` that is under way would never call back.
   Reflect.defineProperty(stream, 'writableEnded', { value: true });
@@ -124,6 +127,7 @@ export function upgradedStream(socket: Socket, { closed }: Connection): Response
     },
     written: () => socket.bytesWritten,
     isCompressed: () => isCompressed === true,
+    heldOutput: () => heldByWs(socket),
     cut: (isNew) => {
       output.abandon(isNew);
       socket.destroy();
@@ -133,6 +137,25 @@ export function upgradedStream(socket: Socket, { closed }: Connection): Response
       linger(socket, end);
     },
   };
+}
+
+const webSocketOpen = 1;
+
+interface WsSocket {
+  readonly readyState: number;
+  /** `_deflating` became `_state` in version 8.18. */
+  readonly _sender?: { readonly _state?: number; readonly _deflating?: boolean } | null;
+}
+
+/**
+ * The library `ws` compresses ten messages at a time, and writes nothing of a message until all of it is done. Its public
+ * `bufferedAmount` would not do, because it also counts the messages that are dropped after `close`.
+ */
+function heldByWs(socket: Socket): 'some' | 'last' | undefined {
+  const key = Object.getOwnPropertySymbols(socket).find((each) => each.description === 'websocket');
+  const ws = key && (Reflect.get(socket, key) as WsSocket | undefined);
+  if (!(ws?._sender?._state ?? ws?._sender?._deflating)) return undefined;
+  return ws.readyState === webSocketOpen ? 'some' : 'last';
 }
 
 /** `server.close()` closes only the connections that are idle at that moment, and waits for the others. */

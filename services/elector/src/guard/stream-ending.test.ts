@@ -11,8 +11,10 @@ import {
 import { connect as connectHttp2, constants, createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
 import { connect, type Server as NetServer, type Socket } from 'node:net';
+import type { Transform } from 'node:stream';
 import { after, afterEach, before, describe, mock, it as test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { DeflateRaw, Gzip } from 'node:zlib';
 import {
   Client,
   credentials,
@@ -116,6 +118,24 @@ function getHttp2(url: string) {
   const session = connectHttp2(url).on('error', () => undefined);
   disposals.push(() => session.destroy());
   return session.request();
+}
+
+/** Delays each chunk of a kind of compression, as a thread pool does that many large messages share. */
+function slowDown({ prototype }: { prototype: Transform }, delayMs: number): void {
+  const transform = Reflect.get(prototype, '_transform');
+  prototype._transform = function (...args) {
+    setTimeout(() => (this.destroyed ? undefined : transform.apply(this, args)), delayMs).unref();
+  };
+  disposals.push(() => Reflect.deleteProperty(prototype, '_transform'));
+}
+
+/** Counts with a timer like that of the 100 rounds, so that a busy machine delays both alike. */
+async function endsBeforeLastRound(handingOver: Promise<unknown>): Promise<boolean> {
+  let rounds = 0;
+  const counter = setInterval(() => rounds++, 50);
+  disposals.push(() => clearInterval(counter));
+  await handingOver;
+  return rounds < 90;
 }
 
 describe('P12.7: server-sent events', () => {
@@ -288,6 +308,32 @@ describe('P12.7: server-sent events', () => {
     const writer = setInterval(() => response.write('more'), 1);
     disposals.push(() => clearInterval(writer));
     await Promise.all([once(response, 'close'), handOver()]);
+  });
+
+  it('get a goodbye whose compression takes many rounds', async () => {
+    const { first, handOver, read, response } = await newEventStream('HTTP/1', {
+      isCompressed: true,
+    });
+    const goodbye = randomBytes(50_000).toString('hex');
+    first.held = () => {
+      slowDown(Gzip, 200);
+      response.end(goodbye);
+    };
+    const all = read();
+    await handOver();
+    assert.ok((await all) === `hello ${goodbye}(complete)`);
+  });
+
+  it('do not wait for a compressed goodbye whose reader stalls', async () => {
+    const { first, handOver, response } = await newEventStream('HTTP/1', { isCompressed: true });
+    // This stands for a reader that has filled the buffers of the system, which pauses the compression.
+    response.socket!.cork();
+    response.socket!.write('unread');
+    first.held = () => {
+      slowDown(Gzip, 10_000);
+      response.end('bye');
+    };
+    assert.ok(await endsBeforeLastRound(handOver()));
   });
 
   it('are cut at once by a lost lease, even during a planned change', async () => {
@@ -571,18 +617,48 @@ describe('P12.7: a WebSocket', () => {
     for (const { end } of callers) assert.deepEqual(await end, [goodbye, 1012]);
   });
 
-  it('gets a compressed goodbye that waits in front of the thread pool for longer than a round', async () => {
+  it('gets a large goodbye whose compression waits in the queue of `ws` for many rounds', async () => {
     const leader = await newWebSocketLeader({ perMessageDeflate: true });
-    const callers = await Promise.all(Array.from({ length: 150 }, leader.open));
-    // Slow to compress, and then below 16 kB, so that it needs no further pass through the pool.
-    const goodbye = Array.from(randomBytes(60_000), (byte) => byte % 2).join('');
+    const callers = await Promise.all(Array.from({ length: 12 }, leader.open));
+    const goodbye = randomBytes(50_000).toString('hex');
+    slowDown(DeflateRaw, 100);
     leader.term.held.signal.addEventListener('abort', () => {
       for (const socket of leader.sockets) socket.send(goodbye);
     });
     await leader.handOver();
-    // `ws` compresses ten at a time. The last ones wait for nothing, and have only their round.
-    for (const { end } of callers.slice(0, -10)) assert.ok((await end)[0] === goodbye);
+    for (const { end } of callers) assert.ok((await end)[0] === goodbye);
   });
+
+  it('gets all compressed messages that its handler has sent before it closed', async () => {
+    const { handOver, open, sockets, term } = await newWebSocketLeader({ perMessageDeflate: true });
+    const { end } = await open();
+    const messages = Array.from({ length: 10 }, (_, at) => `${at}`.repeat(2_000));
+    slowDown(DeflateRaw, 25);
+    term.held.signal.addEventListener('abort', () => {
+      for (const socket of sockets) {
+        for (const message of messages) socket.send(message);
+        socket.close(1012);
+      }
+    });
+    await handOver();
+    assert.deepEqual(await end, [...messages, 1012]);
+  });
+
+  for (const closes of [false, true]) {
+    it(`with compression does not use up the rounds if its handler keeps sending${closes ? ' after it has closed' : ''}`, async () => {
+      const leader = await newWebSocketLeader({ perMessageDeflate: true });
+      const { caller } = await leader.open();
+      const [socket] = leader.sockets;
+      slowDown(DeflateRaw, 10);
+      const sender = setInterval(() => socket!.send('task'.repeat(1_000)), 15);
+      disposals.push(() => clearInterval(sender));
+      if (closes) {
+        caller.pause();
+        leader.signal.addEventListener('abort', () => socket!.close(1012));
+      }
+      assert.ok(await endsBeforeLastRound(leader.handOver()));
+    });
+  }
 
   it('is closed by the first message that its handler does not get, unlike a silent one', async () => {
     const { handOver, open, signal, sockets, term } = await newWebSocketLeader();

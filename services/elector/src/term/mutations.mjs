@@ -98,8 +98,15 @@ export const lists = [
       [
         'P12.7',
         'goodbyes that queue in front of the pool are cut',
-        'this.#compressedOutput() !== before',
-        'false',
+        "held === 'some' &&",
+        'false &&',
+      ],
+      ['P12.7', 'the last output of an ended stream is cut', "held === 'last' ||", ''],
+      [
+        'P12.7',
+        'a busy compressed stream delays the hand-over',
+        ' && progress.rounds <= roundsPerStream))',
+        '))',
       ],
     ],
   },

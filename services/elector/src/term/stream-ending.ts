@@ -35,6 +35,8 @@ export interface ResponseStream {
   written(): number;
   /** Whether the stream is compressed, so that its writes may be queued in libuv's thread pool. */
   isCompressed?(): boolean;
+  /** Whether a library is known to hold output back for compression. It is the `last` if the handler has ended the stream. */
+  heldOutput?(): 'some' | 'last' | undefined;
   /**
    * Ends the stream so that it looks broken, without waiting for its reader.
    *
@@ -50,7 +52,7 @@ const roundMs = 50;
 /** The maximum number of polls, so that a permanently busy libuv thread pool cannot keep streams open. */
 const roundsMax = 100;
 
-/** A compressed final message goes through the thread pool three times: for the write, the flush and the end. */
+/** A small compressed final message goes through the thread pool three times: for the write, the flush and the end. */
 const poolPasses = 3;
 
 /**
@@ -201,6 +203,8 @@ export class Streams {
     const hasWritten = written !== progress.written && ++progress.rounds <= roundsPerStream;
     progress.written = written;
     if (hasWritten) this.#awaitFlush(stream, progress);
+    const held = stream.heldOutput?.();
+    if (held === 'last' || (held === 'some' && progress.rounds <= roundsPerStream)) return false;
     return !hasWritten && progress.isFlushed;
   }
 
@@ -209,35 +213,16 @@ export class Streams {
     this.#probed?.delete(progress);
   }
 
-  /**
-   * Waits for pending compression by sending empty `deflate` jobs through the thread pool, which runs jobs in order.
-   * The `ws` library holds most messages in its own queue first, so this repeats until no stream has written or closed
-   * meanwhile.
-   */
+  /** Waits for pending compression by sending empty `deflate` jobs through the thread pool, which runs jobs in order. */
   async #probePool(): Promise<void> {
     const probed = new Set([...this.#open.values()].filter(({ isFlushed }) => !isFlushed));
     if (probed.size === 0) return;
     this.#probed = probed;
-    let before: string;
-    do {
-      before = this.#compressedOutput();
-      // Errors are ignored, because a failed job has also passed through the queue.
-      for (let pass = 0; pass < poolPasses; pass++)
-        await promisify(deflate)('').catch(() => undefined);
-    } while (this.#compressedOutput() !== before);
+    // Errors are ignored, because a failed job has also passed through the queue.
+    for (let pass = 0; pass < poolPasses; pass++)
+      await promisify(deflate)('').catch(() => undefined);
     for (const progress of probed) progress.isFlushed = true;
     this.#probed = undefined;
-  }
-
-  /** A fingerprint of the unfinished compressed streams. It changes whenever one of them writes or closes. */
-  #compressedOutput(): string {
-    let [count, written] = [0, 0];
-    for (const [stream, { isDone, rounds }] of this.#open) {
-      if (isDone || rounds > roundsPerStream || !isCompressed(stream)) continue;
-      count++;
-      written += stream.written();
-    }
-    return `${count} ${written}`;
   }
 }
 
