@@ -1,5 +1,6 @@
 /** The package `herald`, which `npm test` assembles in `dist/`. `projects.slow.test.mjs` installs it into real projects. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
@@ -147,3 +148,16 @@ async function ask(address, path, request) {
     client.close();
   }
 }
+
+describe('a Node that is too old', () => {
+  const olderNode = ['--import', 'data:text/javascript,delete RegExp.escape'];
+
+  for (const entry of ['bin/herald.js', 'library/index.mjs', 'library/client.js']) {
+    it(`is named as the cause by ${entry}`, () => {
+      const args = [...olderNode, join(folder, entry)];
+      const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+      assert.equal(status, 1);
+      assert.ok(stderr.includes(`Node ${process.versions.node}, and Herald needs Node 26`), stderr);
+    });
+  }
+});
