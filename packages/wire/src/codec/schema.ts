@@ -168,6 +168,18 @@ export function kind<const Kind extends string>(name: Kind): Field<Kind, undefin
   return { write: () => undefined, read: () => name };
 }
 
+/** A message whose only field is its value. Unlike that field alone, it can be absent without being 0 or empty. */
+export function boxed<Name extends string, Value, Proto>(
+  name: Name,
+  field: Field<Value, Proto>,
+): Field<Value, Record<Name, Proto>> {
+  const box = message<Record<string, Field<Value, Proto>>>({ [name]: field });
+  return {
+    write: (value) => box.write({ [name]: value }),
+    read: (raw) => box.read(raw)[name] as Value,
+  };
+}
+
 /** A field whose value has another form here than in the proto file. */
 export function converted<Value, Sent, Proto>(
   field: Field<Sent, Proto>,

@@ -72,10 +72,8 @@ function startLookUp(host: string): LookUp {
       for (const listener of slowListeners) listener(host);
     });
   }, slowLookUpMs).unref();
-  let ask = (): void => undefined;
-  const answer = new Promise<Addresses>((resolve, reject) => {
-    ask = () => void timedQuery(host).then(resolve, reject);
-  });
+  const { promise: answer, resolve, reject } = Promise.withResolvers<Addresses>();
+  const ask = (): void => void timedQuery(host).then(resolve, reject);
   const started: LookUp = {
     startedAtMs: performance.now(),
     answer: answer.finally(() => {

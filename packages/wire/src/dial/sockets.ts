@@ -201,21 +201,16 @@ function countingCalls(picker: experimental.Picker): experimental.Picker {
   };
 }
 
-const policyName = 'herald_pick_first';
-
-class PolicyConfig implements experimental.TypedLoadBalancingConfig {
-  getLoadBalancerName(): string {
-    return policyName;
-  }
-
-  toJsonObject(): object {
-    return { [policyName]: {} };
-  }
-
-  static createFromJson(): PolicyConfig {
-    return new PolicyConfig();
-  }
+/** The class of the configuration of a load-balancing policy that has nothing to configure. */
+export function emptyConfigOf(name: string) {
+  return class Config implements experimental.TypedLoadBalancingConfig {
+    static createFromJson = (): Config => new Config();
+    getLoadBalancerName = (): string => name;
+    toJsonObject = (): object => ({ [name]: {} });
+  };
 }
+
+const policyName = 'herald_pick_first';
 
 /** gRPC's default policy, `pick_first`, with sockets that end when it no longer needs them. */
 class Policy extends experimental.ChildLoadBalancerHandler {
@@ -267,7 +262,7 @@ export function openOwnedChannel(
   options: ChannelOptions,
 ): Channel {
   if (!experimental.isLoadBalancerNameRegistered(policyName)) {
-    experimental.registerLoadBalancerType(policyName, Policy, PolicyConfig);
+    experimental.registerLoadBalancerType(policyName, Policy, emptyConfigOf(policyName));
   }
   const serviceConfig = JSON.stringify({ loadBalancingConfig: [{ [policyName]: {} }] });
   return new OwnedChannel(withSharedLookUps(target), credentials, {

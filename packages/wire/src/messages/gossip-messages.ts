@@ -411,9 +411,7 @@ function writeFrame(frame: Frame): RawFrame {
   if (frame.kind === 'round') return { round: round.write(frame) };
   const part = partOfKind.get(frame.kind);
   if (part === undefined) throw invalid('must be of a known kind');
-  const raw: Record<string, unknown> = {};
-  raw[part.rawName] = part.field.write(frame);
-  return raw;
+  return { [part.rawName]: part.field.write(frame) };
 }
 
 /** @throws WireError if the bytes are not a frame, or the frame violates a rule. */

@@ -2,16 +2,10 @@
 import { limits } from '@herald/core';
 import { optionalTime } from './elector-messages.ts';
 import { counter, detail, electionName, line, nodeId, revision, uint32 } from '../codec/fields.ts';
-import { converted, listOf, message, named, optional, type ValueOf } from '../codec/schema.ts';
+import { boxed, listOf, message, named, optional, type ValueOf } from '../codec/schema.ts';
 
 export const historyRequest = message({ election: electionName });
 export type HistoryRequest = ValueOf<typeof historyRequest>;
-
-const exitCode = converted(
-  message({ code: uint32 }),
-  (code: number) => ({ code }),
-  ({ code }) => code,
-);
 
 const leadershipEnd = message({
   /** A code such as `shutdown` or `vanished`. It is text, so that later versions can add codes. */
@@ -23,7 +17,7 @@ const leadershipEnd = message({
   /** The reason of a step-down, or the error that ended the leadership. May be empty. */
   detail,
   /** Set if the program of `herald run` has exited. */
-  exitCode: named('exit', optional(exitCode)),
+  exitCode: named('exit', optional(boxed('code', uint32))),
   /** The leadership ended between these two times, which are equal if the time is known. */
   earliestMs: optionalTime,
   latestMs: counter,

@@ -10,6 +10,7 @@ import {
   generateKeyPairSync,
   type KeyObject,
 } from 'node:crypto';
+import { tryRead } from '@herald/core';
 import { WireError } from '../base/errors.ts';
 import { missingIn, pemBlocks, privateKeysIn } from './pem.ts';
 
@@ -102,14 +103,10 @@ export function parseTrustedKeys(pem: string): readonly TrustedKey[] {
 }
 
 function read(field: string, create: () => KeyObject): KeyObject {
-  let key: KeyObject;
-  try {
-    key = create();
-  } catch {
-    // OpenSSL's message is dropped, because it is unhelpful and might reveal something about the
-    // key.
+  // OpenSSL's message is dropped, because it is unhelpful and might reveal something about the key.
+  const key = tryRead(create);
+  if (key === undefined)
     throw new WireError('MALFORMED', field, `holds a key that cannot be read; ${howToMake}`);
-  }
   if (key.asymmetricKeyType === 'ed25519') return key;
   const found = key.asymmetricKeyType ?? 'another kind';
   throw new WireError(

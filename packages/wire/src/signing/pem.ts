@@ -6,6 +6,7 @@
  * standard layout, so it gets only the blocks that were parsed and reformatted here.
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
+import { tryRead } from '@herald/core';
 import { WireError } from '../base/errors.ts';
 
 interface PemBlock {
@@ -111,14 +112,8 @@ const readings: readonly ((der: Buffer) => string | Buffer)[] = [
 /** The one certificate or key in `bytes`; undefined when they hold something else, or more. */
 function pemOfDer(bytes: Buffer): string | undefined {
   if (!isOneSequence(bytes)) return undefined;
-  for (const read of readings) {
-    try {
-      return read(bytes).toString();
-    } catch {
-      // Try the next converter.
-    }
-  }
-  return undefined;
+  const pems = readings.values().map((read) => tryRead(() => read(bytes).toString()));
+  return pems.find((pem) => pem !== undefined);
 }
 
 /** Whether the bytes are exactly one ASN.1 SEQUENCE. */

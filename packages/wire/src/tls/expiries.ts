@@ -6,7 +6,13 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import type { CertificateExpiry } from '../messages/node-messages.ts';
-import { certificatesIn, oneLine, wallClock, type EtcdMaterial } from './tls-material.ts';
+import {
+  certificatesIn,
+  hasSigned,
+  oneLine,
+  wallClock,
+  type EtcdMaterial,
+} from './tls-material.ts';
 
 /**
  * Material that has passed `checkTlsMaterial` and `checkEtcdMaterial`, so the process's own
@@ -81,8 +87,8 @@ function parse({ ca, cert }: EtcdMaterial): Parsed {
     if (issuer !== undefined) chain.push(issuer);
   }
   return {
-    ...(ca !== undefined && { ca }),
-    ...(cert !== undefined && { cert }),
+    ca,
+    cert,
     chain: chain.toSorted(byExpiry).map(validityOf),
     authorities: authorities.map((each) => ({
       validity: validityOf(each),
@@ -120,10 +126,6 @@ function withoutRenewed(certificates: readonly X509Certificate[]): readonly X509
  */
 function keyOf({ publicKey }: X509Certificate): Buffer {
   return publicKey.export({ format: 'der', type: 'spki' });
-}
-
-function hasSigned(issuer: X509Certificate, subject: X509Certificate): boolean {
-  return subject.checkIssued(issuer) && subject.verify(issuer.publicKey);
 }
 
 /** Node reports an empty subject, which cert-manager and SPIRE issue, as undefined. */

@@ -88,7 +88,7 @@ export class KeyFiles implements Credentials {
     { party, etcd }: KeySources,
     { report: tell, warn, intervalMs = reloadIntervalMs }: KeyFilesOptions = {},
   ) {
-    this.#warn = warn ?? emitWarning;
+    this.#warn = warn ?? ((text) => process.emitWarning(text, 'HeraldWarning'));
     const report: FileReport = (outcome, text) => {
       this.reloads[outcome]++;
       if (tell !== undefined) tell(outcome, text);
@@ -177,10 +177,6 @@ export class KeyFiles implements Credentials {
       .filter((keyId) => !trusted.includes(keyId))
       .slice(-trustedKeysMax);
   }
-}
-
-function emitWarning(text: string): void {
-  process.emitWarning(text, 'HeraldWarning');
 }
 
 /** These objects last as long as the process. A reload replaces their contents. */

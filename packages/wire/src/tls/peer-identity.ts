@@ -6,12 +6,12 @@
  * refused. Without a name, it serves any member with that role, so a thief can impersonate all of them.
  */
 import {
-  InvalidValueError,
   parseClusterName,
   parseNodeId,
+  tryRead,
+  type CertifiedIdentity,
   type ClusterName,
   type NodeId,
-  type CertifiedIdentity,
 } from '@herald/core';
 
 /**
@@ -98,16 +98,11 @@ export function parsePeerIdentity(uri: string): PeerIdentity | undefined {
   const [, cluster = '', word, name] = match ?? [];
   const role = peerRoles.find((known) => known === word);
   if (match === null || role === undefined) return undefined;
-  try {
-    return {
-      cluster: parseClusterName(cluster),
-      role,
-      ...(name === undefined ? {} : { name: parseNodeId(name) }),
-    };
-  } catch (thrown) {
-    if (thrown instanceof InvalidValueError) return undefined;
-    throw thrown;
-  }
+  return tryRead(() => ({
+    cluster: parseClusterName(cluster),
+    role,
+    ...(name === undefined ? {} : { name: parseNodeId(name) }),
+  }));
 }
 
 export function formatPeerIdentity({ cluster, role, name }: PeerIdentity): string {

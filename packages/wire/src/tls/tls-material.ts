@@ -5,7 +5,7 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
-import { messageOf } from '@herald/core';
+import { messageOf, tryRead } from '@herald/core';
 import { WireError } from '../base/errors.ts';
 import { blockOf, missingIn, pemBlocks, privateKeysIn, type Pem } from '../signing/pem.ts';
 import { readIdentity, type PeerIdentity } from './peer-identity.ts';
@@ -131,22 +131,16 @@ function pairIn(
 ): { readonly chain: Chain; readonly key: string } {
   const certificates = certificatesIn('cert', cert);
   for (const { text } of privateKeysIn('key', key)) {
-    const privateKey = parsedKey(text);
+    // The cause is dropped, because a library's message might reveal part of the key.
+    const privateKey = tryRead(() => createPrivateKey(text));
+    if (privateKey === undefined)
+      throw invalid('key', 'holds a private key that cannot be read; copy it again');
     const fitting = certificates.filter((each) => each.checkPrivateKey(privateKey));
     const own = fitting.find((each) => datesTrouble(each, nowMs) === undefined) ?? fitting[0];
     if (own === undefined) continue;
     return { chain: [own, ...certificates.filter((each) => each !== own)], key: text };
   }
   throw invalid('key', 'belongs to another certificate; replace both together');
-}
-
-function parsedKey(text: string) {
-  try {
-    return createPrivateKey(text);
-  } catch {
-    // The cause is dropped, because a library's message might reveal part of the key.
-    throw invalid('key', 'holds a private key that cannot be read; copy it again');
-  }
 }
 
 /** Why a certificate is not valid at this time; undefined if it is. */
@@ -192,9 +186,7 @@ function issuerOf(
   among: readonly X509Certificate[],
   nowMs: number,
 ): X509Certificate | undefined {
-  const issuers = among.filter(
-    (other) => subject.checkIssued(other) && subject.verify(other.publicKey),
-  );
+  const issuers = among.filter((other) => hasSigned(other, subject));
   return issuers.find((each) => issuerTrouble(each, nowMs) === undefined) ?? issuers[0];
 }
 
@@ -217,7 +209,11 @@ function issuerTrouble(issuer: X509Certificate, nowMs: number): string | undefin
  * rotation a certificate can be signed by an older key with the same name.
  */
 function isRoot(certificate: X509Certificate): boolean {
-  return certificate.checkIssued(certificate) && certificate.verify(certificate.publicKey);
+  return hasSigned(certificate, certificate);
+}
+
+export function hasSigned(issuer: X509Certificate, subject: X509Certificate): boolean {
+  return subject.checkIssued(issuer) && subject.verify(issuer.publicKey);
 }
 
 /**
