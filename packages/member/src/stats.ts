@@ -1,12 +1,8 @@
 /** The counters of a member. */
-import type { LeaderCounters, LinkView, MembershipCounters } from '@herald/core';
-import type { Engine } from '@herald/core/engine';
-import type { Admission } from './server/admission.ts';
+import type { LeaderCounters, MembershipCounters } from '@herald/core';
 import type { FrameCounts } from './links/frame-counter.ts';
-import type { LinkStreams } from './links/link-streams.ts';
-import type { RecordGate, RecordsRefused } from './links/record-gate.ts';
-import { noGateRefusals, type Gatekeeper, type GateRefusals } from './tls/index.ts';
-import type { Watchers } from './answers/watchers.ts';
+import type { RecordsRefused } from './links/record-gate.ts';
+import type { GateRefusals } from './tls/index.ts';
 
 export interface MemberStats extends FrameCounts {
   readonly links: { readonly inbound: number; readonly outbound: number; readonly eager: number };
@@ -23,35 +19,4 @@ export interface MemberStats extends FrameCounts {
   readonly pushes: Readonly<LeaderCounters>;
   /** How many membership updates were received and applied. */
   readonly membership: Readonly<MembershipCounters>;
-}
-
-interface CountingParts {
-  readonly admission: Admission;
-  readonly engine: Engine;
-  readonly gatekeeper: Gatekeeper | undefined;
-  readonly linkStreams: LinkStreams;
-  readonly records: RecordGate;
-  readonly watchers: Watchers;
-}
-
-export function collectStats(parts: CountingParts): MemberStats {
-  const { admission, engine, gatekeeper, linkStreams, records, watchers } = parts;
-  const { leaderCounters, membershipCounters } = engine;
-  return {
-    ...linkStreams.frames.counts,
-    links: countLinks(engine.links()),
-    watchers: watchers.size,
-    recordsRefused: records.refused,
-    certificateRefusals: gatekeeper?.refusals ?? noGateRefusals,
-    connectionsRefused: admission.refused,
-    peersLimited: linkStreams.peersLimited,
-    pushes: { ...leaderCounters, pushesSent: { ...leaderCounters.pushesSent } },
-    membership: { ...membershipCounters },
-  };
-}
-
-function countLinks(links: readonly LinkView[]): MemberStats['links'] {
-  const inbound = links.filter(({ direction }) => direction === 'inbound').length;
-  const eager = links.filter((link) => link.eager).length;
-  return { inbound, outbound: links.length - inbound, eager };
 }

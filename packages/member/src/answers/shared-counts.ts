@@ -13,10 +13,7 @@ const resultReuseMs = 1000;
  */
 const countsMax = 8;
 
-interface SharedCount {
-  readonly census: Promise<Census>;
-  readonly resolve: (census: Census) => void;
-  readonly reject: (error: MemberError) => void;
+interface SharedCount extends PromiseWithResolvers<Census> {
   /** Undefined while the count runs. */
   result?: Census;
 }
@@ -47,15 +44,15 @@ export class SharedCounts {
       existingCount !== undefined &&
       (!existingCount.result || matchesVersion(storedVersion, existingCount.result))
     )
-      return existingCount.census;
+      return existingCount.promise;
     if (existingCount === undefined && this.#counts.size >= countsMax) {
       const message = `${countsMax} elections are being counted already; ask again in a second`;
       throw new MemberError('TOO_MANY_COUNTS', message);
     }
-    const count = newCount();
+    const count = Promise.withResolvers<Census>();
     this.#counts.set(key, count);
     this.#startCount(election, details);
-    return count.census;
+    return count.promise;
   }
 
   finish(census: Census, details: boolean): void {
@@ -86,13 +83,4 @@ function closedError(): MemberError {
 
 function keyOf(election: ElectionName, details: boolean): string {
   return `${details} ${election}`;
-}
-
-function newCount(): SharedCount {
-  let resolve!: SharedCount['resolve'];
-  let reject!: SharedCount['reject'];
-  const census = new Promise<Census>((...settle) => {
-    [resolve, reject] = settle;
-  });
-  return { census, resolve, reject };
 }

@@ -44,9 +44,7 @@ export class Watchers {
   }
 
   get size(): number {
-    let size = 0;
-    for (const watchers of this.#byElection.values()) size += watchers.size;
-    return size;
+    return this.#byElection.values().reduce((sum, { size }) => sum + size, 0);
   }
 
   /** Notifies the watches of an election of an update. Renewals go only to watches with `includeRenewals`. */

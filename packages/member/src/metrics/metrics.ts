@@ -57,8 +57,9 @@ export class Metrics {
       sum: 0,
       count: 0,
     }));
-    const read = (): Sample[] =>
-      series.all.flatMap(({ buckets, count, labels, sum }) => [
+    const read = (): Sample[] => {
+      beforeRead?.();
+      return series.all.flatMap(({ buckets, count, labels, sum }) => [
         ...[...buckets, { bound: '+Inf', count }].map((bucket) => ({
           suffix: '_bucket',
           labels: { le: String(bucket.bound), ...labels },
@@ -67,15 +68,8 @@ export class Metrics {
         { suffix: '_sum', labels, value: sum },
         { suffix: '_count', labels, value: count },
       ]);
-    this.#all.push({
-      name,
-      help,
-      type: 'histogram',
-      read: () => {
-        beforeRead?.();
-        return read();
-      },
-    });
+    };
+    this.#all.push({ name, help, type: 'histogram', read });
     return (labels, value) => {
       const state = series.of(labels);
       for (const bucket of state.buckets) if (value <= bucket.bound) bucket.count++;

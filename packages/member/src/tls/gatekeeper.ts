@@ -5,12 +5,7 @@
  * Rule P10.2: A connection without a valid certificate is closed before HTTP/2. No TLS session is resumed.
  */
 import type { TLSSocket } from 'node:tls';
-import {
-  ServerInterceptingCall,
-  ServerListenerBuilder,
-  status,
-  type ServerInterceptor,
-} from '@grpc/grpc-js';
+import { ServerInterceptingCall, status, type ServerInterceptor } from '@grpc/grpc-js';
 import { plainPeer, type CertifiedIdentity } from '@herald/core';
 import {
   accessRefusal,
@@ -148,16 +143,10 @@ export class Gatekeeper {
     if (refusal === undefined) return unchanged(call);
     const { reason, detail } = refusal;
     this.refuse(reason, detail, call.getPeer());
-    const listener = new ServerListenerBuilder()
-      .withOnReceiveMetadata(() => {
-        call.sendStatus({ code: status.PERMISSION_DENIED, details: detail });
-      })
-      .build();
-    return new ServerInterceptingCall(call, {
-      start: (next) => {
-        next(listener);
-      },
-    });
+    const onReceiveMetadata = (): void => {
+      call.sendStatus({ code: status.PERMISSION_DENIED, details: detail });
+    };
+    return new ServerInterceptingCall(call, { start: (next) => next({ onReceiveMetadata }) });
   };
 
   #identityOf(call: AuthenticatedCall): IdentityReading {
