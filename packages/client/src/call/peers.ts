@@ -14,10 +14,9 @@ export interface Peer {
 
 export function peerOf(host: string, port?: number): Peer {
   const bare = host.replace(/^\[(.*)\]$/, '$1').toLowerCase();
-  const url = `http://[${bare}]`;
   // `URL` normalises IPv6 addresses, which can be written in several ways.
-  const isIPv6 = bare.includes(':') && URL.canParse(url);
-  return { host: isIPv6 ? new URL(url).hostname.slice(1, -1) : bare, port };
+  const url = bare.includes(':') ? URL.parse(`http://[${bare}]`) : null;
+  return { host: url?.hostname.slice(1, -1) ?? bare, port };
 }
 
 /** Parses `host:port`. It splits at the last colon, because Node writes IPv6 addresses without brackets. */

@@ -13,6 +13,7 @@ import { connectivityState, experimental, type ChannelOptions } from '@grpc/grpc
 import {
   concernsCertificates,
   connectionFailureOf,
+  emptyConfigOf,
   omitAddressAsName,
   withOwnedSockets,
 } from '@herald/wire';
@@ -33,20 +34,7 @@ export const versionAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREF
 /** The key of the resolver attribute that says which calls wait for a leader: `all`, `limited` or `none`. */
 export const waitAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_wait`;
 
-/** The policy has nothing to configure. */
-export class LeaderPolicyConfig implements experimental.TypedLoadBalancingConfig {
-  getLoadBalancerName(): string {
-    return policyName;
-  }
-
-  toJsonObject(): object {
-    return { [policyName]: {} };
-  }
-
-  static createFromJson(_json: unknown): LeaderPolicyConfig {
-    return new LeaderPolicyConfig();
-  }
-}
+export const LeaderPolicyConfig = emptyConfigOf(policyName);
 
 interface ChildPolicy {
   readonly key: string;

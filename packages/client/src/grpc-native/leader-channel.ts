@@ -20,17 +20,13 @@ import {
   policyName,
 } from './leader-balancer.ts';
 import {
+  registeredElection,
   resolverClass,
   settingsKey,
   type Registration,
   type ResolverSettings,
 } from './resolver.ts';
-import {
-  givenElection,
-  sharedElection,
-  type ElectionSource,
-  type SharedClientOptions,
-} from './sources.ts';
+import { givenElection, type SharedClientOptions } from './sources.ts';
 import { StubCall, type StubCallSettings } from './stub-call.ts';
 import { heraldScheme, heraldTarget, parseTarget } from './target.ts';
 import { checked } from '../errors.ts';
@@ -141,7 +137,10 @@ export function leaderChannelOptions(
   const { serviceConfig } = given;
   const allowExpired = parseBoolean(given.allowExpired, 'allowExpired');
   const waitForReady = parseChoice(given.waitForReady, 'waitForReady');
-  const followed = typeof source === 'string' ? sourceOf(source) : givenElection(source);
+  const followed =
+    typeof source === 'string'
+      ? registeredElection(parseTarget(source), registration)
+      : givenElection(source);
   const settings: ResolverSettings = { source: followed, allowExpired };
   return {
     'grpc.service_config': JSON.stringify({ ...serviceConfig, loadBalancingConfig }),
@@ -156,12 +155,6 @@ export function leaderChannelOptions(
 
 function stubInterceptor(settings: StubCallSettings): Interceptor {
   return (options, nextCall) => new InterceptingCall(new StubCall(options, nextCall, settings));
-}
-
-function sourceOf(text: string): ElectionSource {
-  const target = parseTarget(text);
-  const nodes = target.nodes.length > 0 ? target.nodes : registration.nodes;
-  return sharedElection({ ...target, nodes }, registration.clientOptions);
 }
 
 let isRegistered = false;

@@ -73,8 +73,8 @@ class LeaderResolver implements experimental.Resolver {
     registration: Registration,
   ) {
     this.#target = fromUri(uri);
-    this.#settings = settingsIn(options) ?? {
-      source: sharedElection(withNodes(this.#target, registration), registration.clientOptions),
+    this.#settings = (options[settingsKey] as ResolverSettings | undefined) ?? {
+      source: registeredElection(this.#target, registration),
       allowExpired: false,
     };
     const { electionName } = this.#settings.source;
@@ -199,10 +199,11 @@ class LeaderResolver implements experimental.Resolver {
   }
 }
 
-function settingsIn(options: ChannelOptions): ResolverSettings | undefined {
-  return options[settingsKey] as ResolverSettings | undefined;
-}
-
-function withNodes(target: HeraldTarget, { nodes }: Registration): HeraldTarget {
-  return target.nodes.length > 0 ? target : { ...target, nodes };
+/** The election that a target names. If it names no nodes, the registered ones are asked. */
+export function registeredElection(
+  target: HeraldTarget,
+  registration: Registration,
+): ElectionSource {
+  const nodes = target.nodes.length > 0 ? target.nodes : registration.nodes;
+  return sharedElection({ ...target, nodes }, registration.clientOptions);
 }

@@ -3,7 +3,7 @@
  * borrowed. A client for a target is created for the first channel, shared by all channels with the same nodes whatever
  * their election, and closed with the last channel.
  */
-import type { Address, ElectionName, AllowUndefined } from '@herald/core';
+import type { ElectionName, AllowUndefined } from '@herald/core';
 import type { Client } from '../client.ts';
 import { parseDelays, type ClientOptions } from '../options/client-options.ts';
 import { createClient } from '../create-client.ts';
@@ -58,7 +58,7 @@ export function sharedElection(
   }
   // This only validates the options. The client below opens the keys again.
   if (options.transport === undefined) openSecurity(options, true)[Symbol.dispose]();
-  const key = keyOf(nodes);
+  const key = nodes.toSorted().join();
   return {
     electionName: election,
     timeoutMs: parseDelays(options).timeoutMs,
@@ -78,8 +78,4 @@ export function sharedElection(
     },
     peek: () => shared.get(key)?.client.election(election),
   };
-}
-
-function keyOf(nodes: readonly Address[]): string {
-  return [...nodes].sort().join();
 }

@@ -13,7 +13,7 @@ import { fieldsOf } from '../base/thrown.ts';
 import { endpointTuning } from '../base/tuning.ts';
 
 /** A server that answers with one of these understood the request, and would give the same answer again. */
-const rejections: ReadonlySet<number> = new Set([
+const rejections: ReadonlySet<unknown> = new Set([
   status.INVALID_ARGUMENT,
   status.NOT_FOUND,
   status.PERMISSION_DENIED,
@@ -29,14 +29,14 @@ const rejections: ReadonlySet<number> = new Set([
  */
 export function fromServiceError(thrown: unknown): HeraldClientError {
   if (thrown instanceof HeraldClientError) return thrown;
-  const code = statusCodeOf(thrown);
-  const name = code === undefined ? undefined : status[code];
-  const reason = explainReason(detailsOf(thrown));
+  const { code, details } = fieldsOf(thrown);
+  const name = typeof code === 'number' ? status[code] : undefined;
+  // `details` is the message of the other end, without the code that grpc-js puts before it.
+  const reason = explainReason(typeof details === 'string' ? details : messageOf(thrown));
   // The message omits the prefix `UNAVAILABLE`, which adds no information.
   const showsStatusName = name !== undefined && code !== status.UNAVAILABLE;
   const message = showsStatusName ? `${name}: ${reason}` : reason;
-  const isRejected = code !== undefined && rejections.has(code);
-  return new HeraldClientError(isRejected ? 'REJECTED' : 'UNREACHABLE', message, {
+  return new HeraldClientError(rejections.has(code) ? 'REJECTED' : 'UNREACHABLE', message, {
     cause: thrown,
     retryAfterMs: retryAfterMs(thrown),
   });
@@ -72,11 +72,6 @@ function retryAfterMs(thrown: unknown): number {
   return pushback === 'never' ? endpointTuning.ejectCapMs : pushback;
 }
 
-function statusCodeOf(thrown: unknown): number | undefined {
-  const { code } = fieldsOf(thrown);
-  return typeof code === 'number' ? code : undefined;
-}
-
 const refusedPeerPattern = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resolution note|$)`, 's');
 
 /** Rewrites wrong-port and TLS errors in plain words. The original message remains in the error's `cause`. */
@@ -88,10 +83,4 @@ function explainReason(reason: string): string {
   return peerRefusalMatch === null
     ? tlsFailure.explanation
     : `${tlsFailure.explanation} (${peerRefusalMatch[0].trim()})`;
-}
-
-/** The message of the other end, without the code that grpc-js puts before it. */
-function detailsOf(thrown: unknown): string {
-  const { details } = fieldsOf(thrown);
-  return typeof details === 'string' ? details : messageOf(thrown);
 }

@@ -147,17 +147,16 @@ export function leaderUpdate(known: KnownRecord, nowMs: number): LeaderUpdate {
     return withJson(facts);
   }
   const { record } = known.sealed;
-  const { hops, source } = known;
-  const { version } = record;
   const unknownHolder = record.kind === 'vacancy' && record.unknownHolder === true;
-  const age = ageMs(known, nowMs);
-  return withJson({
-    status: 'vacant',
+  const { hops, source } = known;
+  return vacancy(
+    { version: record.version, ageMs: ageMs(known, nowMs), hops, source },
     unknownHolder,
-    epoch: version.epoch,
-    version,
-    ageMs: age,
-    hops,
-    source,
-  });
+  );
+}
+
+export function vacancy(facts: Omit<RecordFacts, 'epoch'>, unknownHolder = false): VacancyFacts {
+  const { ageMs, hops, source, version } = facts;
+  const { epoch } = version;
+  return withJson({ status: 'vacant', unknownHolder, epoch, version, ageMs, hops, source });
 }

@@ -3,9 +3,9 @@
  * asks, so a slow reader gets only the latest. An update is yielded if the status or the version (by default ignoring
  * renewals) differs from the previous update.
  */
-import { isNewer, isSameChange, withJson } from '@herald/core';
+import { isNewer, isSameChange } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
-import type { LeaderUpdate } from '../leader/results.ts';
+import { vacancy, type LeaderUpdate } from '../leader/results.ts';
 
 type NextUpdate = IteratorResult<LeaderUpdate, undefined>;
 const done: NextUpdate = { done: true, value: undefined };
@@ -75,16 +75,7 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
       if (lastUpdate === undefined || lastUpdate.status === 'vacant') return undefined;
       // The record was dropped because its signing key is no longer trusted. Report a vacancy, so that the reader stops
       // using that leader.
-      const { ageMs, epoch, hops, source, version } = lastUpdate;
-      return withJson({
-        status: 'vacant',
-        unknownHolder: false,
-        epoch,
-        version,
-        ageMs,
-        hops,
-        source,
-      });
+      return vacancy(lastUpdate);
     }
     const hasChanged =
       lastUpdate?.status !== leader.status ||
