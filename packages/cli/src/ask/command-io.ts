@@ -109,7 +109,7 @@ export const election = {
   description: 'Name of the election',
 } as const;
 
-/** The option `--election` of a command that only reads. `chooseElection` supplies its default. */
+/** The option `--election` of a command that only reads. `openElection` supplies its default. */
 export const electionToRead = {
   ...election,
   optional: true,
@@ -180,6 +180,10 @@ export const security = defineOptions({
   trustedKeys: trustedKeysOption,
   ...tlsOptions,
 });
+
+/** The options of a command that asks any member, in the order of `--help`. */
+export const askOptions = (defaultTimeout: string) =>
+  ({ join, timeoutMs: timeout(defaultTimeout), json, ...security }) as const;
 
 type SecurityChoice = ParsedOptions<typeof security>;
 

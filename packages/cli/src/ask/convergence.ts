@@ -9,18 +9,8 @@ import { exitCodes } from '@herald/program';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { convergenceJson } from '../json-fields.ts';
 import { formatTable, toLine, type Screen } from '../output.ts';
-import {
-  askCommand,
-  connect,
-  electionToRead,
-  join,
-  json,
-  openClient,
-  security,
-  timeout,
-  type CommandIo,
-} from './command-io.ts';
-import { chooseElection, formatUnheard, runningElections } from './known-elections.ts';
+import { askCommand, askOptions, electionToRead, type CommandIo } from './command-io.ts';
+import { formatUnheard, openElection, runningElections } from './known-elections.ts';
 
 /**
  * No real tree is deeper than this. The limit keeps false answers of a member from filling the
@@ -59,13 +49,12 @@ const askCensus = (io: CommandIo, { name, description, details, format }: Census
   askCommand({
     name,
     description,
-    options: { election: electionToRead, join, timeoutMs: timeout('10s'), json, ...security },
+    options: { election: electionToRead, ...askOptions('10s') },
     argument: '--election',
     examples: [`herald ${name} payments --insecure`],
     run: async ({ note, options, print, signal }) => {
-      const connection = connect(io, options);
-      const election = await chooseElection(io, { options, signal }, connection);
-      await using client = await openClient(io, { ...options, election }, connection);
+      await using opened = await openElection(io, options, signal);
+      const { client, connection, election } = opened;
       const { timeoutMs } = options;
       const answer = await client.convergence({ details, signal, timeoutMs });
       print(options.json ? toLine(convergenceJson(answer)) : format(answer, io.screen));

@@ -1,7 +1,7 @@
 /** `herald init` founds a cluster in etcd, or ends its upgrade from 0.12.0. */
 import { etcdOptions, etcdProblems } from '@herald/elector/command';
 import { initInEtcd } from '@herald/elector/raise-in-etcd';
-import { exitCodes, onOff, ProcessError } from '@herald/program';
+import { onOff, ProcessError } from '@herald/program';
 import { toLine } from '../output.ts';
 import { askCommand, json, security } from './command-io.ts';
 import { storedOptions } from './stored.ts';
@@ -43,6 +43,5 @@ export const initCommand = () =>
           ? toLine(result)
           : `cluster ${cluster} in the etcd at ${endpoint} ${outcomes[outcome]}\n`,
       );
-      return exitCodes.ok;
     },
   });

@@ -5,10 +5,10 @@ import { ProcessError } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import { adviseOnUnheard, describeKnown, unjoined, standingOf } from '@herald/program/verdict';
 import {
+  connect,
   openClient,
   type CommandIo,
   type ClientChoice,
-  type Connection,
   type Inquiry,
 } from './command-io.ts';
 import { reachElector, seedsOf } from './reach.ts';
@@ -30,21 +30,29 @@ export async function runningElections(search: Search): Promise<readonly string[
 }
 
 /**
- * The election that the user named, or else the cluster's only one. Only commands that read may
- * choose, because an order must never go to an election that nobody named.
+ * Opens a client for the election that the user named, or else for the cluster's only one. Only
+ * commands that read may choose, because an order must never go to an election that nobody named.
  */
-export async function chooseElection(
+export async function openElection(
   io: CommandIo,
-  { options, signal }: { readonly options: ReadChoice; readonly signal: AbortSignal },
-  connection: Connection,
-): Promise<ElectionName> {
-  if (options.election !== undefined) return options.election;
-  await using client = await openClient(io, options, connection);
-  const timeoutMs = options.timeoutMs ?? choiceMs;
-  return onlyElection(await askElectors({ client, connection, signal, timeoutMs }));
+  options: ClientChoice & { readonly election: ElectionName | undefined },
+  signal: AbortSignal,
+) {
+  const connection = connect(io, options);
+  const findOnly = async (): Promise<ElectionName> => {
+    await using client = await openClient(io, options, connection);
+    const timeoutMs = options.timeoutMs ?? choiceMs;
+    return onlyElection(await askElectors({ client, connection, signal, timeoutMs }));
+  };
+  const election = options.election ?? (await findOnly());
+  const client = await openClient(io, { ...options, election }, connection);
+  return {
+    client,
+    connection,
+    election,
+    [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
+  };
 }
-
-type ReadChoice = ClientChoice & { readonly election: ElectionName | undefined };
 
 /** @throws ProcessError `BAD_CONFIGURATION` unless exactly one election is known. */
 export function onlyElection(known: readonly string[]): ElectionName {

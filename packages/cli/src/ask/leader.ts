@@ -2,27 +2,20 @@
 import type { LeaderResult, LeaderUpdate } from '@herald/client';
 import { assertNever, formatVersion, parseEpoch, parseToken } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
-import { durationMs, exitCodes, onOff, parsedBy, visibleText } from '@herald/program';
+import { durationMs, onOff, parsedBy, visibleText } from '@herald/program';
 import { leaderJson } from '../json-fields.ts';
 import { formatFacts, toLine } from '../output.ts';
 import {
   askCommand,
-  connect,
   describeClientError,
   electionToRead,
   join,
   json,
-  openClient,
   security,
   timeout,
   type CommandIo,
 } from './command-io.ts';
-import {
-  chooseElection,
-  failWithKnown,
-  formatUnheard,
-  runningElections,
-} from './known-elections.ts';
+import { failWithKnown, formatUnheard, openElection, runningElections } from './known-elections.ts';
 
 /**
  * How often `herald watch` checks whether it has lost the connection to its node. It reports a loss
@@ -69,19 +62,11 @@ export const leaderCommand = (io: CommandIo) =>
     examples: ['herald leader payments --insecure'],
     run: async ({ options, print, signal }) => {
       const { allowExpired, maxAgeMs, minEpoch, timeoutMs, verify } = options;
-      const connection = connect(io, options);
-      const election = await chooseElection(io, { options, signal }, connection);
-      await using client = await openClient(io, { ...options, election }, connection);
+      await using opened = await openElection(io, options, signal);
+      const { client, connection, election } = opened;
       const search = { client, connection, signal, timeoutMs };
       const leader = await client
-        .getLeader({
-          signal,
-          timeoutMs,
-          verify,
-          allowExpired,
-          ...(minEpoch !== undefined && { minEpoch }),
-          ...(maxAgeMs !== undefined && { maxAgeMs }),
-        })
+        .getLeader({ signal, timeoutMs, verify, allowExpired, minEpoch, maxAgeMs })
         .catch((error: unknown) => failWithKnown(error, election, search));
       print(
         options.json ? toLine({ election, ...leaderJson(leader) }) : formatLeader(election, leader),
@@ -107,9 +92,8 @@ export const watchCommand = (io: CommandIo) =>
     argument: '--election',
     examples: ['herald watch payments --insecure'],
     run: async ({ options, note, print, signal }) => {
-      const connection = connect(io, options);
-      const election = await chooseElection(io, { options, signal }, connection);
-      await using client = await openClient(io, { ...options, election }, connection);
+      await using opened = await openElection(io, options, signal);
+      const { client, connection, election } = opened;
       // The lines of changes do not name their election.
       if (options.election === undefined) note(`herald watch: watching ${election}\n`);
       let hint: Promise<void> | undefined;
@@ -146,7 +130,6 @@ export const watchCommand = (io: CommandIo) =>
         clearInterval(timer);
         await hint;
       }
-      return exitCodes.ok;
     },
   });
 

@@ -2,7 +2,6 @@
  * `herald members` lists the members of a cluster, and `herald links` lists one member's gossip
  * connections, called links.
  */
-import type { Client } from '@herald/client';
 import { byId, membersState, type MembersState } from '@herald/program/verdict';
 import type { MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { counted } from '@herald/core';
@@ -10,26 +9,15 @@ import { formatSpan } from '@herald/core/wording';
 import { ProcessError } from '@herald/program';
 import { contactJson, standingJson } from '../json-fields.ts';
 import { formatTable, toLine, type Screen } from '../output.ts';
-import {
-  askCommand,
-  join,
-  json,
-  openClient,
-  security,
-  timeout,
-  type CommandIo,
-  type CallLimits,
-} from './command-io.ts';
+import { askCommand, askOptions, openClient, type CommandIo, type Inquiry } from './command-io.ts';
 import { mapped, seedsOf, type Addressee } from './reach.ts';
-
-const memberOptions = { join, timeoutMs: timeout('5s'), json, ...security } as const;
 
 export const membersCommand = (io: CommandIo) =>
   askCommand({
     name: 'members',
     description:
       'Lists the members that a node knows, including unreachable ones and those that left.',
-    options: memberOptions,
+    options: askOptions('5s'),
     examples: ['herald members --insecure'],
     run: async ({ options, print, signal }) => {
       await using client = await openClient(io, options);
@@ -51,7 +39,7 @@ export const linksCommand = (io: CommandIo) =>
       'it. PHI scores how ' +
       'unusual the present silence of a link is. At 8 or more, the member checks the port at the other end.',
     operands: '[member]',
-    options: memberOptions,
+    options: askOptions('5s'),
     examples: ['herald links --insecure', 'herald links node-7 --keys keys/client'],
     run: async ({ operands: [id, ...more], options, print, signal }) => {
       if (more.length > 0) throw new ProcessError('BAD_CONFIGURATION', 'name one member at most');
@@ -165,12 +153,9 @@ export function countMembers({ heardOf, left, live, total, unreachable }: Member
   return `${counted(total, 'member')}: ${counts.join(', ')}`;
 }
 
-export async function findElector(
-  id: string,
-  client: Client,
-  call: CallLimits,
-): Promise<Addressee> {
-  const list = await client.listMembers(call);
+export async function findElector(id: string, inquiry: Inquiry): Promise<Addressee> {
+  const { client, signal, timeoutMs } = inquiry;
+  const list = await client.listMembers({ signal, timeoutMs });
   const { address } = findMember(id, list, 'elector').contact;
   return { address, cluster: list.cluster, id, seeds: seedsOf(client) };
 }

@@ -5,16 +5,7 @@ import type { StatusResponse } from '@herald/wire';
 import { jobJson } from '../json-fields.ts';
 import { toLine } from '../output.ts';
 import { electorJson, leaderText } from '../status/status.ts';
-import {
-  askCommand,
-  connect,
-  join,
-  json,
-  openClient,
-  security,
-  timeout,
-  type CommandIo,
-} from './command-io.ts';
+import { askCommand, askOptions, connect, openClient, type CommandIo } from './command-io.ts';
 import { awaitHandOver } from './await-hand-over.ts';
 import { failWithWayOut, handOverTimeout, isLeading } from './hand-over-order.ts';
 import { findElector } from './members.ts';
@@ -33,7 +24,7 @@ export const pauseCommand = (io: CommandIo) =>
     description:
       'Keeps an elector out of all elections until "herald resume", even if it is restarted. If that elector leads, it ' +
       'finishes its work, and then the first standby takes over. Needs the certificate of an operator.',
-    options: { join, timeoutMs: handOverTimeout(silenceMs), json, ...security },
+    options: { ...askOptions('10s'), timeoutMs: handOverTimeout(silenceMs) },
     operands: '<elector>',
     examples: ['herald pause elector-2 --keys keys/operator --join 10.0.0.1:7400'],
     run: async ({ note, operands, options, print, signal }) => {
@@ -42,7 +33,7 @@ export const pauseCommand = (io: CommandIo) =>
       const call = { signal, timeoutMs };
       const connection = connect(io, options);
       await using client = await openClient(io, { ...options, timeoutMs }, connection);
-      const addressee = await findElector(id, client, call);
+      const addressee = await findElector(id, { client, connection, ...call });
       await using reached = await reachElector(addressee, connection, call).catch(failWithWayOut);
       const { address: elector, operator } = reached;
       const route = await routeTo(addressee, reached, connection, call);
@@ -66,7 +57,7 @@ export const resumeCommand = (io: CommandIo) =>
     name: 'resume',
     description:
       'Ends the pause of an elector, which is then the last standby. Needs the certificate of an operator.',
-    options: { join, timeoutMs: timeout('10s'), json, ...security },
+    options: askOptions('10s'),
     operands: '<elector>',
     examples: ['herald resume elector-2 --keys keys/operator --join 10.0.0.1:7400'],
     run: async ({ note, operands, options, print, signal }) => {
@@ -74,7 +65,7 @@ export const resumeCommand = (io: CommandIo) =>
       const call = { signal, timeoutMs: options.timeoutMs };
       const connection = connect(io, options);
       await using client = await openClient(io, options, connection);
-      const addressee = await findElector(id, client, call);
+      const addressee = await findElector(id, { client, connection, ...call });
       await using reached = await reachElector(addressee, connection, call);
       const route = await routeTo(addressee, reached, connection, call);
       const status = await reached.operator.resume(call);

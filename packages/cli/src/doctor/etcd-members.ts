@@ -47,7 +47,5 @@ function canServe({ clientURLs = [], isLearner = false }: EtcdMember): boolean {
 
 function advertises(member: EtcdMember | undefined, url: string): boolean {
   const { origin } = new URL(url);
-  return (member?.clientURLs ?? []).some(
-    (each) => URL.canParse(each) && new URL(each).origin === origin,
-  );
+  return (member?.clientURLs ?? []).some((each) => URL.parse(each)?.origin === origin);
 }

@@ -1,7 +1,6 @@
 /** `herald top` shows the output of `herald status` and refreshes it every second, until the user presses q or Ctrl-C. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
-import { exitCodes } from '@herald/program';
 import {
   type ClusterState,
   otherGroupNotes,
@@ -42,27 +41,21 @@ export const topCommand = (io: CommandIo) =>
       const signal = keys === undefined ? stopped : AbortSignal.any([stopped, keys.signal]);
       const judge = (state: ClusterState) =>
         pasteable(verdictOn(state), { connection, flags, options });
+      const statusContext = { client, connection, election, lostForMs, signal, timeoutMs };
       let before: ClusterState | undefined;
       let lastLine = '';
       while (!signal.aborted) {
         const next = sleep(everyMs, undefined, { signal }).catch(() => undefined);
-        const statusContext = {
-          client,
-          connection,
-          election,
-          lostForMs,
-          signal,
-          timeoutMs,
+        const found = await lookAtCluster({
+          ...statusContext,
           before,
-        };
-        const found = await lookAtCluster({ ...statusContext, withOtherGroups: true }).catch(
-          (error: unknown) => {
-            if (signal.aborted) return undefined;
-            // After a first success, keep running during an outage, so that the user sees the cluster recover.
-            if (error instanceof HeraldClientError && before !== undefined) return error;
-            throw error;
-          },
-        );
+          withOtherGroups: true,
+        }).catch((error: unknown) => {
+          if (signal.aborted) return undefined;
+          // After a first success, keep running during an outage, so that the user sees the cluster recover.
+          if (error instanceof HeraldClientError && before !== undefined) return error;
+          throw error;
+        });
         if (found === undefined) break;
         const isLost = found instanceof HeraldClientError;
         if (!isLost) before = found;
@@ -81,7 +74,6 @@ export const topCommand = (io: CommandIo) =>
         }
         await next;
       }
-      return exitCodes.ok;
     },
   });
 
