@@ -4,11 +4,11 @@ import { InvalidValueError, takeText } from '@herald/core';
 /** @throws InvalidValueError unless `value` is `scheme://host:port`. */
 export function takeEndpoint(value: unknown, field: string): string {
   const given = takeText(value, field);
-  const url = URL.canParse(given) ? new URL(given) : undefined;
+  const url = URL.parse(given);
   const refuse = (rule: string): never => {
     throw new InvalidValueError(field, rule);
   };
-  if (url === undefined || !/^https?:$/.test(url.protocol) || !/^https?:\/\//i.test(given)) {
+  if (url === null || !/^https?:$/.test(url.protocol) || !/^https?:\/\//i.test(given)) {
     return refuse('must be a URL such as http://127.0.0.1:2379 or https://etcd-1:2379');
   }
   if (url.username !== '' || url.password !== '') {

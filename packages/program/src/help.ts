@@ -53,12 +53,8 @@ function underHeadings<Item extends { readonly group?: string }>(
   defaultHeading: string,
   format: (item: Item) => string,
 ): readonly string[] {
-  const groups = new Map<string, readonly string[]>();
-  for (const item of items) {
-    const heading = item.group ?? defaultHeading;
-    groups.set(heading, [...(groups.get(heading) ?? []), format(item)]);
-  }
-  return [...groups].map(([heading, rows]) => [`${heading}:`, ...rows].join('\n'));
+  const groups = Map.groupBy(items, ({ group }) => group ?? defaultHeading);
+  return [...groups].map(([heading, rows]) => [`${heading}:`, ...rows.map(format)].join('\n'));
 }
 
 const generalHelp = [

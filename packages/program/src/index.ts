@@ -33,7 +33,6 @@ export {
   oneOf,
   onOff,
   parsedBy,
-  port,
   text,
   wholeNumber,
 } from './option-schemas.ts';

@@ -49,10 +49,8 @@ export function addressesFor(
   host: string,
   addresses: Addresses,
 ): Addresses {
-  const [remote, local] = [
-    plainPeer(requestAddresses.remoteAddress ?? ''),
-    plainPeer(requestAddresses.localAddress ?? ''),
-  ];
+  const remote = plainPeer(requestAddresses.remoteAddress ?? '');
+  const local = plainPeer(requestAddresses.localAddress ?? '');
   const isHere = remote === local || hostKind(remote) === 'loopback';
   if (isHere || isExplicit(host) || !isOwnName(host, addresses)) return addresses;
   const others = addresses.filter((address) => hostKind(address) !== 'loopback');

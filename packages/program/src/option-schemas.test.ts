@@ -11,7 +11,6 @@ import {
   oneOf,
   onOff,
   parsedBy,
-  port,
   text,
   wholeNumber,
 } from './option-schemas.ts';
@@ -65,8 +64,9 @@ test('whole numbers and ports are parsed within their range', () => {
     const message = refusal(wholeNumber({ max: 9 }), given);
     assert.equal(message, `! must be a whole number from 1 to 9, got "${given}"`);
   }
-  assert.equal(read(port(), '65535'), 65_535);
-  assert.equal(read(port(), '65536'), '! must be a whole number from 1 to 65535, got "65536"');
+  const port = wholeNumber({ max: 65_535 });
+  assert.equal(read(port, '65535'), 65_535);
+  assert.equal(read(port, '65536'), '! must be a whole number from 1 to 65535, got "65536"');
 });
 
 test('listen addresses are parsed into host and port', () => {

@@ -28,17 +28,13 @@ export function parsedBy<T>(parse: (text: string) => T): z.ZodType<T, string> {
     try {
       return parse(text);
     } catch (error) {
-      context.addIssue({ code: 'custom', message: messageFor(error) });
+      // The rule lacks the name of the field, because the message begins with the option's name.
+      const message = error instanceof InvalidValueError ? error.rule : messageOf(error);
+      context.addIssue({ code: 'custom', message });
       // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- zod's way to give no value
       return z.NEVER;
     }
   });
-}
-
-/** The rule without the name of the field, because the message begins with the option's name. */
-function messageFor(error: unknown): string {
-  if (error instanceof InvalidValueError) return error.rule;
-  return messageOf(error);
 }
 
 /** Any text that is not empty. */
@@ -88,11 +84,6 @@ export function formatDurationMs(durationMs: number): string {
 export function wholeNumber({ min = 1, max }: NumberRange = {}): z.ZodType<number, string> {
   const range = { min, max: max ?? Number.MAX_SAFE_INTEGER };
   return parsedBy((given) => takeWholeNumber(given, 'number', range));
-}
-
-/** A TCP port. */
-export function port(): z.ZodType<number, string> {
-  return wholeNumber({ min: 1, max: 65_535 });
 }
 
 /** Where to listen: `host:port`, with IPv6 hosts in brackets. For port 0 the system chooses one. */

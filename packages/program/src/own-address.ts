@@ -80,7 +80,7 @@ export function takeOwnAddress(
   interfacesNow: () => Interfaces = networkInterfaces,
 ): Address {
   const address = takeAddress(value, field);
-  if (!isOwnAddress(address)) return address;
+  if (!address.startsWith(`${ownHost}:`)) return address;
   return parseAddress(address.replace(ownHost, ownAddress(interfacesNow(), field).host));
 }
 
@@ -107,10 +107,6 @@ export function defaultHost(
   if (host !== undefined) return dialableHost(host);
   ownAddress(Object.fromEntries(served), field, 'is required');
   return ownHost;
-}
-
-function isOwnAddress(address: string): boolean {
-  return address.startsWith(`${ownHost}:`);
 }
 
 /**

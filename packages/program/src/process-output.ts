@@ -98,17 +98,7 @@ function ownDescriptor(descriptor: number): number {
 }
 
 /** Resolves when everything has been written, or the reader is gone. */
-function flushed(stream: NodeJS.WriteStream): Promise<void> {
-  return new Promise((resolve) => {
-    if (stream.writableLength === 0) {
-      resolve();
-      return;
-    }
-    stream.once('error', () => {
-      resolve();
-    });
-    stream.write('', () => {
-      resolve();
-    });
-  });
+async function flushed(stream: NodeJS.WriteStream): Promise<void> {
+  if (stream.writableLength === 0) return;
+  await new Promise((resolve) => stream.once('error', resolve).write('', resolve));
 }

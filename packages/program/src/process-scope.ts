@@ -55,17 +55,15 @@ export class ProcessScope {
     // Node exits when nothing is pending, even if the main function still waits for a signal.
     const keepAlive = setInterval(() => undefined, 0x7fff_ffff);
     let deadline: NodeJS.Timeout | undefined;
-    const hung = new Promise<readonly unknown[]>((resolve) => {
-      const startDeadline = (): void => {
-        deadline = setTimeout(() => {
-          clearInterval(keepAlive);
-          resolve([this.#describeHang()]);
-        }, this.#shutdownTimeoutMs);
-      };
-      this.signal.addEventListener('abort', startDeadline, { once: true });
+    const hung = Promise.withResolvers<readonly unknown[]>();
+    this.signal.addEventListener('abort', () => {
+      deadline = setTimeout(() => {
+        clearInterval(keepAlive);
+        hung.resolve([this.#describeHang()]);
+      }, this.#shutdownTimeoutMs);
     });
     try {
-      return await Promise.race([this.#runAndClose(main), hung]);
+      return await Promise.race([this.#runAndClose(main), hung.promise]);
     } finally {
       clearTimeout(deadline);
       clearInterval(keepAlive);

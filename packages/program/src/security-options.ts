@@ -148,17 +148,9 @@ export function openKeyFiles(
 }
 
 function namedFiles(options: KeyOptions): KeyPaths {
-  const { etcdCa, etcdCert, etcdKey, signingKey, tlsCa, tlsCert, tlsKey, trustedKeys } = options;
-  return {
-    ca: tlsCa,
-    cert: tlsCert,
-    key: tlsKey,
-    trustedKeys,
-    signingKey,
-    etcdCa,
-    etcdCert,
-    etcdKey,
-  };
+  const { tlsCa: ca, tlsCert: cert, tlsKey: key } = options;
+  const { etcdCa, etcdCert, etcdKey, signingKey, trustedKeys } = options;
+  return { ca, cert, key, trustedKeys, signingKey, etcdCa, etcdCert, etcdKey };
 }
 
 /** Requires either all needed files, or `--insecure` without any of them. */

@@ -21,16 +21,13 @@ interface DescribedAnswer {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-interface ApiRoute<
-  Params extends z.ZodObject,
-  Query extends z.ZodObject,
-  Body extends z.ZodType = z.ZodUndefined,
-> {
+interface ApiRoute<Params extends z.ZodObject, Query extends z.ZodObject, Body extends z.ZodType> {
   /** As fastify writes it: `/v1/elections/:election/leader`. */
   readonly path: string;
   readonly summary: string;
-  readonly params: Params;
-  readonly query: Query;
+  /** Both default to `noParameters`. */
+  readonly params?: Params;
+  readonly query?: Query;
   /** The meaning of each optional header of the request. */
   readonly headers?: Readonly<Record<string, string>>;
   /** The request's JSON. A route with a body takes POST instead of GET. */
@@ -64,8 +61,8 @@ export function addApiRoute<
     url: route.path,
     schema: {
       summary: route.summary,
-      ...describedInput('params', route.params),
-      ...describedInput('querystring', route.query),
+      ...describedInput('params', route.params ?? noParameters),
+      ...describedInput('querystring', route.query ?? noParameters),
       ...(route.headers && { headers: { type: 'object', properties: described(route.headers) } }),
       ...(route.body && { body: jsonSchema(route.body, 'input') }),
       response: Object.fromEntries(
@@ -73,14 +70,14 @@ export function addApiRoute<
       ),
     },
     handler: (request, reply) => {
-      const params = route.params.safeParse(request.params);
+      const params = (route.params ?? noParameters).safeParse(request.params);
       if (!params.success) return refuse(reply, params.error);
-      const query = route.query.safeParse(request.query);
+      const query = (route.query ?? noParameters).safeParse(request.query);
       if (!query.success) return refuse(reply, query.error);
       const body = (route.body ?? z.undefined()).safeParse(request.body);
       if (!body.success) return refuse(reply, body.error);
-      const asked = { params: params.data, query: query.data, body: body.data as z.output<Body> };
-      return route.handle(asked, reply, request);
+      const asked = { params: params.data, query: query.data, body: body.data };
+      return route.handle(asked as Parameters<typeof route.handle>[0], reply, request);
     },
   });
   refuseOtherMethods(routes, route.path, route.body === undefined ? undefined : ['POST']);

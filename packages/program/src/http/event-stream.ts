@@ -80,7 +80,7 @@ export class EventStreams {
         // Check `destroyed` too, because it is set before the signal aborts. If the source always
         // has an event ready, this loop would keep the abort from ever being delivered.
         if (signal.aborted || raw.destroyed) break;
-        await sent(raw, textOf(event), signal, this.#bounds.stallTimeoutMs);
+        await this.#send(raw, textOf(event), signal);
       }
     } catch {
       // The reader reconnects when its stream ends. Retrying here would only fail again.
@@ -89,6 +89,20 @@ export class EventStreams {
       clearInterval(heartbeat);
       await end(raw);
     }
+  }
+
+  /** Resolves when the text has left for the network, or the stream has ended. Disconnects a reader that reads nothing. */
+  #send(raw: ServerResponse, text: string, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const stalled = setTimeout(() => raw.destroy(), this.#bounds.stallTimeoutMs);
+      const done = (): void => {
+        clearTimeout(stalled);
+        signal.removeEventListener('abort', done);
+        resolve();
+      };
+      signal.addEventListener('abort', done, { once: true });
+      raw.write(text, done);
+    });
   }
 }
 
@@ -100,42 +114,10 @@ function textOf({ id, event, data }: ServerEvent): string {
   return `${lines.join('')}\n`;
 }
 
-/**
- * Resolves when the text has left for the network, or the stream has ended. Disconnects a reader that reads nothing.
- */
-function sent(
-  raw: ServerResponse,
-  text: string,
-  signal: AbortSignal,
-  stallTimeoutMs: number,
-): Promise<void> {
-  return new Promise((resolve) => {
-    const stalled = setTimeout(() => raw.destroy(), stallTimeoutMs);
-    const done = (): void => {
-      clearTimeout(stalled);
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    signal.addEventListener('abort', done, { once: true });
-    raw.write(text, done);
-  });
-}
-
 /** Ends the response, and disconnects a reader that does not read the end in time. */
-function end(raw: ServerResponse): Promise<void> {
-  return new Promise((resolve) => {
-    if (raw.destroyed || raw.writableFinished) {
-      resolve();
-      return;
-    }
-    const late = setTimeout(() => raw.destroy(), processLimits.httpEndTimeoutMs);
-    raw.once('close', () => {
-      clearTimeout(late);
-      resolve();
-    });
-    raw.end(() => {
-      clearTimeout(late);
-      resolve();
-    });
-  });
+async function end(raw: ServerResponse): Promise<void> {
+  if (raw.destroyed || raw.writableFinished) return;
+  const late = setTimeout(() => raw.destroy(), processLimits.httpEndTimeoutMs);
+  await new Promise<void>((resolve) => raw.once('close', resolve).end(resolve));
+  clearTimeout(late);
 }

@@ -1,5 +1,4 @@
 /** HTTP servers of Herald's processes: health, metrics, and further routes. */
-export { exposeCounts } from './expose-counts.ts';
 export { addApiRoute, invalidRequest, noParameters } from './api-route.ts';
 export type { HttpReply, HttpRoutes } from './api-route.ts';
 export { EventStreams } from './event-stream.ts';

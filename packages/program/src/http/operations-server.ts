@@ -9,7 +9,7 @@ import type { FastifyInstance } from 'fastify';
 import type { Logger } from 'pino';
 import type { Registry } from '@prometheus-io/client';
 import { z } from 'zod';
-import { addApiRoute, noParameters, refuseOtherMethods } from './api-route.ts';
+import { addApiRoute, refuseOtherMethods } from './api-route.ts';
 import { refuseUnreadable, sendProblem } from './problem.ts';
 import { limitConnections } from '../limit-connections.ts';
 import { processLimits } from '../limits.ts';
@@ -159,8 +159,6 @@ function addHealth(app: FastifyInstance, options: OperationsServerOptions): void
   addApiRoute(app, {
     path: '/livez',
     summary: 'Whether this process answers at all',
-    params: noParameters,
-    query: noParameters,
     answers: { 200: { description: 'It does', schema: z.object({ status: z.literal('live') }) } },
     handle: (_asked, reply) => reply.send({ status: 'live' }),
   });
@@ -170,7 +168,6 @@ function addHealth(app: FastifyInstance, options: OperationsServerOptions): void
   addApiRoute(app, {
     path: '/readyz',
     summary: 'Whether this process is ready, with the result of each check',
-    params: noParameters,
     query: z.object({
       for: z.string().optional().describe('`rollout` keeps its last answer while etcd is down'),
     }),
@@ -222,17 +219,13 @@ async function addMetrics(
   collectDefaultMetrics({ register: registry, eventLoopUtilizationTimeout: 3_600_000 });
   // Remove some default metrics. Prometheus objects to some of their names, and they are of no use
   // here.
-  const unwanted = registry.getMetricsAsArray().map(({ name }) => name);
-  for (const name of unwanted.filter((each) =>
-    /^nodejs_(active|heap_space|eventloop_utilization)_/.test(each),
-  )) {
-    registry.removeSingleMetric(name);
+  const unwanted = /^nodejs_(active|heap_space|eventloop_utilization)_/;
+  for (const { name } of registry.getMetricsAsArray()) {
+    if (unwanted.test(name)) registry.removeSingleMetric(name);
   }
   addApiRoute(app, {
     path: '/metrics',
     summary: 'Counters and gauges in the text format of Prometheus',
-    params: noParameters,
-    query: noParameters,
     answers: { 200: { description: 'All metrics', schema: z.string(), contentType: 'text/plain' } },
     handle: async (_asked, reply) =>
       reply.type(registry.contentType).send(await registry.metrics()),

@@ -167,28 +167,17 @@ export function electorState(
     silence: undefined,
     answeredBy: undefined,
     ...(chosen.some((each) => each.unlinkableCandidates) && { unlinkable }),
-    elections: chosen.map(
-      ({
-        awaitsCheck,
-        candidates,
-        election,
-        handOver,
-        place,
-        state,
-        trouble,
-        unlinkableCandidates,
-      }) => ({
-        election,
-        state,
-        place,
-        trouble,
-        candidates,
-        handOver,
-        awaitsCheck,
-        ...(unlinkableCandidates && { unlinkableCandidates }),
-        ...(failed.includes(election) && { hasFailedStart: true }),
-      }),
-    ),
+    elections: chosen.map((each) => ({
+      election: each.election,
+      state: each.state,
+      place: each.place,
+      trouble: each.trouble,
+      candidates: each.candidates,
+      handOver: each.handOver,
+      awaitsCheck: each.awaitsCheck,
+      ...(each.unlinkableCandidates && { unlinkableCandidates: each.unlinkableCandidates }),
+      ...(failed.includes(each.election) && { hasFailedStart: true }),
+    })),
   };
 }
 
@@ -275,10 +264,8 @@ function claimOf(record: LeaderClaim | Vacancy): Partial<ElectionState> {
   return { leaderId, address, electorAddress, epoch: version.epoch };
 }
 
-function newestOf<Status extends Pick<ElectionStatus, 'best'>>(
-  statuses: readonly Status[],
-): Status | undefined {
-  return statuses.reduce<Status | undefined>((newest, each) => {
+function newestOf(statuses: readonly ElectionStatus[]): ElectionStatus | undefined {
+  return statuses.reduce<ElectionStatus | undefined>((newest, each) => {
     const [a, b] = [newest?.best.carried, each.best.carried];
     if (b === undefined) return newest;
     const isNewer =

@@ -42,16 +42,13 @@ export function leaderless(state: ClusterState): readonly Problem[] {
       },
     ];
   }
-  const {
-    elections: [named],
-    hidden = [],
-  } = state;
+  const [named] = state.elections;
   if (named !== undefined && state.elections.length === 1 && isUnheardOf(named, state)) {
     // A late count leaves open whether the election has existed, so nobody is told to start it.
     const problem = named.isCountLate
       ? `nobody leads ${named.election}`
       : `no member that answered has heard of election ${named.election}`;
-    return [{ problem, remedy: adviseOnUnheard(hidden) }];
+    return [{ problem, remedy: adviseOnUnheard(state.hidden ?? []) }];
   }
   const vacant = state.elections.filter(({ status }) => status !== 'current');
   // An outage of etcd can leave a thousand elections without a leader, so elections with the same problem share one report.

@@ -1,7 +1,7 @@
 /** What `herald status` sees, but cannot call a problem. A service may have been retired, and a job may fail for its own reasons. */
 import { visibleText } from '@herald/core';
 import { listNames, formatSpan } from '@herald/core/wording';
-import { groupedBy, type ElectionStatus, type HandOver } from '@herald/wire';
+import { groupedBy, type ElectionStatus } from '@herald/wire';
 import { expiringCertificates } from './certificate-problems.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { conditionNotes } from './conditions.ts';
@@ -136,17 +136,13 @@ function handOversOf({ electors }: ClusterState): readonly string[] {
 export function describeWaits(
   elections: readonly Pick<ElectionStatus, 'election' | 'handOver'>[],
 ): ReadonlyMap<string, string> {
-  const alike = new Map<string, { readonly names: string[]; readonly handOver: HandOver }>();
-  for (const { election, handOver } of elections) {
-    if (handOver === undefined) continue;
-    const key = `${handOver.step} ${handOver.waitingFor}`;
-    const known = alike.get(key);
-    if (known === undefined) alike.set(key, { names: [election], handOver });
-    else known.names.push(election);
-  }
+  const all = elections.flatMap(({ election, handOver }) =>
+    handOver ? { ...handOver, election, key: `${handOver.step} ${handOver.waitingFor}` } : [],
+  );
   return new Map(
-    Array.from(alike, ([key, { names, handOver }]) => {
-      const { leftMs, step, waitingFor } = handOver;
+    groupedBy(all, ({ key }) => key).map((alike) => {
+      const [{ key, leftMs, step, waitingFor }] = alike;
+      const names = alike.map(({ election }) => election);
       const meanwhile = step === 'finishing' ? 'leads as usual' : 'begins nothing new';
       const waits =
         leftMs < Number.MAX_SAFE_INTEGER

@@ -4,7 +4,7 @@
  */
 import { shellWord } from '@herald/core';
 import { listNames } from '@herald/core/wording';
-import type { MemberCondition } from '@herald/wire';
+import { groupedBy, type MemberCondition } from '@herald/wire';
 import type { ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import { rivalsByElection } from './leaderships.ts';
 import type { Problem } from './problem.ts';
@@ -84,14 +84,12 @@ export function adviseAgainstRaise(state: ClusterState): string | undefined {
 /** Elections with the same two sides share one entry. */
 function splitsOf(state: ClusterState): readonly Split[] {
   if (!state.conditions.some(isRefusal)) return [];
-  const alike = new Map<string, Split>();
-  for (const split of state.elections.flatMap((each) => splitOf(each, state) ?? [])) {
-    const key = [split.leader, ...split.refusing].map(nameOf).join();
-    const known = alike.get(key);
-    if (known === undefined) alike.set(key, split);
-    else known.elections.push(...split.elections);
-  }
-  return [...alike.values()];
+  const splits = state.elections.flatMap((each) => splitOf(each, state) ?? []);
+  const sidesOf = ({ leader, refusing }: Split): string => [leader, ...refusing].map(nameOf).join();
+  return groupedBy(splits, sidesOf).map((alike) => ({
+    ...alike[0],
+    elections: alike.flatMap(({ elections }) => elections),
+  }));
 }
 
 function splitOf(

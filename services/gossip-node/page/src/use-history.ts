@@ -11,13 +11,9 @@ const answerWithinMs = 10_000;
  * @param change Differs whenever the leader does, so that the page asks at once.
  * @returns undefined until the node has answered for this election
  */
-export function useHistory(
-  election: string | undefined,
-  change: string,
-): ElectionHistory | undefined {
+export function useHistory(election: string, change: string): ElectionHistory | undefined {
   const [history, setHistory] = useState<ElectionHistory>();
   useEffect(() => {
-    if (election === undefined) return;
     let isWanted = true;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const ask = async (): Promise<void> => {

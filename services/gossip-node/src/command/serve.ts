@@ -1,18 +1,13 @@
 /** Shared by the processes of electors and nodes: HTTP, DNS, and errors that name the command's options. */
 import { MemberError } from '@herald/member';
-import {
-  exposeCounts,
-  startOperationsServer,
-  type OperationsServerOptions,
-  type Readiness,
-} from '@herald/program/http';
+import { startOperationsServer, type OperationsServerOptions } from '@herald/program/http';
 import {
   ProcessError,
   warnOfLoopbackNames,
   type CommandContext,
   type ListenAddress,
 } from '@herald/program';
-import type { Registry } from '@prometheus-io/client';
+import { Counter, type Registry } from '@prometheus-io/client';
 import { joinAddress } from '@herald/core';
 import { startDnsServer, type DnsSource } from '../dns/index.ts';
 import type { memberOptions } from './member-options.ts';
@@ -39,9 +34,7 @@ export function checkListeners(
 export async function serveHttp(
   { logger, options, own, signal, version }: CommandContext<typeof memberOptions>,
   registry: Registry,
-  served: Pick<OperationsServerOptions, 'register' | 'title'> & {
-    readonly checks: Readonly<Record<string, () => Readiness>>;
-  },
+  served: Pick<OperationsServerOptions, 'checks' | 'register' | 'title'>,
 ): Promise<void> {
   const { httpListen } = options;
   if (httpListen === undefined) return;
@@ -67,8 +60,16 @@ export async function serveDns(
   if (listen === undefined) return;
   const server = own('DNS server', await startDnsServer({ source, listen, logger }));
   const { address, zone } = server;
-  const answers = { name: 'herald_dns_answers_total', help: 'Answers over DNS, by response code' };
-  exposeCounts(registry, { ...answers, label: 'rcode' }, () => server.answers);
+  new Counter({
+    name: 'herald_dns_answers_total',
+    help: 'Answers over DNS, by response code',
+    labelNames: ['rcode'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const [rcode, count] of Object.entries(server.answers)) this.inc({ rcode }, count);
+    },
+  });
   logger.info({ address: joinAddress(address), zone }, 'DNS server ready');
 }
 

@@ -13,7 +13,6 @@ import {
   leaderReply,
   leaderReplySchema,
   matchesTag,
-  noParameters,
   sendProblem,
   versionText,
   type HttpReply,
@@ -50,7 +49,6 @@ export function addLeaderRoutes(routes: HttpRoutes, member: LeaderSource): void 
   addApiRoute(routes, {
     path: '/v1/elections',
     summary: 'Every election that this node has heard of, and who leads it',
-    params: noParameters,
     query: z.strictObject({}),
     answers: {
       200: {
@@ -154,8 +152,8 @@ function redirect(reply: HttpReply, known: KnownLeader, scheme: '' | 'http' | 'h
  */
 export function redirectTarget(address: string, scheme: 'http' | 'https'): string | undefined {
   const isHostAndPort = /^[^/]+:[1-9][0-9]*$/.test(address);
-  const url = isHostAndPort ? `${scheme}://${address}/` : address;
-  if (!URL.canParse(url)) return undefined;
-  const { protocol, username, password, href } = new URL(url);
+  const url = URL.parse(isHostAndPort ? `${scheme}://${address}/` : address);
+  if (url === null) return undefined;
+  const { protocol, username, password, href } = url;
   return /^https?:$/.test(protocol) && username === '' && password === '' ? href : undefined;
 }

@@ -6,7 +6,6 @@ import type { ConvergenceAnswer, MemberInfo, MemberStanding } from '@herald/wire
 import {
   addApiRoute,
   invalidRequest,
-  noParameters,
   sendProblem,
   versionReply,
   versionSchema,
@@ -109,7 +108,6 @@ export function addMemberRoutes(
   addApiRoute(routes, {
     path: '/v1/members',
     summary: 'The members that this node knows',
-    params: noParameters,
     query: membersQuery,
     answers: {
       200: {

@@ -123,10 +123,8 @@ export class ClusterWatch {
       .filter(({ status }) => status === 'current')
       .sort((a, b) => Number((b.epoch ?? 0n) - (a.epoch ?? 0n)))[0];
     if (newest === undefined) return state;
-    const [key, nowMs] = [
-      `${newest.election} ${newest.epoch} ${state.members.live}`,
-      monotonicNowMs(),
-    ];
+    const key = `${newest.election} ${newest.epoch} ${state.members.live}`;
+    const nowMs = monotonicNowMs();
     if (this.#count?.key !== key) this.#count = { key, dueMs: nowMs + everyMs.min };
     const count = this.#count;
     if (nowMs >= count.dueMs) {

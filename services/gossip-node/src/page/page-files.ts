@@ -3,13 +3,7 @@
  * requests of its own origin.
  */
 import { readdir, readFile } from 'node:fs/promises';
-import {
-  addApiRoute,
-  noParameters,
-  sendProblem,
-  type HttpReply,
-  type HttpRoutes,
-} from '@herald/program/http';
+import { addApiRoute, sendProblem, type HttpReply, type HttpRoutes } from '@herald/program/http';
 import { z } from 'zod';
 
 const folder = new URL('static/', import.meta.url);
@@ -58,8 +52,6 @@ export function addPageFiles(routes: HttpRoutes, from: URL = folder): void {
   addApiRoute(routes, {
     path: '/',
     summary: 'The web UI: who leads, who knows, how the update travelled',
-    params: noParameters,
-    query: noParameters,
     answers: {
       200: { description: 'For browsers', schema: z.string(), contentType: 'text/html' },
       404: { description: 'It was not built', schema: z.string(), contentType: 'text/plain' },
@@ -75,7 +67,6 @@ export function addPageFiles(routes: HttpRoutes, from: URL = folder): void {
     path: '/assets/:name',
     summary: 'Scripts, styles and images of the web UI; the name of each has its hash',
     params: z.object({ name: z.string() }),
-    query: noParameters,
     answers: {
       200: { description: 'For ever the same', schema: z.string(), contentType: '*/*' },
       404: { description: 'There is no such file' },

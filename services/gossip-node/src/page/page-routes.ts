@@ -4,7 +4,6 @@ import type { Member } from '@herald/member';
 import {
   addApiRoute,
   invalidRequest,
-  noParameters,
   type EventStreams,
   type HttpRoutes,
   type ServerEvent,
@@ -52,7 +51,6 @@ export function addPageRoutes(
   addApiRoute(routes, {
     path: '/v1/overview',
     summary: 'Elections, members, and what happened lately, as server-sent events',
-    params: noParameters,
     query: z.strictObject({}),
     answers: {
       200: {

@@ -9,10 +9,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import {
   hostKind,
-  InvalidValueError,
   parseAddress,
   parseElectionName,
   splitAddress,
+  tryRead,
   type Address,
   type ElectionName,
 } from '@herald/core';
@@ -90,7 +90,7 @@ export class LeaderEndpoints {
       endpoint: undefined,
     };
     this.#followed.set(name, followed);
-    const election = parseOrUndefined(parseElectionName, name);
+    const election = tryRead(() => parseElectionName(name));
     if (election === undefined) followed.endpoint = nowhere;
     else void this.#watch(election, followed);
     return followed;
@@ -122,7 +122,7 @@ export class LeaderEndpoints {
 function addressOf({ carried, status }: LeaderAnswer): Address | undefined {
   const record = carried?.sealed.record;
   if (status !== 'current' || record?.kind !== 'leader') return undefined;
-  return parseOrUndefined(parseAddress, record.leader.address);
+  return tryRead(() => parseAddress(record.leader.address));
 }
 
 /** Undefined if the host is not found within `lookUpTimeoutMs`. */
@@ -135,13 +135,4 @@ async function endpointAt(address: Address): Promise<Resolved | undefined> {
   // Only these two are ever sent, so a new order of the others is no change.
   const outer = addresses.find((each) => hostKind(each) !== 'loopback');
   return { host, port, addresses: addresses.filter((each, n) => n === 0 || each === outer) };
-}
-
-function parseOrUndefined<Value>(parse: (text: string) => Value, text: string): Value | undefined {
-  try {
-    return parse(text);
-  } catch (error) {
-    if (error instanceof InvalidValueError) return undefined;
-    throw error;
-  }
 }

@@ -28,7 +28,7 @@ export class Subscriptions {
     if (before !== undefined && before.nonce !== nonce) return false;
     const now = new Set(names);
     this.#byKind.set(wanted, { names: now, nonce });
-    return before === undefined || !isSame(now, before.names);
+    return before === undefined || now.symmetricDifference(before.names).size > 0;
   }
 
   /**
@@ -51,8 +51,4 @@ export class Subscriptions {
     subscription.nonce = String(++this.#answers);
     return { kind, nonce: subscription.nonce, resources };
   }
-}
-
-function isSame(one: ReadonlySet<string>, other: ReadonlySet<string>): boolean {
-  return one.size === other.size && [...one].every((name) => other.has(name));
 }
