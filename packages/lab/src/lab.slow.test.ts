@@ -84,7 +84,7 @@ it('counts every member as a holder of the change, its page included', async () 
 });
 
 it('measures its idle usage', async () => {
-  const connections = await lab.countEtcdConnections();
+  const connections = await lab.etcd.countConnections();
   const idle = await lab.measureIdle(1);
   assert.ok(idle.framesPerNodePerSecond > 0);
   if (process.platform !== 'linux') return;

@@ -23,8 +23,8 @@ import { writeClusterKeys } from '@herald/certs';
 import { initCluster } from '@herald/elector/init-cluster';
 import { Electors, type PublishedChange } from './electors.ts';
 import { labNames } from './names.ts';
-import { Nodes } from './nodes.ts';
-import { electorSecurityFlags, readKeys, type KeysFolder } from './security.ts';
+import { Nodes, type Limits } from './nodes.ts';
+import { readKeys, type KeysFolder } from './security.ts';
 import { startService, type LabService } from './service.ts';
 import { spreadOf, type Spread } from './statistics.ts';
 
@@ -96,11 +96,6 @@ export interface Change extends PublishedChange {
   readonly pushesPerNode: number;
 }
 
-export interface Limits {
-  readonly timeoutMs: number;
-  readonly signal?: AbortSignal | undefined;
-}
-
 /**
  * The total usage of all processes while nothing changes. A value is undefined if it cannot be
  * read.
@@ -123,19 +118,15 @@ interface LabParts {
   readonly guests: number;
 }
 
-type Own = <Owned extends AsyncDisposable>(resource: Owned) => Owned;
-
 /** Starts a lab; resolves when the nodes know the first leader. */
 export async function startLab(options: LabOptions = {}): Promise<Lab> {
   const startMs = monotonicNowMs();
-  const owned: AsyncDisposable[] = [];
+  // The newest resource is closed first, so etcd is still running when the electors give back their leases.
+  const owned = new AsyncDisposableStack();
   let closing: Promise<void> | undefined;
-  const close = (): Promise<void> => (closing ??= disposeOf(owned));
+  const close = (): Promise<void> => (closing ??= owned.disposeAsync());
   try {
-    const parts = await startParts(options, (resource) => {
-      owned.push(resource);
-      return resource;
-    });
+    const parts = await startParts(options, owned);
     const allUpMs = monotonicNowMs();
     const limits = { timeoutMs: patienceMs, signal: options.signal };
     const elected = await measureChange(parts, 0n, limits);
@@ -147,17 +138,7 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
   }
 }
 
-/**
- * Closes the newest resource first, so that etcd is still running when the electors give back their
- * leases.
- */
-async function disposeOf(owned: AsyncDisposable[]): Promise<void> {
-  for (let last = owned.pop(); last !== undefined; last = owned.pop()) {
-    await last[Symbol.asyncDispose]();
-  }
-}
-
-async function startParts(options: LabOptions, own: Own): Promise<LabParts> {
+async function startParts(options: LabOptions, owned: AsyncDisposableStack): Promise<LabParts> {
   const { signal, progress, env } = options;
   const { host, election, cluster } = labNames;
   const count = options.nodes ?? labDefaults.nodes;
@@ -168,16 +149,15 @@ async function startParts(options: LabOptions, own: Own): Promise<LabParts> {
     address: `${host}:${each}`,
   }));
   const ids = places.map(({ id }) => id);
-  const keys = options.insecure === true ? undefined : await makeKeys(ids, own);
+  const keys = options.insecure === true ? undefined : await makeKeys(ids, owned);
 
-  const guest = await options.startGuest?.({ keys, seeds: [`${host}:${port}`] });
-  if (guest !== undefined) own(guest);
+  const guest = owned.use(await options.startGuest?.({ keys, seeds: [`${host}:${port}`] }));
 
   const log = (text: string): void => progress?.('etcd', text, true);
-  const etcd = options.etcd ?? own(await openEtcd({ signal, log, ...(env && { env }) }));
+  const etcd = options.etcd ?? owned.use(await openEtcd({ signal, log, ...(env && { env }) }));
   progress?.('etcd', describeEtcd(etcd), true);
 
-  const nodes = own(
+  const nodes = owned.use(
     new Nodes({
       count,
       perProcess: options.nodesPerProcess ?? labDefaults.nodesPerProcess,
@@ -197,17 +177,17 @@ async function startParts(options: LabOptions, own: Own): Promise<LabParts> {
   const ttl = `${options.ttlSeconds ?? labDefaults.ttlSeconds}s`;
   const services = new Map<string, LabService>();
   for (const id of options.services === true ? ids : []) {
-    services.set(id, own(await startService(id)));
+    services.set(id, owned.use(await startService(id)));
   }
   const flagsOf = (id: string): readonly string[] => [
     ...['--cluster', cluster, '--ttl', ttl, '--prefix', prefix],
     ...(services.get(id)?.electorFlags ?? ['--election', election]),
     ...(options.etcdEndpoints ?? etcd.endpoints).flatMap((url) => ['--etcd', url]),
     ...seeds,
-    ...electorSecurityFlags(keys, id),
+    ...(keys === undefined ? ['--insecure'] : ['--keys', `${keys}/${id}`]),
     ...(options.lastWill === true ? ['--last-will'] : []),
   ];
-  const electors = own(new Electors({ places, flagsOf }));
+  const electors = owned.use(new Electors({ places, flagsOf }));
   let ready = 0;
   progress?.('electors', `0 of ${electorCount} ready`, false);
   await Promise.all(
@@ -221,8 +201,11 @@ async function startParts(options: LabOptions, own: Own): Promise<LabParts> {
   return { keys, etcd, prefix, nodes, electors, httpUrl, guests: guest === undefined ? 0 : 1 };
 }
 
-async function makeKeys(electorIds: readonly string[], own: Own): Promise<string> {
-  const folder = own(await temporaryFolder('herald-lab'));
+async function makeKeys(
+  electorIds: readonly string[],
+  owned: AsyncDisposableStack,
+): Promise<string> {
+  const folder = owned.use(await temporaryFolder('herald-lab'));
   await writeClusterKeys({
     folder: folder.path,
     cluster: parseClusterName(labNames.cluster),
@@ -292,9 +275,10 @@ export class Lab implements AsyncDisposable {
   readonly readyMs: number;
   /** When the last member had come up, on the machine's monotonic clock. */
   readonly allUpMs: number;
+  /** Ends everything that the lab started. Safe to call again. */
+  readonly close: () => Promise<void>;
   readonly #prefix: string;
   readonly #guests: number;
-  readonly #close: () => Promise<void>;
 
   constructor(
     { keys, etcd, nodes, electors, httpUrl, prefix, guests }: LabParts,
@@ -308,9 +292,9 @@ export class Lab implements AsyncDisposable {
     this.elected = start.elected;
     this.readyMs = start.readyMs;
     this.allUpMs = start.allUpMs;
+    this.close = start.close;
     this.#prefix = prefix;
     this.#guests = guests;
-    this.#close = start.close;
   }
 
   get clusterPath(): string {
@@ -380,12 +364,7 @@ export class Lab implements AsyncDisposable {
    * gone.
    */
   async untilMembersAgree(goneMax: number, limits: Limits): Promise<void> {
-    await this.nodes.untilAgreed(this.liveMembers, { goneMax, ...limits });
-  }
-
-  /** Connections of etcd's clients; undefined where they cannot be counted. */
-  countEtcdConnections(): Promise<number | undefined> {
-    return this.etcd.countConnections();
+    await this.nodes.untilAgreed(this.liveMembers, goneMax, limits);
   }
 
   async untilConverged(limits: Limits): Promise<void> {
@@ -422,11 +401,6 @@ export class Lab implements AsyncDisposable {
       bytesPerNodePerSecond:
         from === undefined || to === undefined ? undefined : (to - from) / perNode,
     };
-  }
-
-  /** Ends everything that the lab started. Safe to call again. */
-  close(): Promise<void> {
-    return this.#close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -3,15 +3,7 @@
  * reach them.
  */
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
-import {
-  formatVersion,
-  limits,
-  parseAddress,
-  parseClusterName,
-  parseElectionName,
-  parseNodeId,
-  type Version,
-} from '@herald/core';
+import { formatVersion, limits, parseElectionName, type Version } from '@herald/core';
 import { addNodeRoutes, createGossipNode, type GossipNode } from '@herald/gossip-node';
 import { dropOldest, gossipService } from '@herald/wire';
 import { createLogger, type Logger, type LogLevel } from '@herald/program/log';
@@ -25,7 +17,7 @@ import {
   watchConnections,
 } from '@herald/testbed';
 import { labNames } from './names.ts';
-import { readKeys, type KeysFolder, type PartyKeys } from './security.ts';
+import { nodeOptions, readKeys, type KeysFolder, type PartyKeys } from './security.ts';
 
 export interface NodePlan {
   readonly nodeId: string;
@@ -79,8 +71,7 @@ export interface Unrest {
  */
 const changesKeptMax = 64;
 
-const { election: electionName, cluster, host } = labNames;
-const election = parseElectionName(electionName);
+const election = parseElectionName(labNames.election);
 const nodes: {
   readonly node: GossipNode;
   readonly arrivals: Map<string, Arrival>;
@@ -119,10 +110,7 @@ async function startNode(
   const arrivals = new Map<string, Arrival>();
   const calls = { count: 0 };
   const node = await createGossipNode({
-    cluster: parseClusterName(cluster),
-    nodeId: parseNodeId(nodeId),
-    listen: { host, port },
-    seeds: seeds.map((seed) => parseAddress(seed)),
+    ...nodeOptions(nodeId, seeds, keys, port),
     tuning: { lazyDelayMs },
     // Lift the limit per address, because all members and clients of a lab share one address,
     // although they stand for many machines.
@@ -130,7 +118,6 @@ async function startNode(
     // This is ignored with TLS, where the member uses its own interceptors.
     server: { interceptors: [countCalls(calls)] },
     logger,
-    ...(keys && { tls: keys.tls, trust: keys.trustedKeys }),
     observer: {
       memberChanged: (view, previous) => {
         if (view?.reachability === 'unreachable' && previous?.reachability === 'reachable')
@@ -148,7 +135,7 @@ async function startNode(
   nodes.push({ node, arrivals, calls });
   if (httpPort !== undefined) {
     await startOperationsServer({
-      listen: { host, port: httpPort },
+      listen: { host: labNames.host, port: httpPort },
       logger,
       register: (routes) => {
         addNodeRoutes(routes, node.member);
@@ -201,9 +188,7 @@ const functions = {
    * Cuts these nodes off or reconnects them. While they are cut off, even the connections between
    * them are reset.
    */
-  cutOff: (isCutOff: boolean) => {
-    setCutOff(isCutOff);
-  },
+  cutOff: setCutOff,
   load: (): NodeLoad[] =>
     nodes.map(({ node, calls }) => ({
       life: `${node.nodeId}, process ${process.pid}`,

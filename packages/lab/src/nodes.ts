@@ -42,6 +42,11 @@ interface NodesOptions {
   readonly onLine: (line: string) => void;
 }
 
+export interface Limits {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
 interface LabNode {
   readonly nodeId: string;
   readonly address: string;
@@ -66,10 +71,10 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     super();
     this.#options = options;
     const processes = Math.ceil(options.count / options.perProcess);
-    this.groups = Array.from({ length: processes }, (_, index) => {
-      const group: NodeGroup = { worker: this.#startWorker(index), nodes: [] };
-      return group;
-    });
+    this.groups = Array.from({ length: processes }, (_, index) => ({
+      worker: this.#startWorker(index),
+      nodes: [],
+    }));
     for (const group of this.groups) this.#watch(group);
   }
 
@@ -134,13 +139,7 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
   }
 
   /** Resolves when every node counts `live` members and at most `goneMax` that are gone. */
-  async untilAgreed(
-    live: number,
-    {
-      goneMax,
-      ...limits
-    }: { goneMax: number; timeoutMs: number; signal?: AbortSignal | undefined },
-  ): Promise<void> {
+  async untilAgreed(live: number, goneMax: number, limits: Limits): Promise<void> {
     let others: readonly LiveAndGone[] = [];
     const agree = async (): Promise<boolean> => {
       const counts = (await this.#ask('members')).flat();

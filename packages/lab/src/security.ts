@@ -1,6 +1,8 @@
-/** The credentials of a lab's processes: a folder of keys for each, or none. */
+/** How a lab's processes join its cluster: each with a folder of keys, or with none. */
 import { join } from 'node:path';
+import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
 import { openCredentials, type RecordCheck, type TlsKeeper } from '@herald/wire';
+import { labNames } from './names.ts';
 
 /** The folder that `herald certs` would write; undefined in plain text. */
 export type KeysFolder = string | undefined;
@@ -23,6 +25,12 @@ export function readKeys(
   return { tls, trustedKeys: trust };
 }
 
-export function electorSecurityFlags(keys: KeysFolder, id: string): readonly string[] {
-  return keys === undefined ? ['--insecure'] : ['--keys', join(keys, id)];
+export function nodeOptions(id: string, seeds: readonly string[], keys?: PartyKeys, port = 0) {
+  return {
+    cluster: parseClusterName(labNames.cluster),
+    nodeId: parseNodeId(id),
+    listen: { host: labNames.host, port },
+    seeds: seeds.map((seed) => parseAddress(seed)),
+    ...(keys && { tls: keys.tls, trust: keys.trustedKeys }),
+  };
 }

@@ -186,7 +186,7 @@ async function showIdle({
 async function countLastingConnections(lab: Lab, signal: AbortSignal): Promise<number | null> {
   const counts: number[] = [];
   for (let times = 0; times < 3; times++) {
-    const count = await lab.countEtcdConnections();
+    const count = await lab.etcd.countConnections();
     if (count === undefined) return null;
     counts.push(count);
     await delay(100, undefined, { signal });

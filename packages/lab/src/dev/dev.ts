@@ -40,14 +40,6 @@ const loseNodesAutoMax = 100;
  */
 const shutdownTimeoutMs = 5_000;
 
-const etcdOption = {
-  flag: '--etcd <url>',
-  env: 'HERALD_ETCD',
-  repeatable: true,
-  schema: listOf(httpEndpoint()),
-  description: 'Use the etcd at this URL; default: start one',
-} as const;
-
 const options = defineOptions({
   nodes: {
     flag: '--nodes <count>',
@@ -68,7 +60,13 @@ const options = defineOptions({
     description:
       'Lease time in whole seconds: a leader whose machine fails is replaced when its lease expires',
   },
-  etcd: etcdOption,
+  etcd: {
+    flag: '--etcd <url>',
+    env: 'HERALD_ETCD',
+    repeatable: true,
+    schema: listOf(httpEndpoint()),
+    description: 'Use the etcd at this URL; default: start one',
+  },
   etcdOnly: {
     flag: '--etcd-only',
     schema: onOff(),

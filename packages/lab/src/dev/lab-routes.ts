@@ -3,13 +3,7 @@
  * printed. Other websites are refused, even if their name resolves to this machine.
  */
 import { timingSafeEqual } from 'node:crypto';
-import {
-  addApiRoute,
-  invalidRequest,
-  noParameters,
-  sendProblem,
-  type HttpRoutes,
-} from '@herald/program/http';
+import { addApiRoute, invalidRequest, sendProblem, type HttpRoutes } from '@herald/program/http';
 import { TestbedError } from '@herald/testbed';
 import { z } from 'zod';
 import { actionNames, conditions, type Controls } from './controls.ts';
@@ -73,8 +67,6 @@ export function addLabRoutes(routes: HttpRoutes, { token, controls }: LabRoutesO
   addApiRoute(routes, {
     path: '/lab/targets',
     summary: 'What the buttons of the lab can act on',
-    params: noParameters,
-    query: noParameters,
     answers: {
       200: {
         description: 'Empty while the demonstration runs',
@@ -88,8 +80,6 @@ export function addLabRoutes(routes: HttpRoutes, { token, controls }: LabRoutesO
   addApiRoute(routes, {
     path: '/lab/actions',
     summary: 'Kills, stops or cuts off a process of the lab, or undoes that',
-    params: noParameters,
-    query: noParameters,
     body: orderSchema,
     answers: {
       200: { description: 'Done', schema: z.object({ text: z.string().describe('For people') }) },

@@ -3,13 +3,12 @@
  * survives whatever the user breaks.
  */
 import { randomBytes } from 'node:crypto';
-import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
 import { addNodeRoutes, createAskElector, createGossipNode } from '@herald/gossip-node';
 import { startOperationsServer } from '@herald/program/http';
 import type { Logger } from '@herald/program/log';
 import type { MemberPlace } from '../lab.ts';
 import { labNames } from '../names.ts';
-import { readKeys } from '../security.ts';
+import { nodeOptions, readKeys } from '../security.ts';
 import { addLabRoutes, refuseOtherHosts, type AskedControls } from './lab-routes.ts';
 
 export class LabPage {
@@ -32,19 +31,10 @@ export class LabPage {
   }
 
   async start({ keys: folder, seeds }: MemberPlace, logger: Logger): Promise<AsyncDisposable> {
-    const { cluster, host } = labNames;
     const keys = readKeys(folder, 'node');
-    const listen = { host, port: 0 };
-    const node = await createGossipNode({
-      cluster: parseClusterName(cluster),
-      nodeId: parseNodeId('lab'),
-      listen,
-      logger,
-      seeds: seeds.map((seed) => parseAddress(seed)),
-      ...(keys && { tls: keys.tls, trust: keys.trustedKeys }),
-    });
+    const node = await createGossipNode({ ...nodeOptions('lab', seeds, keys), logger });
     const server = await startOperationsServer({
-      listen,
+      listen: { host: labNames.host, port: 0 },
       logger,
       title: 'Herald lab',
       register: async (routes) => {

@@ -1,17 +1,12 @@
 /** The scene in which a client asks a node that has missed a change of leader, and is redirected. */
 import { HeraldClientError } from '@herald/client';
-import {
-  counted,
-  parseAddress,
-  parseClusterName,
-  parseElectionName,
-  parseNodeId,
-} from '@herald/core';
+import { counted, parseElectionName } from '@herald/core';
 import { eventually } from '@herald/testbed';
-import type { Lab, Limits } from '../lab.ts';
-import { startLaggingNode, type LaggingNode } from '../lagging-node.ts';
+import type { Lab } from '../lab.ts';
+import { startLaggingNode } from '../lagging-node.ts';
 import { labNames } from '../names.ts';
-import { readKeys } from '../security.ts';
+import type { Limits } from '../nodes.ts';
+import { nodeOptions, readKeys } from '../security.ts';
 import { formatMs, type Terminal } from '../terminal.ts';
 import type { PromiseCheck } from './report.ts';
 
@@ -21,7 +16,9 @@ export async function showRedirect(
   terminal: Terminal,
   limits: Limits & { readonly signal: AbortSignal },
 ): Promise<PromiseCheck> {
-  await using node = await joinLab(lab);
+  const seeds = lab.electors.all.map(({ address }) => address);
+  const keys = readKeys(lab.keys, 'node');
+  await using node = await startLaggingNode(nodeOptions('slow-node', seeds, keys));
   const heldEpoch = (): bigint | undefined =>
     node.member.leader(parseElectionName(labNames.election))?.sealed.record.version.epoch;
   await eventually(
@@ -55,15 +52,4 @@ export async function showRedirect(
     : `${result.leaderId} leads, epoch ${result.epoch}, after ${counted(result.redirects, 'redirect')}`;
   terminal.row('answer', seen);
   return { promise: 'clients catch up', held: !hasFailed && result.epoch >= epoch, seen };
-}
-
-function joinLab(lab: Lab): Promise<LaggingNode> {
-  const keys = readKeys(lab.keys, 'node');
-  return startLaggingNode({
-    cluster: parseClusterName(labNames.cluster),
-    nodeId: parseNodeId('slow-node'),
-    listen: { host: labNames.host, port: 0 },
-    seeds: lab.electors.all.map(({ address }) => parseAddress(address)),
-    ...(keys && { tls: keys.tls, trust: keys.trustedKeys }),
-  });
 }
