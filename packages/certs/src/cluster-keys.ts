@@ -334,10 +334,9 @@ function isGood(
   request: CertificateRequest,
   nowMs: number,
 ): boolean {
-  const found = parseCertificate(cert);
   try {
+    const found = new X509Certificate(cert);
     return (
-      found !== undefined &&
       isNamedAs(found, request) &&
       found.checkIssued(issuer) &&
       found.verify(issuer.publicKey) &&
@@ -346,7 +345,7 @@ function isGood(
       !endsSoon(found, replacedShares.certificate, nowMs)
     );
   } catch {
-    return false; // The key is missing or truncated.
+    return false; // A file is missing or truncated.
   }
 }
 
