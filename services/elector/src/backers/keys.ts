@@ -1,4 +1,5 @@
 /** The two keys of an elector with a long lease: its pulse, which is empty, and its list of backers, on the long lease. */
+import { tryRead } from '@herald/core';
 import { formatLeaseId, type EtcdKey } from '../etcd/etcd.ts';
 import { readFields, textIn } from '../etcd/stored-json.ts';
 
@@ -36,11 +37,9 @@ export function readPeers(clusterPath: string, keys: readonly EtcdKey[]): Map<bi
 }
 
 function readList(value: string): StoredList | undefined {
-  try {
+  return tryRead(() => {
     const { backers, process } = readFields(value);
     if (!Array.isArray(backers)) return undefined;
     return { process: textIn(process), backers: backers.map((each) => textIn(each)) };
-  } catch {
-    return undefined;
-  }
+  });
 }

@@ -12,6 +12,7 @@ import {
   parseAddress,
   parseElectionName,
   parseNodeId,
+  tryRead,
   type Address,
   type ClusterName,
   type ElectionName,
@@ -149,7 +150,8 @@ export function toLeader(profile: Omit<Profile, 'priority' | 'ttlSeconds'>): Lea
 
 function readHeraldProposal(value: string): Proposal | undefined {
   if (Buffer.byteLength(value) > electorLimits.candidateValueBytesMax) return undefined;
-  try {
+  // A key with an invalid value is still a candidate, but counts as foreign (not Herald's).
+  return tryRead(() => {
     const fields = readFields(value);
     const { herald, isMember = true, priority = defaults.priority, ttlSeconds } = fields;
     if (herald !== valueFormat || typeof isMember !== 'boolean' || !isTtl(ttlSeconds)) {
@@ -173,10 +175,7 @@ function readHeraldProposal(value: string): Proposal | undefined {
       priority: wholeNumberIn(priority, 0, electorLimits.priorityMax),
       ...(fields['isAccepted'] === true && { isAccepted: true }),
     };
-  } catch {
-    // A key with an invalid value is still a candidate, but counts as foreign (not Herald's).
-    return undefined;
-  }
+  });
 }
 
 function isTtl(value: unknown): value is number {

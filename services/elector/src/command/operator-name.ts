@@ -3,19 +3,13 @@
  * check the operator's certificate.
  */
 import { hostname, userInfo } from 'node:os';
-import { limits } from '@herald/core';
+import { limits, tryRead } from '@herald/core';
 import { printableText } from '@herald/wire';
 
 /** The name in the certificate, or else `user@host`. */
 export function operatorName(certified: string | undefined): string {
-  return certified ?? printableText(`${userName()}@${hostname()}`, limits.nameBytesMax);
-}
-
-function userName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    // A container can run with a user id that has no name.
-    return String(process.getuid?.() ?? 'unknown');
-  }
+  if (certified !== undefined) return certified;
+  // A container can run with a user id that has no name.
+  const user = tryRead(() => userInfo().username) ?? process.getuid?.() ?? 'unknown';
+  return printableText(`${user}@${hostname()}`, limits.nameBytesMax);
 }

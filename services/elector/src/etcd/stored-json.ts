@@ -12,6 +12,11 @@ export function readFields(text: string): Readonly<Record<string, unknown>> {
   const value: unknown = JSON.parse(text, (name, field: unknown) =>
     name === '__proto__' ? undefined : field,
   );
+  return fieldsIn(value);
+}
+
+/** @throws Error unless `value` is a JSON object */
+export function fieldsIn(value: unknown): Readonly<Record<string, unknown>> {
   if (isPlainObject(value)) return value;
   throw new Error('must be a JSON object');
 }
@@ -32,8 +37,7 @@ export function wholeNumberIn(value: unknown, min: number, max = Infinity): numb
 
 /** @throws Error unless all fields of `value` are strings */
 export function textsIn(value: unknown): Readonly<Record<string, string>> {
-  if (!isPlainObject(value)) throw new Error('must be a JSON object');
-  for (const text of Object.values(value)) textIn(text);
+  for (const text of Object.values(fieldsIn(value))) textIn(text);
   return value as Readonly<Record<string, string>>;
 }
 

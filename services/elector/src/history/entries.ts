@@ -9,12 +9,13 @@ import {
   limits,
   parseNodeId,
   parseToken,
+  tryRead,
   type ElectionName,
   type FencingToken,
   type NodeId,
 } from '@herald/core';
 import { printableText } from '@herald/wire';
-import { isPlainObject, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
+import { fieldsIn, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
 import { compareTokens } from '../guard/index.ts';
 import { isCauseCode, type Cause } from '../term/cause.ts';
 
@@ -114,29 +115,27 @@ function formatEntry({ beganMs, end, former, id, token }: Entry) {
 /** Undefined if the value is no history, or has a later format. Never throws. */
 export function readEntries(value: string): readonly Entry[] | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
-  try {
+  return tryRead(() => {
     const { herald, leaderships } = readFields(value);
     if (herald !== valueFormat || !Array.isArray(leaderships)) return undefined;
     return mergeEntries([], leaderships.map(readEntry));
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 function readEntry(value: unknown): Entry {
-  const { began, end, former, id, token } = fieldsOf(value);
+  const { began, end, former, id, token } = fieldsIn(value);
   return {
     token: parseToken(textIn(token)),
     id: readId(id),
     beganMs: readTime(began),
     former: ifSet(former, readSighting),
     end: ifSet(end, readEnd),
-    stored: fieldsOf(value),
+    stored: fieldsIn(value),
   };
 }
 
 function readSighting(value: unknown): Sighting {
-  const { gone, heard, id, token } = fieldsOf(value);
+  const { gone, heard, id, token } = fieldsIn(value);
   return {
     token: parseToken(textIn(token)),
     id: ifSet(id, readId),
@@ -146,7 +145,7 @@ function readSighting(value: unknown): Sighting {
 }
 
 function readEnd(value: unknown): End {
-  const { at, by, cause, detail, earliest = at, exitCode } = fieldsOf(value);
+  const { at, by, cause, detail, earliest = at, exitCode } = fieldsIn(value);
   const code = textIn(cause);
   return {
     cause: {
@@ -158,11 +157,6 @@ function readEnd(value: unknown): End {
     earliestMs: readTime(earliest),
     atMs: readTime(at),
   };
-}
-
-function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
-  if (isPlainObject(value)) return value;
-  throw new Error('must be a JSON object');
 }
 
 function ifSet<Given, Made>(value: Given | undefined, make: (value: Given) => Made) {

@@ -5,7 +5,7 @@
  * Rule P11.6: An order to run begins at most one run, after the previous result was recorded, and
  * does not change the last due time. It is dropped if the lineage is raised.
  */
-import { limits, type ElectionName } from '@herald/core';
+import { limits, tryRead, type ElectionName } from '@herald/core';
 import { formatTime } from '@herald/core/wording';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
@@ -110,7 +110,7 @@ export function formatOrders({ hold, laterFields, lineage, release, run, runs }:
 /** Undefined when the value holds no orders, or is of a later format; never throws. */
 export function readOrders(value: string): Orders | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
-  try {
+  return tryRead(() => {
     const { herald, hold, lineage, release, run, runs, ...others } = readFields(value);
     if (herald !== valueFormat || !Array.isArray(runs)) return undefined;
     return {
@@ -121,9 +121,7 @@ export function readOrders(value: string): Orders | undefined {
       runs: runs.map(readRun),
       ...asLaterFields(others),
     };
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 function readOrder(order: unknown): Order | undefined {

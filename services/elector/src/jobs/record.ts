@@ -2,7 +2,7 @@
  * A job's record in etcd: its schedule and its last runs. Each election has one such key. The key
  * has no lease, so it outlives every leader. Its value is human-readable JSON.
  */
-import { limits, parseNodeId, type ElectionName, type NodeId } from '@herald/core';
+import { limits, parseNodeId, tryRead, type ElectionName, type NodeId } from '@herald/core';
 import { formatTime } from '@herald/core/wording';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
@@ -105,7 +105,7 @@ export function formatRuns(runs: readonly Run[]): readonly object[] {
 /** Undefined when the value is not a job's record, or has a later format; never throws. */
 export function readJob(value: string): JobRecord | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
-  try {
+  return tryRead(() => {
     const { herald, begun, lineage, runs, schedule, since, timezone, ...others } =
       readFields(value);
     if (herald !== valueFormat || !Array.isArray(runs)) return undefined;
@@ -119,9 +119,7 @@ export function readJob(value: string): JobRecord | undefined {
       runs: runs.map(readRun),
       ...asLaterFields(others),
     };
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 export function readRun(run: Readonly<Record<string, unknown>>): Run {

@@ -158,21 +158,24 @@ export function send(target: number, signal: NodeJS.Signals | 0): boolean {
   }
 }
 
-function maySignal(pid: number): boolean {
+/** The result of `test`, or false if it throws, as it does for a process that is gone or hidden. */
+export function holds(test: () => boolean): boolean {
   try {
-    return process.kill(pid, 0);
+    return test();
   } catch {
     return false;
   }
 }
 
+function maySignal(pid: number): boolean {
+  return holds(() => process.kill(pid, 0));
+}
+
 function hasMark(pid: number, mark: number): boolean {
-  try {
+  return holds(() => {
     const limits = readFileSync(`/proc/${pid}/limits`, 'latin1');
     return /^Max file locks +(\d+)/m.exec(limits)?.[1] === String(mark);
-  } catch {
-    return false;
-  }
+  });
 }
 
 /**
@@ -267,10 +270,5 @@ function readStat(pid: number): ProcessStat | undefined {
 }
 
 /** The `/proc` of another PID namespace does not count: its numbers name other processes. */
-export const hasProc = ((): boolean => {
-  try {
-    return process.platform === 'linux' && readlinkSync('/proc/self') === String(process.pid);
-  } catch {
-    return false;
-  }
-})();
+export const hasProc =
+  process.platform === 'linux' && holds(() => readlinkSync('/proc/self') === String(process.pid));

@@ -1,7 +1,7 @@
 /** Asks the processes of a command to end. `herald run` and its guardian share this file, so it imports only Node's own modules. */
 import { readlinkSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { hasProc, send, stillRuns, type ProcessSession } from './process-session.ts';
+import { hasProc, holds, send, stillRuns, type ProcessSession } from './process-session.ts';
 
 /**
  * Which processes get the stop signal:
@@ -71,11 +71,6 @@ export async function stopSession(
 }
 
 function isShell(pid: number): boolean {
-  try {
-    return /\/(?:(?:a|ba|da|k|z)?sh|busybox)(?: \(deleted\))?$/.test(
-      readlinkSync(`/proc/${pid}/exe`),
-    );
-  } catch {
-    return false;
-  }
+  const shell = /\/(?:(?:a|ba|da|k|z)?sh|busybox)(?: \(deleted\))?$/;
+  return holds(() => shell.test(readlinkSync(`/proc/${pid}/exe`)));
 }

@@ -8,6 +8,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { tryRead } from '@herald/core';
 import { findProgram } from './find-program.ts';
 
 /** The arguments and the environment for `sh -c SCRIPT sh WORDS…`. */
@@ -72,13 +73,11 @@ function packed(
  * them. Returns escaped text, which `printf %b` turns back into the bytes.
  */
 function originalBytes(entry: string): string | undefined {
-  try {
+  return tryRead(() => {
     const entries = readFileSync('/proc/self/environ', 'latin1').split('\0');
     const found = entries.find((each) => Buffer.from(each, 'latin1').toString() === entry);
     return found?.replace(/[\\\x80-\xff]/g, (byte) => `\\0${byte.charCodeAt(0).toString(8)}`);
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Which signals another process handles, as far as the `/proc` of Linux shows it. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
+import { tryRead } from '@herald/core';
 
 /**
  * Node 20 and 24 catch the first four from their start, SIGWINCH on a terminal, SIGCHLD while a
@@ -25,13 +26,9 @@ const catchingFlags = /--(report[-_]on|heapsnapshot)[-_]signal/;
  */
 export function hasHandler(pid: number, signal: NodeJS.Signals): boolean {
   if (process.platform !== 'linux') return true;
-  try {
-    const [, mask = '0'] =
-      /^SigCgt:\s*(\w+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? [];
-    return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n;
-  } catch {
-    return false;
-  }
+  const status = tryRead(() => readFileSync(`/proc/${pid}/status`, 'latin1')) ?? '';
+  const [, mask = '0'] = /^SigCgt:\s*(\w+)$/m.exec(status) ?? [];
+  return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n;
 }
 
 /**
@@ -59,13 +56,9 @@ export function hasOwnHandler(pid: number, signal: NodeJS.Signals): boolean {
  * A Go program may be called `node` too, but unlike Node it catches SIGFPE.
  */
 function isNode(pid: number): boolean {
-  try {
-    const executable = readlinkSync(`/proc/${pid}/exe`);
-    return /\/node(js)?-?\d*( \(deleted\))?$/.test(executable) && !hasHandler(pid, 'SIGFPE');
-  } catch {
-    // Linux hides the executable of a process with another user or with more capabilities.
-    return false;
-  }
+  // Linux hides the executable of a process with another user or with more capabilities.
+  const executable = tryRead(() => readlinkSync(`/proc/${pid}/exe`)) ?? '';
+  return /\/node(js)?-?\d*( \(deleted\))?$/.test(executable) && !hasHandler(pid, 'SIGFPE');
 }
 
 function mayNodeCatch(pid: number, signal: NodeJS.Signals): boolean {

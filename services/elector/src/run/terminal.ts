@@ -7,6 +7,7 @@
  */
 import { closeSync, fstatSync, readFileSync, statSync } from 'node:fs';
 import { isatty } from 'node:tty';
+import { tryRead } from '@herald/core';
 import { hasHandler } from './signal-handlers.ts';
 
 const pollMs = 250;
@@ -104,8 +105,9 @@ interface ProcessFacts {
   readonly isForeground: boolean;
 }
 
+/** Undefined if the process has ended, or the system has no /proc. */
 function readProcess(pid: number | 'self'): ProcessFacts | undefined {
-  try {
+  return tryRead(() => {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
     // The fields follow the program's name, which may contain spaces and brackets.
     const [state, , group, session, terminal, foreground] = stat
@@ -119,8 +121,5 @@ function readProcess(pid: number | 'self'): ProcessFacts | undefined {
       // All groups outside this PID namespace appear as 0.
       isForeground: group === foreground && group !== '0',
     };
-  } catch {
-    // The process has ended, or the system has no /proc.
-    return undefined;
-  }
+  });
 }
