@@ -72,7 +72,7 @@ export class Application {
   /** Gives an order through this elector, as an operator would. */
   order(order: JobOrderRequest['order'], delayMs = 0): void {
     const { election } = this.#options;
-    this.machine.call((runtime) => runtime.orderJob({ election, order }, 'operator'), delayMs);
+    this.machine.call((runtime) => runtime.jobs.order({ election, order }, 'operator'), delayMs);
   }
 
   /**

@@ -33,6 +33,6 @@ export async function checkClockSteps(
   if (runsAgain()) return;
   world.log?.('the operator forgets the runs');
   world.jobChecks.forgotten();
-  leader.call((runtime) => runtime.forgetRuns(election));
+  leader.call((runtime) => runtime.jobs.forget(election));
   await world.until('the job runs after --forget', runsAgain, patienceMs);
 }

@@ -37,7 +37,6 @@ const checkCloseOptionNames = optionCheck<CloseOptions>('close', {
 export class Elector implements AsyncDisposable {
   /** This elector as a member of the cluster. */
   readonly member: Member;
-  readonly #member: ElectorMember;
   readonly #runtime: ElectorRuntime;
   readonly #listener: Listener;
   #closing: Promise<void> | undefined;
@@ -51,7 +50,6 @@ export class Elector implements AsyncDisposable {
   ) {
     // The public type is the full `Member`, although `herald/testing` passes a fake that only stores leader records.
     this.member = member as Member;
-    this.#member = member;
     this.#runtime = runtime;
     this.#listener = {
       reportNotServing: () => services.stop(),
@@ -61,12 +59,12 @@ export class Elector implements AsyncDisposable {
 
   /** The elector's name, which is unique in the cluster. */
   get id(): NodeId {
-    return this.#member.nodeId;
+    return this.member.nodeId;
   }
 
   /** The `host:port` at which others reach this elector. */
   get address(): Address {
-    return this.#member.address;
+    return this.member.address;
   }
 
   /**

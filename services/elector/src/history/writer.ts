@@ -15,7 +15,6 @@ import { oneLineMessage, isElectorError } from '../errors.ts';
 import { isOutOfSpace, isPermissionDenied } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/index.ts';
-import type { Meter } from '../report/meter.ts';
 import { describeCause, isUnplanned, type Cause } from '../term/cause.ts';
 import { Changes, isAborted, SerialQueue } from '../time/wait.ts';
 import {
@@ -53,20 +52,8 @@ const unrecorded: Cause = {
   detail: 'the leader did not crash, but could not record the cause',
 };
 
-interface HistoryWriterOptions extends Pick<
-  LoopContext,
-  | 'changeLevel'
-  | 'clock'
-  | 'clusterPath'
-  | 'conditions'
-  | 'etcd'
-  | 'gossip'
-  | 'lineageTracker'
-  | 'logger'
-  | 'random'
-> {
+interface HistoryWriterOptions extends LoopContext {
   readonly id: NodeId;
-  readonly meter: Pick<Meter, 'tookOverUnplanned'>;
   /** A takeover or a renewal that is under way. */
   readonly busy: () => Promise<unknown> | undefined;
 }

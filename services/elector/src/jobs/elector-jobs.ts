@@ -5,20 +5,17 @@
 import type { ElectionName } from '@herald/core';
 import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
 import type { Campaign } from '../campaign/campaign.ts';
+import type { ElectorContext } from '../campaign/context.ts';
 import { ElectorError } from '../errors.ts';
-import type { LineageTracker } from '../lineage/index.ts';
 import type { JobRef } from './etcd-job-store.ts';
 import { ElectionJob } from './election-job.ts';
 import { forgetRuns, giveOrder } from './give-order.ts';
 import { JobCalls } from './job-calls.ts';
-import type { JobDependencies } from './job-context.ts';
 import { listJobs, readJobInfo } from './job-info.ts';
 import { OrderWatch } from './order-watch.ts';
 
-export interface ElectorJobsOptions
-  extends Omit<JobRef, 'election'>, Pick<JobDependencies, 'clock' | 'logger'> {
-  readonly lineageTracker: Pick<LineageTracker, 'refusal'>;
-}
+export type ElectorJobsOptions = Omit<JobRef, 'election'> &
+  Pick<ElectorContext, 'clock' | 'lineageTracker' | 'logger'>;
 
 export class ElectorJobs {
   readonly #options: ElectorJobsOptions;
@@ -33,9 +30,9 @@ export class ElectorJobs {
   }
 
   /** Makes the job of the campaign's election. */
-  add(campaign: Campaign, dependencies: JobDependencies): ElectionJob {
+  add(campaign: Campaign, context: ElectorContext): ElectionJob {
     return new ElectionJob({
-      ...dependencies,
+      ...context,
       calls: this.#calls,
       election: campaign.election,
       id: campaign.profile.id,

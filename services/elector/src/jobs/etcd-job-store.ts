@@ -35,10 +35,7 @@ export interface HeldJob {
 
 export type JobChange = { readonly record: JobRecord } | { readonly orders: Orders };
 
-export interface EtcdJobStoreOptions {
-  /** The prefix of all of the cluster's keys in etcd. */
-  readonly clusterPath: string;
-  readonly election: ElectionName;
+interface EtcdJobStoreOptions extends Omit<JobRef, 'etcd'> {
   readonly etcd: Pick<Etcd, 'getAll' | 'putIf'>;
   readonly lineageTracker: Pick<LineageTracker, 'accepted' | 'markKey'>;
   /** All known candidates. */

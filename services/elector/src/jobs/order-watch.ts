@@ -4,21 +4,14 @@
  * polling, because a claim fails if the orders have changed (`etcd-job-store.ts`).
  */
 import type { ElectionName } from '@herald/core';
-import type { Logger } from '@herald/program/log';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorContext } from '../campaign/context.ts';
 import { pace } from '../config.ts';
-import type { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../lineage/index.ts';
 import { isAborted } from '../time/wait.ts';
+import type { JobRef } from './etcd-job-store.ts';
 import { ordersKey, ordersPrefix } from './orders.ts';
 
-export interface OrderWatchOptions {
-  readonly clock: Clock;
-  /** The prefix of all of the cluster's keys in etcd. */
-  readonly clusterPath: string;
-  readonly etcd: Pick<Etcd, 'readKeys'>;
-  readonly logger: Logger;
-}
+type OrderWatchOptions = Omit<JobRef, 'election'> & Pick<ElectorContext, 'clock' | 'logger'>;
 
 interface Follower {
   readonly key: string;

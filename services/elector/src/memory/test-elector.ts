@@ -118,7 +118,6 @@ export class TestElector implements AsyncDisposable {
     const candidacies = all.map(({ candidacy }) => candidacy);
     const loop = {
       campaigns: all.map(({ campaign }) => campaign),
-      start: () => undefined,
       close: async () => {
         await Promise.all(all.map(({ campaign }) => campaign.close()));
       },
