@@ -9,6 +9,20 @@ import type { Meter } from './report/meter.ts';
 /** The buckets range from a loopback round trip to the timeout of a renewal. */
 const durationBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
 
+/** The gauges that are 0 or 1 in each election. */
+const flags: Record<string, readonly [help: string, isSet: (each: Candidacy) => boolean]> = {
+  leading: [
+    '1 while this elector leads or hands over, by its own deadline',
+    ({ term }) => term !== undefined,
+  ],
+  waiting: ['1 while this elector is on standby', ({ state }) => state === 'waiting'],
+  paused: ['1 while this elector is paused by an operator', ({ state }) => state === 'paused'],
+  trouble: [
+    '1 while this elector has a problem; "herald status" shows it',
+    ({ problem }) => problem !== undefined,
+  ],
+};
+
 /** Counts an elector's events, starting before the `Elector` exists. All other metrics are read at scrape time. */
 export class ElectorMeter implements Meter {
   readonly #metrics = new Metrics();
@@ -68,7 +82,8 @@ export class ElectorMeter implements Meter {
     this.#leaderMeter.expose(member);
     exposeKeys(metrics, keys, etcdTls);
     exposeMember(metrics, member);
-    exposeCandidacies(metrics, elections);
+    for (const [name, [help, isSet]] of Object.entries(flags))
+      metrics.gauge(`herald_elector_${name}`, help, byElection(elections, isSet));
     exposeJobs(metrics, elections);
     metrics.counter(
       'herald_elector_late_renewals_total',
@@ -78,11 +93,7 @@ export class ElectorMeter implements Meter {
     metrics.counter(
       'herald_elector_unplanned_changes_total',
       'Takeovers by this elector that no shutdown, step-down or pause caused; "herald history" shows the causes',
-      () =>
-        elections.map(({ election }) => ({
-          labels: { election },
-          value: this.#unplannedTakeoverCounts.get(election) ?? 0,
-        })),
+      byElection(elections, ({ election }) => this.#unplannedTakeoverCounts.get(election) ?? 0),
     );
     metrics.counter(
       'herald_elector_pledge_rounds_total',
@@ -103,39 +114,12 @@ export class ElectorMeter implements Meter {
   }
 }
 
-function exposeCandidacies(metrics: Metrics, candidacies: readonly Candidacy[]): void {
-  const addBooleanGauge = (
-    name: string,
-    help: string,
-    predicate: (candidacy: Candidacy) => boolean,
-  ): void => {
-    metrics.gauge(`herald_elector_${name}`, help, () =>
-      candidacies.map((each) => ({
-        labels: { election: each.election },
-        value: Number(predicate(each)),
-      })),
-    );
-  };
-  addBooleanGauge(
-    'leading',
-    '1 while this elector leads or hands over, by its own deadline',
-    ({ term }) => term !== undefined,
-  );
-  addBooleanGauge(
-    'waiting',
-    '1 while this elector is on standby',
-    ({ state }) => state === 'waiting',
-  );
-  addBooleanGauge(
-    'paused',
-    '1 while this elector is paused by an operator',
-    ({ state }) => state === 'paused',
-  );
-  addBooleanGauge(
-    'trouble',
-    '1 while this elector has a problem; "herald status" shows it',
-    ({ problem }) => problem !== undefined,
-  );
+function byElection(
+  candidacies: readonly Candidacy[],
+  read: (each: Candidacy) => boolean | number,
+) {
+  return () =>
+    candidacies.map((each) => ({ labels: { election: each.election }, value: Number(read(each)) }));
 }
 
 /** Adds metrics for jobs' due times and run results. Every elector with the schedule reports the due times. */

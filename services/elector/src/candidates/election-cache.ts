@@ -17,7 +17,6 @@ export interface CandidateKey extends EtcdKey {
   readonly proposal: Proposal;
 }
 
-/** The keys of one election. */
 export interface ElectionKeys {
   /** Sorted by create revision, so the leader is first. */
   readonly candidates: readonly CandidateKey[];

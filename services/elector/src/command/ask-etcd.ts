@@ -64,12 +64,9 @@ export async function withEtcd<Answer>(
   const { cluster } = identityOf({ ...options, id: undefined }, keys.tls?.identity, 0);
   const { etcdCallTimeoutMs: callTimeoutMs } = defaults;
   const access = etcdAccess(options, keys);
-  const opened: Etcd[] = [];
-  const open = (endpoints: readonly string[]): Etcd => {
-    const etcd = new Etcd({ endpoints, access, callTimeoutMs, random: Math.random });
-    opened.push(etcd);
-    return etcd;
-  };
+  using opened = new DisposableStack();
+  const open = (endpoints: readonly string[]): Etcd =>
+    opened.use(new Etcd({ endpoints, access, callTimeoutMs, random: Math.random }));
   try {
     return await use(open, cluster, operatorName(keys.tls?.identity.name));
   } catch (error) {
@@ -77,8 +74,6 @@ export async function withEtcd<Answer>(
     const isAway = isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_TIMEOUT');
     const code = isAway ? 'DEPENDENCY_UNAVAILABLE' : 'FAILED';
     throw new ProcessError(code, `--etcd: ${error.message}`);
-  } finally {
-    for (const etcd of opened) etcd[Symbol.dispose]();
   }
 }
 

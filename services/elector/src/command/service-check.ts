@@ -27,7 +27,7 @@ export type ServiceCheck = 'off' | 'tcp' | URL;
 /** @throws Error whose message completes "--check: …" */
 export function parseServiceCheck(given: string): ServiceCheck {
   if (given === 'off' || given === 'tcp') return given;
-  const url = URL.canParse(given) ? new URL(given) : undefined;
+  const url = URL.parse(given);
   if (url?.protocol === 'http:' && url.hostname !== '') return url;
   if (url?.protocol === 'grpc:' && url.port !== '') return url;
   throw new Error(

@@ -163,10 +163,8 @@ export class Dial implements Dialling {
     if (this.#order === undefined) {
       const { used } = this.#name;
       // Sort only within each IP family, to keep the resolver's preference for IPv4 or IPv6.
-      const families = [...new Set(addresses.map((address) => isIP(address)))].map((family) =>
-        addresses
-          .filter((address) => isIP(address) === family)
-          .toSorted((one, other) => used.indexOf(one) - used.indexOf(other)),
+      const families = Array.from(Map.groupBy(addresses, isIP).values(), (family) =>
+        family.toSorted((one, other) => used.indexOf(one) - used.indexOf(other)),
       );
       this.#order = families.flat();
       this.#use(families.flatMap((family) => family.slice(0, 1)));

@@ -89,13 +89,6 @@ type Perform<Response> = (connection: EtcdConnection, untilMs: number) => Promis
 /** The latency assumed for the first call, which includes a handshake and a password check. */
 const firstAnswerMs = 500;
 
-/** Creates the manager of the session's auth token; undefined if no etcd user is configured. */
-function signInOf(options: EtcdSessionOptions): SignIn | undefined {
-  const { access, clock = processClock, onSignIn, random } = options;
-  const { user, refresh } = access ?? {};
-  return user && new SignIn({ user, refresh, clock, random, onSignIn });
-}
-
 /** Adds the pending or failed DNS lookup to the error's message, if DNS may have caused the error. */
 function withDnsDetail(
   error: ElectorError,
@@ -139,9 +132,10 @@ export class EtcdSession implements Disposable {
   constructor(options: EtcdSessionOptions) {
     assert(options.endpoints.length > 0, 'a session needs an endpoint');
     this.#options = options;
-    const { access, clock = processClock, random } = options;
+    const { access, clock = processClock, onSignIn, random } = options;
     this.clock = clock;
-    const signIn = signInOf(options);
+    const { user, refresh } = access ?? {};
+    const signIn = user && new SignIn({ user, refresh, clock, random, onSignIn });
     this.#signIn = signIn;
     this.#ttlMs = options.ttlMs ?? defaults.ttlSeconds * 1_000;
     const { endpoints, openChannel = openGrpcChannel } = options;

@@ -26,10 +26,10 @@ interface WaitForEtcdOptions {
 }
 
 /** @throws ElectorError `ETCD_UNREACHABLE` after `waitMs`, or the reason of `signal`. */
-export async function waitForEtcd(
-  open: () => Promise<void>,
+export async function waitForEtcd<Found>(
+  open: () => Promise<Found>,
   { clock = processClock, endpoints, logger, waitMs, random, signal }: WaitForEtcdOptions,
-): Promise<void> {
+): Promise<Found> {
   // An elector trusts the first etcd that answers. An address that this process found earlier may
   // now belong to another etcd, in which the elector would be a second leader.
   for (const endpoint of endpoints) forgetAddresses(hostOf(endpoint));
@@ -49,8 +49,9 @@ export async function waitForEtcd(
   try {
     while (!stopSignal.aborted) {
       try {
-        const opened = open().then(() => true);
-        if ((await untilAborted(opened, stopSignal)) === true) return;
+        const opening = open().then((found) => ({ found }));
+        const opened = await untilAborted(opening, stopSignal);
+        if (opened !== undefined) return opened.found;
       } catch (error) {
         // Fail at once, because a refusal or an unreadable record will not go away by waiting.
         if (isElectorError(error, 'ETCD_REFUSED', 'JOB_REFUSED')) throw error;

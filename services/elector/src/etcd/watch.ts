@@ -4,6 +4,7 @@
  * and its caller reads again and watches from there.
  */
 import type { IWatchResponse } from 'etcd3';
+import { onAbort } from '@herald/wire/wait';
 import { ElectorError } from '../errors.ts';
 import { isAborted } from '../time/wait.ts';
 import { fromBytes } from './bytes.ts';
@@ -42,10 +43,7 @@ export async function* watchPrefixes(
   // The stream has no deadline, because a watch may stay quiet for long. Only its creation has a
   // timeout.
   const watchAbort = new AbortController();
-  const stop = (): void => {
-    watchAbort.abort();
-  };
-  signal.addEventListener('abort', stop);
+  const stopListening = onAbort(signal, () => watchAbort.abort());
   const cancelTimer = session.clock.after(session.callTimeoutMs, () => {
     watchAbort.abort(
       new ElectorError('ETCD_TIMEOUT', `${what}: etcd did not create a watch in time`),
@@ -77,7 +75,7 @@ export async function* watchPrefixes(
     );
   } finally {
     cancelTimer();
-    signal.removeEventListener('abort', stop);
+    stopListening();
   }
 }
 

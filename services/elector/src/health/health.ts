@@ -21,7 +21,6 @@ import {
 import type { Cause } from '../term/cause.ts';
 import { isAborted } from '../time/wait.ts';
 
-/** The service to check. */
 export interface CheckedService {
   readonly election: string;
   /** The address at which others reach the service while it leads. */

@@ -15,13 +15,9 @@ export interface StateDisk {
 
 export const realDisk: StateDisk = {
   list: (folder) => readdir(folder),
-  read: readText,
+  read: async (path) => String(await withFile(path, { flags: 'r' }, (file) => file.readAll())),
   replace: replaceFile,
 };
-
-async function readText(path: string): Promise<string> {
-  return String(await withFile(path, { flags: 'r' }, (file) => file.readAll()));
-}
 
 async function replaceFile(folder: string, name: string, text: string): Promise<void> {
   await mkdir(folder, { recursive: true });

@@ -30,7 +30,6 @@ export interface WorkOptions {
   readonly kill?: () => void;
 }
 
-/** One piece of work. */
 export interface Work extends WorkOptions {
   readonly kind: WorkKind;
   /** Safe to call more than once. */
@@ -53,8 +52,7 @@ export class WorkInProgress {
   }
 
   has(filter: WorkFilter): boolean {
-    for (const work of this.#pieces) if (filter(work)) return true;
-    return false;
+    return this.#pieces.values().some(filter);
   }
 
   list(filter: WorkFilter): readonly Work[] {
