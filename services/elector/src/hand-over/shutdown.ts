@@ -5,8 +5,8 @@
  * `graceful` is false. None of them waits for the run that calls it. `close()` always waits for a
  * planned change that is under way. A run that has just returned is always recorded.
  */
-import type { Campaign } from '../campaign/campaign.ts';
 import type { ElectorContext } from '../campaign/context.ts';
+import type { ControlLoop } from '../campaign/control-loop.ts';
 import { leave } from './hand-over.ts';
 import { linger } from './linger.ts';
 import { isPlanned, type HandOverMode } from '../term/hand-over-mode.ts';
@@ -25,9 +25,7 @@ interface ElectorParts extends Pick<
   ElectorContext,
   'clock' | 'etcd' | 'gossip' | 'logger' | 'recorder'
 > {
-  readonly campaigns: readonly Campaign[];
-  /** Resolves when all keys have been released, or etcd has failed to answer. */
-  readonly loop: { close(): Promise<void> };
+  readonly loop: Pick<ControlLoop, 'campaigns' | 'close'>;
   readonly lastWill: AsyncDisposable | undefined;
   readonly listener: Listener | undefined;
   /** Aborts at a second signal. */
@@ -40,7 +38,8 @@ export async function shutDown(
   mode: HandOverMode,
   timeoutMs: number,
 ): Promise<void> {
-  const { campaigns, clock, etcd, hurry, lastWill, listener, logger, recorder } = parts;
+  const { clock, etcd, hurry, lastWill, listener, logger, recorder } = parts;
+  const { campaigns } = parts.loop;
   const planned = campaigns.flatMap((campaign) => {
     const { election, term, ticket } = campaign;
     if (ticket === undefined || ticket.phase === 'entering') return [];

@@ -1,6 +1,5 @@
 /** Follows the records of the cluster, so that a new leader can tell what it saw of the former one. */
 import type { ElectionName, FencingToken, HeldRecord, MemberView } from '@herald/core';
-import { compareTokens } from '../guard/index.ts';
 import type { Sighting } from './entries.ts';
 
 /** A sighting, with the signs of a crash. These are not stored. */
@@ -65,7 +64,11 @@ export class Sightings {
     for (const seen of [...this.#last.values()].flat()) seen.hasRestarted ||= seen.id === nodeId;
   }
 
-  before(election: ElectionName, own: FencingToken): LiveSighting | undefined {
-    return this.#last.get(election)?.find(({ token }) => compareTokens(token, own) < 0);
+  before(election: ElectionName, { epoch, lineage }: FencingToken): LiveSighting | undefined {
+    return this.#last
+      .get(election)
+      ?.find(({ token }) =>
+        token.lineage === lineage ? token.epoch < epoch : token.lineage < lineage,
+      );
   }
 }

@@ -35,14 +35,10 @@ export class JobReport {
 
   /** The last run and the next one, as far as this elector knows. */
   get info(): JobInfo {
+    const { line, schedule, state } = this.#job;
     const isAlive = (epoch: bigint): boolean =>
-      this.#job.line().some(({ createRevision }) => createRevision === epoch);
-    const info = toJobInfo(
-      this.#record,
-      this.#job.state.snapshot.held.orders,
-      isAlive,
-      this.#job.schedule,
-    );
+      line().some(({ createRevision }) => createRevision === epoch);
+    const info = toJobInfo(this.#record, state.snapshot.held.orders, isAlive, schedule);
     const [before, last] = [info.runs.at(-2), info.runs.at(-1)];
     const isBad = before?.result === 'failed' || before?.result === 'cut-off';
     return {
