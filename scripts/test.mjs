@@ -3,7 +3,7 @@
  * `--except FILTER` leaves files out, and `--verbose` also lists the tests that pass. The summary has the times of the
  * slowest files, or of all files with `--verbose` or `--ci`. What a file is called decides when it runs:
  *
- *   *.test.ts          with `npm test`. The files of a group share a process, and several groups run at a time
+ *   *.test.ts          with `npm test`. The files of a group share a process, and the groups run side by side
  *   *.timing.test.ts   judges how long things take, so it has the machine to itself
  *   *.slow.test.ts     with `npm run test:all`, or with `--slow`, which runs no others
  *
@@ -28,29 +28,27 @@ import { withoutPasses } from './test-progress.mjs';
 import { withSourceStacks } from './test-stacks.mjs';
 import { TestSummary } from './test-summary.mjs';
 
-/**
- * How many files run at a time. Most files are idle half of the time or more. Slow ones start whole clusters and
- * compilers.
- */
-const CONCURRENCY = { fast: 8, slow: 4 };
+/** How many slow files run at a time. They are idle half of the time or more, but start whole clusters and compilers. */
+const SLOW_CONCURRENCY = 4;
 
 /**
  * The fast tests that share a process, because loading and compiling the same modules again takes longer than most tests
- * run. A file is in the group with the longest match, and one without a match is in `REST`. The longest groups
- * go first, because none shall be left to run alone at the end.
+ * run. A file is in the group with the longest match, and one without a match is in `REST`. All groups start at once,
+ * because one that started late would be left to run alone at the end.
  */
 const elector = (...folders) => folders.map((folder) => join('services/elector/src', folder));
 const REST = [];
 const GROUPS = [
   elector('.'),
   ['packages/cli/src/status'],
+  ['packages/cli/src/status/unlinkable.test.ts'],
   elector('admission', 'campaign', 'candidates', 'health', 'term', 'hand-over', 'guard', 'http'),
   ['packages/client', 'packages/wire'],
   [...elector('history', 'lineage'), 'services/elector/simulation'],
-  elector('command', 'etcd'),
+  elector('command'),
   ['packages/member', 'services/gossip-node'],
   elector('last-will', 'run', 'jobs', 'memory', 'options'),
-  ['packages/cli'],
+  ['packages/cli', ...elector('etcd')],
   ['packages/program', 'packages/testbed'],
   ['integration-tests', 'examples', 'packages/lab', 'bench'],
   REST,
@@ -114,7 +112,7 @@ const hasEngine = inContainers.length > 0 && spawnSync('docker', ['info']).statu
 const alone = files.filter((path) => path.includes('.timing.'));
 const together = files.filter((path) => !alone.includes(path) && !inContainers.includes(path));
 const rounds = [
-  { entries: entriesOf(together), concurrency: isFast ? CONCURRENCY.fast : CONCURRENCY.slow },
+  { entries: entriesOf(together), concurrency: isFast ? GROUPS.length : SLOW_CONCURRENCY },
   { entries: [...alone, ...(hasEngine ? inContainers : [])].map(built), concurrency: 1 },
 ];
 
