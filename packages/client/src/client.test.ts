@@ -410,6 +410,15 @@ test('listMembers takes the answer of a slow node that it has passed over, and a
   assert.equal(f.network.questions.length, 2);
 });
 
+test('listMembers leaves a distant node the time to connect, however short its limit is', async () => {
+  await using f = fixture({ seeds: ['a:1', 'b:1'] });
+  for (const address of ['a:1', 'b:1']) f.network.at(address).latencyMs = 400;
+  const list = f.client.listMembers({ timeoutMs: 600 });
+  await f.clock.advance(400);
+  await list;
+  assert.equal(f.network.questions.length, 1);
+});
+
 test('a waiting call returns as soon as a successor is known', async () => {
   await using f = fixture({ backoffBaseMs: 400, backoffCapMs: 400 });
   const seeds = ['a:1', 'b:1', 'c:1'];
