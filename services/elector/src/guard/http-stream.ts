@@ -127,7 +127,8 @@ export function upgradedStream(socket: Socket, { closed }: Connection): Response
     },
     written: () => socket.bytesWritten,
     isCompressed: () => isCompressed === true,
-    heldOutput: () => heldByWs(socket),
+    // Never `last`, because a handler may close behind a long backlog that is no goodbye.
+    heldOutput: () => (isWsCompressing(socket) ? 'some' : undefined),
     cut: (isNew) => {
       output.abandon(isNew);
       socket.destroy();
@@ -139,11 +140,8 @@ export function upgradedStream(socket: Socket, { closed }: Connection): Response
   };
 }
 
-const webSocketOpen = 1;
-
+/** `_deflating` became `_state` in version 8.18. */
 interface WsSocket {
-  readonly readyState: number;
-  /** `_deflating` became `_state` in version 8.18. */
   readonly _sender?: { readonly _state?: number; readonly _deflating?: boolean } | null;
 }
 
@@ -151,11 +149,10 @@ interface WsSocket {
  * The library `ws` compresses ten messages at a time, and writes nothing of a message until all of it is done. Its public
  * `bufferedAmount` would not do, because it also counts the messages that are dropped after `close`.
  */
-function heldByWs(socket: Socket): 'some' | 'last' | undefined {
+function isWsCompressing(socket: Socket): boolean {
   const key = Object.getOwnPropertySymbols(socket).find((each) => each.description === 'websocket');
-  const ws = key && (Reflect.get(socket, key) as WsSocket | undefined);
-  if (!(ws?._sender?._state ?? ws?._sender?._deflating)) return undefined;
-  return ws.readyState === webSocketOpen ? 'some' : 'last';
+  const sender = key && (Reflect.get(socket, key) as WsSocket | undefined)?._sender;
+  return Boolean(sender?._state ?? sender?._deflating);
 }
 
 /** `server.close()` closes only the connections that are idle at that moment, and waits for the others. */

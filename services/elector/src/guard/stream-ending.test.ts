@@ -40,6 +40,7 @@ import { compress } from '../test-support/compress.ts';
 import { election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { planned } from '../term/hand-over-mode.ts';
+import { Streams } from '../term/stream-ending.ts';
 import { eventStream } from './http-stream.ts';
 import { leaderGuard } from './leader-guard.ts';
 
@@ -322,6 +323,26 @@ describe('P12.7: server-sent events', () => {
     const all = read();
     await handOver();
     assert.ok((await all) === `hello ${goodbye}(complete)`);
+  });
+
+  it('that are compressed and silent stay open while another one gets its output from the pool', async () => {
+    const streams = new Streams();
+    const cut: string[] = [];
+    const add = (name: string, isCompressed: boolean, step: number): void => {
+      let count = 0;
+      streams.add({
+        mute: () => undefined,
+        written: () => (count += step),
+        isCompressed: () => isCompressed,
+        cut: () => cut.push(name),
+      });
+    };
+    add('plain', false, 1);
+    add('writing', true, 1);
+    add('silent', true, 0);
+    streams.dismiss();
+    await eventually('the cuts', () => streams.isEmpty);
+    assert.equal(cut[0], 'plain');
   });
 
   it('do not wait for a compressed goodbye whose reader stalls', async () => {
@@ -629,19 +650,16 @@ describe('P12.7: a WebSocket', () => {
     for (const { end } of callers) assert.ok((await end)[0] === goodbye);
   });
 
-  it('gets all compressed messages that its handler has sent before it closed', async () => {
-    const { handOver, open, sockets, term } = await newWebSocketLeader({ perMessageDeflate: true });
-    const { end } = await open();
-    const messages = Array.from({ length: 10 }, (_, at) => `${at}`.repeat(2_000));
-    slowDown(DeflateRaw, 25);
-    term.held.signal.addEventListener('abort', () => {
-      for (const socket of sockets) {
-        for (const message of messages) socket.send(message);
-        socket.close(1012);
-      }
+  it('does not use up the rounds with a compressed backlog, although its handler has closed', async () => {
+    const { handOver, open, signal, sockets } = await newWebSocketLeader({
+      perMessageDeflate: true,
     });
-    await handOver();
-    assert.deepEqual(await end, [...messages, 1012]);
+    await open();
+    const [socket] = sockets;
+    slowDown(DeflateRaw, 10);
+    for (let count = 0; count < 500; count++) socket!.send('task'.repeat(500));
+    signal.addEventListener('abort', () => socket!.close(1012));
+    assert.ok(await endsBeforeLastRound(handOver()));
   });
 
   for (const closes of [false, true]) {

@@ -98,9 +98,10 @@ export const lists = [
       [
         'P12.7',
         'goodbyes that queue in front of the pool are cut',
-        "held === 'some' &&",
-        'false &&',
+        'this.#compressedOutput() !== before',
+        'false',
       ],
+      ['P12.7', 'a goodbye that ws is compressing is cut', "held === 'some' &&", 'false &&'],
       ['P12.7', 'the last output of an ended stream is cut', "held === 'last' ||", ''],
       [
         'P12.7',

@@ -35,7 +35,7 @@ export interface ResponseStream {
   written(): number;
   /** Whether the stream is compressed, so that its writes may be queued in libuv's thread pool. */
   isCompressed?(): boolean;
-  /** Whether a library is known to hold output back for compression. It is the `last` if the handler has ended the stream. */
+  /** Whether a library is known to hold output back for compression. It is the `last` if the handler has ended the stream with data. */
   heldOutput?(): 'some' | 'last' | undefined;
   /**
    * Ends the stream so that it looks broken, without waiting for its reader.
@@ -213,16 +213,35 @@ export class Streams {
     this.#probed?.delete(progress);
   }
 
-  /** Waits for pending compression by sending empty `deflate` jobs through the thread pool, which runs jobs in order. */
+  /**
+   * Waits for pending compression by sending empty `deflate` jobs through the thread pool, which runs jobs in order.
+   * A goodbye of several messages waits in its library's own queue first, so this repeats until no stream has written or
+   * closed meanwhile.
+   */
   async #probePool(): Promise<void> {
     const probed = new Set([...this.#open.values()].filter(({ isFlushed }) => !isFlushed));
     if (probed.size === 0) return;
     this.#probed = probed;
-    // Errors are ignored, because a failed job has also passed through the queue.
-    for (let pass = 0; pass < poolPasses; pass++)
-      await promisify(deflate)('').catch(() => undefined);
+    let before: string;
+    do {
+      before = this.#compressedOutput();
+      // Errors are ignored, because a failed job has also passed through the queue.
+      for (let pass = 0; pass < poolPasses; pass++)
+        await promisify(deflate)('').catch(() => undefined);
+    } while (this.#compressedOutput() !== before);
     for (const progress of probed) progress.isFlushed = true;
     this.#probed = undefined;
+  }
+
+  /** A fingerprint of the unfinished compressed streams. It changes whenever one of them writes or closes. */
+  #compressedOutput(): string {
+    let [count, written] = [0, 0];
+    for (const [stream, { isDone, rounds }] of this.#open) {
+      if (isDone || rounds > roundsPerStream || !isCompressed(stream)) continue;
+      count++;
+      written += stream.written();
+    }
+    return `${count} ${written}`;
   }
 }
 
