@@ -35,20 +35,27 @@ export function eventStream(
     else if (isArriving(request) && response.socket !== null) linger(response.socket);
     else response.destroy();
   };
+  const written = (): number => socketOf(request, response)?.bytesWritten ?? 0;
   const isCompressed = (): boolean => response.hasHeader('content-encoding');
+  /** Output beyond the size of the goodbye is a backlog. */
+  let writtenMax = 0;
+  const onLastData = (bytes: number): void => void (writtenMax = written() + bytes);
   return {
-    expectGoodbye: cutAtBareEnd(response, cutGently, isWriting),
+    expectGoodbye: cutAtBareEnd(response, cutGently, isWriting, onLastData),
     mute: () => {
       output.mute();
       if (!isHttp2) closeWithServer(response);
       // The end of the body is held back too, because a part of it would pass for the whole.
       if (isArriving(request) || request.readableLength > 0) discardInput(request, 'hide-end');
     },
-    written: () => socketOf(request, response)?.bytesWritten ?? 0,
+    written,
     isCompressed,
     // If data is queued at the socket, the compression is waiting for the reader.
-    heldOutput: () =>
-      isCompressed() && output.isEndDelayed() && response.writableLength === 0 ? 'last' : undefined,
+    isCompressingGoodbye: () =>
+      isCompressed() &&
+      written() < writtenMax &&
+      !response.writableEnded &&
+      response.writableLength === 0,
     cut,
     cutGently,
   };
@@ -78,12 +85,14 @@ function reset(response: ServerResponse & { readonly stream?: EventEmitter }, tu
  * It watches the handler's calls, not the socket, because compression delays writes and adds its own.
  *
  * @param isWriting See `onEventStream`. A stream that begins after the signal is told of it in that write.
+ * @param onLastData Called if the handler ends the stream with data.
  * @returns a function to call at each signal
  */
 function cutAtBareEnd(
   response: ServerResponse,
   cut: () => void,
   isWriting: () => boolean,
+  onLastData: (bytes: number) => void,
 ): () => void {
   const write = response.write.bind(response) as (...args: unknown[]) => boolean;
   const end = response.end.bind(response) as (...args: unknown[]) => ServerResponse;
@@ -94,7 +103,8 @@ function cutAtBareEnd(
     return write(...args);
   };
   response.end = (...args: unknown[]) => {
-    if (owesGoodbye && !hasEnded && !hasBytes(args[0])) cut();
+    if (!hasEnded && hasBytes(args[0])) onLastData(Buffer.byteLength(args[0] as string));
+    else if (owesGoodbye && !hasEnded) cut();
     hasEnded = true;
     return end(...args);
   };
@@ -115,7 +125,14 @@ export function upgradedStream(socket: Socket, { closed }: Connection): Response
     closed,
     serverListeners: listenersOf(socket, 'finish'),
   });
+  /** Only the first message after a signal counts as a goodbye, and only if `ws` was idle then. */
+  let writtenAtSignal: number | undefined;
+  const isCompressingGoodbye = (): boolean =>
+    socket.bytesWritten === writtenAtSignal && isWsCompressing(socket);
   return {
+    expectGoodbye: () => {
+      if (!isWsCompressing(socket)) writtenAtSignal = socket.bytesWritten;
+    },
     mute: (onInput) => {
       // Node has removed its own listener, so a reset by the caller would be an uncaught error.
       socket.on('error', () => socket.destroy());
@@ -127,8 +144,7 @@ export function upgradedStream(socket: Socket, { closed }: Connection): Response
     },
     written: () => socket.bytesWritten,
     isCompressed: () => isCompressed === true,
-    // Never `last`, because a handler may close behind a long backlog that is no goodbye.
-    heldOutput: () => (isWsCompressing(socket) ? 'some' : undefined),
+    isCompressingGoodbye,
     cut: (isNew) => {
       output.abandon(isNew);
       socket.destroy();

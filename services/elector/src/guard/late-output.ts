@@ -32,8 +32,6 @@ interface LateOutput {
    * @param isNew It is cut as it begins, so its first writes are no goodbye.
    */
   abandon(isNew?: boolean): void;
-  /** Whether the handler has called `end`, but a wrapper has not passed that on yet. */
-  isEndDelayed(): boolean;
 }
 
 export function guardLateOutput(
@@ -144,7 +142,7 @@ export function guardLateOutput(
       if (isNew && ending === undefined && stream.writableEnded) finish();
     });
   };
-  return { mute, abandon, isEndDelayed: () => ending !== undefined && !stream.writableEnded };
+  return { mute, abandon };
 }
 
 /** A goodbye is written by the listeners that run now, or by the promise callbacks that they cause. */

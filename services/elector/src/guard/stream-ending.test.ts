@@ -345,6 +345,17 @@ describe('P12.7: server-sent events', () => {
     assert.equal(cut[0], 'plain');
   });
 
+  it('do not wait for a compressed backlog in front of their goodbye', async () => {
+    const { first, handOver, read, response } = await newEventStream('HTTP/1', {
+      isCompressed: true,
+    });
+    slowDown(Gzip, 10);
+    for (let count = 0; count < 500; count++) response.write('row ');
+    first.open = () => response.end('bye');
+    void read();
+    assert.ok(await endsBeforeLastRound(handOver()));
+  });
+
   it('do not wait for a compressed goodbye whose reader stalls', async () => {
     const { first, handOver, response } = await newEventStream('HTTP/1', { isCompressed: true });
     // This stands for a reader that has filled the buffers of the system, which pauses the compression.
@@ -352,7 +363,7 @@ describe('P12.7: server-sent events', () => {
     response.socket!.write('unread');
     first.held = () => {
       slowDown(Gzip, 10_000);
-      response.end('bye');
+      response.end('bye '.repeat(100));
     };
     assert.ok(await endsBeforeLastRound(handOver()));
   });
@@ -650,33 +661,24 @@ describe('P12.7: a WebSocket', () => {
     for (const { end } of callers) assert.ok((await end)[0] === goodbye);
   });
 
-  it('does not use up the rounds with a compressed backlog, although its handler has closed', async () => {
-    const { handOver, open, signal, sockets } = await newWebSocketLeader({
-      perMessageDeflate: true,
-    });
+  it('does not wait for a message that was being compressed at the signal', async () => {
+    const { handOver, open, sockets } = await newWebSocketLeader({ perMessageDeflate: true });
     await open();
-    const [socket] = sockets;
-    slowDown(DeflateRaw, 10);
-    for (let count = 0; count < 500; count++) socket!.send('task'.repeat(500));
-    signal.addEventListener('abort', () => socket!.close(1012));
+    slowDown(DeflateRaw, 10_000);
+    for (const socket of sockets) socket.send('task'.repeat(500));
     assert.ok(await endsBeforeLastRound(handOver()));
   });
 
-  for (const closes of [false, true]) {
-    it(`with compression does not use up the rounds if its handler keeps sending${closes ? ' after it has closed' : ''}`, async () => {
-      const leader = await newWebSocketLeader({ perMessageDeflate: true });
-      const { caller } = await leader.open();
-      const [socket] = leader.sockets;
-      slowDown(DeflateRaw, 10);
-      const sender = setInterval(() => socket!.send('task'.repeat(1_000)), 15);
-      disposals.push(() => clearInterval(sender));
-      if (closes) {
-        caller.pause();
-        leader.signal.addEventListener('abort', () => socket!.close(1012));
-      }
-      assert.ok(await endsBeforeLastRound(leader.handOver()));
+  it('waits only for the first compressed message after the signal', async () => {
+    const leader = await newWebSocketLeader({ perMessageDeflate: true });
+    await leader.open();
+    const [socket] = leader.sockets;
+    slowDown(DeflateRaw, 10);
+    leader.signal.addEventListener('abort', () => {
+      for (let count = 0; count < 500; count++) socket!.send('task'.repeat(500));
     });
-  }
+    assert.ok(await endsBeforeLastRound(leader.handOver()));
+  });
 
   it('is closed by the first message that its handler does not get, unlike a silent one', async () => {
     const { handOver, open, signal, sockets, term } = await newWebSocketLeader();

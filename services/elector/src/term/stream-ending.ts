@@ -35,8 +35,8 @@ export interface ResponseStream {
   written(): number;
   /** Whether the stream is compressed, so that its writes may be queued in libuv's thread pool. */
   isCompressed?(): boolean;
-  /** Whether a library is known to hold output back for compression. It is the `last` if the handler has ended the stream with data. */
-  heldOutput?(): 'some' | 'last' | undefined;
+  /** Whether a library is known to be compressing a goodbye. A backlog of ordinary data must not count. */
+  isCompressingGoodbye?(): boolean;
   /**
    * Ends the stream so that it looks broken, without waiting for its reader.
    *
@@ -203,9 +203,7 @@ export class Streams {
     const hasWritten = written !== progress.written && ++progress.rounds <= roundsPerStream;
     progress.written = written;
     if (hasWritten) this.#awaitFlush(stream, progress);
-    const held = stream.heldOutput?.();
-    if (held === 'last' || (held === 'some' && progress.rounds <= roundsPerStream)) return false;
-    return !hasWritten && progress.isFlushed;
+    return !hasWritten && progress.isFlushed && stream.isCompressingGoodbye?.() !== true;
   }
 
   #awaitFlush(stream: ResponseStream, progress: Progress): void {
