@@ -133,8 +133,9 @@ async function judge(copy, { file, code, tests, harmless }) {
   if (failure.isBroken) return { verdict: 'invalid', detail };
   if (!ownFailures.has(failure.test))
     ownFailures.set(failure.test, runUntilFailure(copy, failure.test));
-  if ((await ownFailures.get(failure.test)) !== undefined) {
-    return { verdict: 'invalid', detail: `${failure.test} fails without the edit, too` };
+  const own = await ownFailures.get(failure.test);
+  if (own !== undefined) {
+    return { verdict: 'invalid', detail: `${failure.test} fails without the edit: ${own.title}` };
   }
   return { verdict: 'killed', detail, isTimeout: failure.isTimeout };
 }

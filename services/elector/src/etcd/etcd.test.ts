@@ -254,12 +254,11 @@ describe('watch', () => {
 
 describe('connections', () => {
   test('P6.1: leases, watches and all other calls share one connection', async () => {
-    const before = await etcd.connectionsFrom(process.pid);
+    // The connections of earlier tests may still be closing, so this one counts at a port of its own.
+    await using proxy = await TcpProxy.start(etcd.endpoint);
     const count = (expected: number) =>
-      eventually(`${expected} connections`, async () => {
-        return (await etcd.connectionsFrom(process.pid)) === before + expected;
-      });
-    using client = open();
+      eventually(`${expected} connections`, () => proxy.connections === expected);
+    using client = open([proxy.endpoint]);
     const { leaseId } = await client.grant(60);
     await count(1);
     await client.create({ key: 's1/a', value: '', leaseId }, noMark);
