@@ -261,7 +261,7 @@ describe('P12: behind the middleware', () => {
     socket.write(Buffer.alloc(size));
     assert.deepEqual(await once(socket.resume(), 'close'), [false]);
     assert.ok(request.complete);
-    assert.deepEqual([begun, term.has('call')], [[], false]);
+    assert.deepEqual([begun.length, term.has('call')], [0, false]);
   });
 
   it('a caller that knows a later leader is refused', async () => {
