@@ -9,7 +9,7 @@ import { createClient } from '@herald/client';
 import { createElector } from '@herald/elector';
 import { createLogger } from '@herald/program/log';
 import { ProgramHere, runHere } from '@herald/program/test-support';
-import { eventually, startEtcd, takeFreePorts, temporaryFolder } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd, takeFreePorts, temporaryFolder } from '@herald/testbed';
 import { listCommands } from './commands.ts';
 import { createProgram } from './program.ts';
 
@@ -114,6 +114,10 @@ test('K12: the credentials in failures of checks and jobs reach no log, etcd, ro
     'debug',
     '--check-interval',
     '100ms',
+    '--check-timeout',
+    '20s',
+    '--ttl',
+    '60s',
   ];
   await using checked = new ProgramHere(
     createProgram(),
@@ -146,18 +150,20 @@ test('K12: the credentials in failures of checks and jobs reach no log, etcd, ro
     throw Object.assign(new Error(`cannot reach ${url}`), { config: { url } });
   };
   await using library = await createElector({
-    ...{ etcd: etcd.endpoint, insecure: true, listen: '127.0.0.1:0', join: [grpc] },
+    ...{ insecure: true, listen: '127.0.0.1:0', join: [grpc], ttlSeconds: 60 },
+    etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
     elections: ['job', 'health'],
     health: ({ election }) => election === 'job' || !isBroken || fail(),
     handleSignals: false,
     logger: Object.assign(Object.create(logger) as typeof logger, { child }),
   });
   library.election('job').schedule('* * * * *', fail, { since: new Date(0) });
+  const patiently = ['--insecure', '--timeout', '20s'];
   const stored = async () => JSON.stringify((await etcd.keys('herald/')).map(({ value }) => value));
   await checked.logged('leadership started');
   await herald([
     'step-down',
-    '--insecure',
+    ...patiently,
     '--elector',
     grpc,
     '--election',
@@ -203,7 +209,7 @@ test('K12: the credentials in failures of checks and jobs reach no log, etcd, ro
   ])
     assertClean(await (await fetch(`http://${http}/${route}`)).text(), route);
   for (const argv of [['status'], ['status', '--json'], ['runs', 'job'], ['history', 'health']]) {
-    const { stderr, stdout } = await herald([...argv, '--insecure', '--join', grpc]);
+    const { stderr, stdout } = await herald([...argv, ...patiently, '--join', grpc]);
     assert.match(stdout, /http:\/\/…@/);
     assertClean(stdout + stderr, argv.join(' '));
   }
