@@ -142,7 +142,8 @@ async function twoHistories(t: TestContext, sides: readonly [Side, Side]) {
         String(stampAt(processClock.dayMs()) + aheadSeconds),
       );
     const elector = await createElector({
-      ...{ elections: ['a'], etcd: etcds[index].endpoint, id: `e${index}`, insecure: true },
+      ...{ elections: ['a'], id: `e${index}`, insecure: true },
+      etcd: { endpoints: etcds[index].endpoints, waitMs: patienceMs },
       ...{ listen: '127.0.0.1:0', ttlSeconds: 60, handleSignals: false },
     });
     t.after(() => elector.close().then(() => etcds[index][Symbol.asyncDispose]()));
@@ -157,8 +158,10 @@ async function expectToPrevail(right: Elector, wrong: Elector): Promise<void> {
   const { token } = await eventually('it leads', () => wrong.election('a').currentLeadership());
   wrong.member.introduce([right.member.address]);
   await eventually('it refuses', () => wrong.election('a').state === 'refusing');
-  const leadership = await eventually('it leads', () => right.election('a').currentLeadership());
-  assert.equal(compareTokens(leadership.token, token), 1);
+  await eventually('it leads with a higher token', () => {
+    const leadership = right.election('a').currentLeadership();
+    return leadership && compareTokens(leadership.token, token) > 0;
+  });
 }
 
 for (const isOlder of [false, true]) {
@@ -170,5 +173,8 @@ for (const isOlder of [false, true]) {
 
 test('P2.8: a raise prevails over an old etcd that returns with younger keys and higher epochs', async (t) => {
   const [old, raised] = await twoHistories(t, [{ aheadSeconds: 1_000 }, { raisedTo: 7 }]);
+  const { token } = await eventually('it leads', () => old.election('a').currentLeadership());
   await expectToPrevail(raised, old);
+  // With the same stamp, it would take key after key until its epoch had caught up, and could end at the same token.
+  assert.equal(raised.election('a').currentLeadership()?.token.lineage, token.lineage + 1);
 });
