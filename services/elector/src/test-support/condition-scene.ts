@@ -93,6 +93,7 @@ export class ConditionScene implements AsyncDisposable {
     const program = new ProgramHere(heraldWith(name === 'run' ? runCommand : electorCommand), [
       ...[name, '--insecure', '--id', 'one', '--cluster', this.#cluster, '--ttl', '60s'],
       ...['--etcd', this.#etcd.endpoint, '--listen', '127.0.0.1:0', '--log-level', 'info'],
+      ...['--etcd-wait', '60s'],
       ...words,
     ]);
     this.#started.push(program);
