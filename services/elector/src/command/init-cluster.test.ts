@@ -7,7 +7,7 @@ import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/index.ts';
-import { readMark, replaceMark } from '../lineage/index.ts';
+import { lineageMax, readMark, replaceMark } from '../lineage/index.ts';
 import { formatStamp, stampAt } from '../lineage/stamp.ts';
 import { cluster, election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
@@ -118,6 +118,8 @@ test('P2.4: init accepts no loss', async () => {
 
 interface Side {
   readonly aheadSeconds?: number;
+  /** Replaces the clock's. */
+  readonly stamp?: number;
   readonly raisedTo?: number;
   /** Whether 0.12.0 has founded it, and nobody has ended the upgrade. */
   readonly isOlder?: boolean;
@@ -128,7 +130,7 @@ async function twoHistories(t: TestContext, sides: readonly [Side, Side]) {
   const etcds = await Promise.all([startEtcd(), startEtcd()]);
   await etcds[0].advance(30);
   const start = async (index: 0 | 1) => {
-    const { aheadSeconds = 0, isOlder, raisedTo: lineage = 0 } = sides[index];
+    const { aheadSeconds = 0, isOlder, raisedTo: lineage = 0, stamp } = sides[index];
     const key = 'herald/default/.lineage';
     using own = new Etcd({ ...shared, endpoints: etcds[index].endpoints });
     await replaceMark(own, key, await own.readLineage(key), {
@@ -139,7 +141,7 @@ async function twoHistories(t: TestContext, sides: readonly [Side, Side]) {
       await etcds[index].ctl(
         'put',
         `${key}.stamp`,
-        String(stampAt(processClock.dayMs()) + aheadSeconds),
+        String(stamp ?? stampAt(processClock.dayMs()) + aheadSeconds),
       );
     const elector = await createElector({
       ...{ elections: ['a'], id: `e${index}`, insecure: true },
@@ -170,6 +172,15 @@ for (const isOlder of [false, true]) {
     await expectToPrevail(right, stray);
   });
 }
+
+test('P2.8: a raised cluster takes no stamp above the highest', async (t) => {
+  const [old, raised] = await twoHistories(t, [{ stamp: lineageMax }, { raisedTo: 7 }]);
+  old.member.introduce([raised.member.address]);
+  await eventually(
+    'it has that stamp',
+    () => raised.election('a').currentLeadership()?.token.lineage === lineageMax,
+  );
+});
 
 test('P2.8: a raise prevails over an old etcd that returns with younger keys and higher epochs', async (t) => {
   const [old, raised] = await twoHistories(t, [{ aheadSeconds: 1_000 }, { raisedTo: 7 }]);
