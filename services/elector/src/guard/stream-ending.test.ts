@@ -96,7 +96,7 @@ async function newEventStream(
   const server = protocol === 'HTTP/1' ? createServer() : createHttp2Server();
   const url = `http://${await listen(server)}`;
   const begun = once(server, 'request');
-  const answer = protocol === 'HTTP/1' ? fetch(url).then(({ body }) => body) : getHttp2(url);
+  const answer = protocol === 'HTTP/1' ? getHttp1(url) : getHttp2(url);
   const [request, response] = (await begun) as [IncomingMessage, ServerResponse];
   if (isCompressed) compress(response);
   leader.guard.middleware()(request, response, () => {
@@ -113,6 +113,13 @@ async function newEventStream(
     }
   };
   return { ...leader, first, response, read, server };
+}
+
+/** Holds on to the response, because undici closes the connection of an unread one that is garbage-collected. */
+async function getHttp1(url: string) {
+  const answer = await fetch(url);
+  disposals.push(() => answer);
+  return answer.body;
 }
 
 function getHttp2(url: string) {
