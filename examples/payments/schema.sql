@@ -4,6 +4,11 @@ INSERT INTO fence VALUES ('payments', 0, 0);
 
 CREATE FUNCTION raise_fence(name text, lineage bigint, epoch bigint) RETURNS void
 LANGUAGE plpgsql SET lock_timeout = '500ms' AS $$
+DECLARE
+  fence_table oid := 'fence'::regclass;
+  acting_as text := current_setting('role');
+  -- Without this right, only the login role can end its sessions, and not one from SET ROLE.
+  needs_login boolean := acting_as <> 'none' AND NOT pg_has_role('pg_signal_backend', 'USAGE');
 BEGIN
   LOOP
     BEGIN
@@ -12,12 +17,14 @@ BEGIN
       RETURN;
     EXCEPTION WHEN lock_not_available THEN
       -- A former leader is stuck. End the sessions that are in a transaction with a lower token.
+      IF needs_login THEN SET LOCAL ROLE NONE; END IF;
       PERFORM pg_stat_clear_snapshot();
       PERFORM pg_terminate_backend(pid) FROM pg_stat_activity
       WHERE datname = current_database()
-        AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'fence'::regclass)
+        AND pid IN (SELECT pid FROM pg_locks WHERE relation = fence_table)
         AND ARRAY[$2, $3] >
           regexp_match(application_name, '^fence ([0-9]+) ([0-9]+) ' || $1 || '$')::bigint[];
+      IF needs_login THEN PERFORM set_config('role', acting_as, true); END IF;
     END;
   END LOOP;
 END $$;

@@ -26,7 +26,6 @@ function openPool(max: number): pg.Pool {
     connectionString: setting('DATABASE_URL'),
     max,
     connectionTimeoutMillis: 5_000,
-    idle_in_transaction_session_timeout: 10_000, // frees the locks of a frozen replica
   });
   // Without listeners, a broken connection would end the process.
   pool.on('connect', (db) => db.on('error', (error) => logger.warn(error)));

@@ -25,7 +25,8 @@ export function createStore(pool: Pool): Store {
     try {
       // A call, the loop or the job can be a new leader's first work, so each raises the fence.
       await db.query('SELECT raise_fence($1, $2, $3)', own);
-      await db.query('BEGIN');
+      // The timeout frees a frozen replica's connection. It is set here because poolers refuse it at login.
+      await db.query(`BEGIN; SET LOCAL idle_in_transaction_session_timeout = '10s'`);
       // The name shows the token until the transaction ends, so that a successor can end this session.
       const held = await db.query(
         `SELECT set_config('application_name', concat_ws(' ', 'fence', lineage, epoch, name), true)

@@ -18,7 +18,7 @@ import {
   type EtcdServer,
   type Program,
 } from '@herald/testbed';
-import { withPostgres } from './postgres.ts';
+import { startPooler, withPostgres } from './postgres.ts';
 
 const example = fileURLToPath(new URL('../../../examples/payments', import.meta.url));
 
@@ -69,6 +69,8 @@ export interface PaymentsFleet {
 export interface FleetOptions {
   /** The folder of PostgreSQL's programs. */
   readonly postgres: string;
+  /** If set, the copies share so many connections of PgBouncer, and act as the tables' owner by SET ROLE. */
+  readonly poolerSize?: number | undefined;
   /** More variables for each copy. */
   readonly env?: NodeJS.ProcessEnv;
   /** The bank answers when this has resolved. */
@@ -77,7 +79,7 @@ export interface FleetOptions {
 
 /** Calls `use` before any copy is started, and ends everything afterwards. */
 export async function withFleet(
-  { env, onSent, postgres }: FleetOptions,
+  { env, onSent, poolerSize, postgres }: FleetOptions,
   use: (fleet: PaymentsFleet) => Promise<void>,
 ): Promise<void> {
   await using folder = await temporaryFolder('herald-payments');
@@ -92,6 +94,13 @@ export async function withFleet(
     // The server may stop before the pool's connections have closed.
     database.on('error', () => undefined);
     await database.query(await readFile(join(example, 'schema.sql'), 'utf8'));
+    await using pooler =
+      poolerSize === undefined ? undefined : await startPooler(url, 'app', poolerSize);
+    if (pooler !== undefined) {
+      await database.query(`CREATE ROLE owner; CREATE ROLE app LOGIN NOINHERIT IN ROLE owner;
+        ALTER ROLE app SET role = owner; GRANT ALL ON ALL TABLES IN SCHEMA public TO owner;
+        GRANT ALL ON ALL SEQUENCES IN SCHEMA public TO owner`);
+    }
 
     const bank = createServer(({ headers }, response) => {
       Promise.resolve(onSent?.(String(headers['idempotency-key']), database)).then(
@@ -104,7 +113,7 @@ export async function withFleet(
     const shared = {
       PATH: process.env['PATH'],
       BANK_URL: `http://127.0.0.1:${portOf(bank)}/`,
-      DATABASE_URL: url,
+      DATABASE_URL: pooler?.url ?? url,
       HERALD_ETCD: etcd.endpoint,
       HERALD_KEYS: join(keys, 'elector'),
       ...env,

@@ -16,6 +16,11 @@ export const postgresAdvice =
 /** Debian keeps the server's programs off the PATH, in a folder for each version. */
 const debianFolder = '/usr/lib/postgresql';
 const nobody = 65_534;
+// PostgreSQL and PgBouncer refuse to run as root.
+const isRoot = process.getuid?.() === 0;
+const asUser = isRoot
+  ? ['setpriv', `--reuid=${nobody}`, `--regid=${nobody}`, '--clear-groups']
+  : [];
 
 /** The folder of the server's programs; undefined if it is not installed. */
 export function findPostgres(): string | undefined {
@@ -36,12 +41,7 @@ export async function withPostgres(
 ): Promise<void> {
   await using folder = await temporaryFolder('herald-postgres');
   const cwd = folder.path;
-  // PostgreSQL refuses to run as root.
-  const isRoot = process.getuid?.() === 0;
   if (isRoot) chownSync(cwd, nobody, nobody);
-  const asUser = isRoot
-    ? ['setpriv', `--reuid=${nobody}`, `--regid=${nobody}`, '--clear-groups']
-    : [];
   const command = (name: string, ...words: string[]): string[] => [
     ...asUser,
     join(programs, name),
@@ -78,4 +78,35 @@ export async function withPostgres(
   } finally {
     await server.stop({ signal: 'SIGQUIT' });
   }
+}
+
+/** Debian's place for it, which is not on every user's PATH. */
+export const pgBouncer = '/usr/sbin/pgbouncer';
+
+/** Starts PgBouncer in transaction mode before the database at `url`, with `size` connections for `user`. */
+export async function startPooler(url: string, user: string, size: number) {
+  await using stack = new AsyncDisposableStack();
+  const { path: cwd } = stack.use(await temporaryFolder('herald-pooler'));
+  if (isRoot) chownSync(cwd, nobody, nobody);
+  const [port] = await takeFreePorts(1);
+  writeFileSync(join(cwd, 'users'), `"${user}" ""`);
+  const settings = `[databases]
+postgres = host=127.0.0.1 port=${new URL(url).port}
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = ${port}
+unix_socket_dir =
+auth_type = trust
+auth_file = users
+pool_mode = transaction
+default_pool_size = ${size}
+`;
+  writeFileSync(join(cwd, 'pool.ini'), settings);
+  const pooler = startProgram([...asUser, pgBouncer, 'pool.ini'], { cwd, name: 'pgbouncer' });
+  stack.use(pooler);
+  await eventually('PgBouncer to start', () => {
+    if (!pooler.isRunning) throw new Error(pooler.describeEnd());
+    return pooler.stderr.includes('process up');
+  });
+  return Object.assign(stack.move(), { url: `postgres://${user}@127.0.0.1:${port}/postgres` });
 }

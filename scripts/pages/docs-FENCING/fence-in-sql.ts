@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 
 // pg's types are a separate package, so the name is hidden from the compiler.
@@ -24,7 +25,7 @@ assert.equal(await setBalance('7', 90, 0, 17), 0);
 assert.equal(await setBalance('7', 70, 1, 3), 1);
 assert.deepEqual((await next.query(takeOver, ['7', 0, 18])).rows, []);
 
-const [pass, , stillLeads] = read('fence.sql');
+const [pass, , setTimeLimit, stillLeads] = read('fence.sql');
 const [, firstRow] = read('fence-schema.sql');
 await next.query(readFileSync('fence-schema.sql', 'utf8'));
 await next.query('CREATE TABLE payment (invoice int, epoch bigint)');
@@ -134,5 +135,25 @@ void locking.finally(() => (isOver = true));
 while (!isOver && (await watching.query(isLocked)).rowCount === 0);
 await Promise.all([idle.query(pass, ['payments', 0, 9]), locking]);
 assert.deepEqual((await idle.query('TABLE counter')).rows, [{ last: 1 }]);
+
+// Replicas that act as the tables' owner. The first has one login role, and the second two that may signal.
+await next.query(`CREATE ROLE owner; CREATE ROLE signaller IN ROLE owner, pg_signal_backend;
+  GRANT ALL ON fence TO owner; CREATE ROLE one LOGIN NOINHERIT PASSWORD 'secret' IN ROLE owner, signaller;
+  CREATE ROLE two LOGIN NOINHERIT PASSWORD 'secret' IN ROLE signaller`);
+for (const [user, role, epoch] of [
+  ['one', 'owner', 20],
+  ['two', 'signaller', 30],
+] as const) {
+  const login = (user: string) => connect({ user, password: 'secret', options: `-c role=${role}` });
+  const [frozen, raising] = [await login('one'), await login(user)];
+  await frozen.query(pass, ['payments', 0, epoch]);
+  await frozen.query(`BEGIN; ${setTimeLimit}`);
+  assert.equal((await frozen.query(stillLeads, ['payments', 0, epoch])).rowCount, 1);
+  const ended = once(frozen, 'error');
+  await raising.query(pass, ['payments', 0, epoch + 1]);
+  assert.equal((await ended)[0].code, '57P01', 'the successor ends it, and not the timeout');
+  assert.deepEqual((await raising.query('SELECT current_user')).rows, [{ current_user: role }]);
+  await raising.end();
+}
 await Promise.all([late, idle, other, successor].map((each) => each.end()));
 await Promise.all([next.end(), watching.end()]);
