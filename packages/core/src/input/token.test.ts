@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
-import { parseToken, type TokenLike } from './token.ts';
+import { parseToken, type TokenLike, printableToken } from './token.ts';
 
 const epochMax = 2n ** 63n - 1n;
 
@@ -43,4 +43,17 @@ test('the error for an invalid token names the field, the value and the expected
   assert.throws(() => parseToken({ lineage: [] as never, epoch: 1n }), {
     message: /got an object$/,
   });
+});
+
+test('a token has a text and JSON, but comparing it with < throws', () => {
+  const token = printableToken({ lineage: 0, epoch: 100n });
+  const [older, newer] = [printableToken({ lineage: 0, epoch: 99n }), token] as unknown[] as [
+    string,
+    string,
+  ];
+  assert.throws(() => newer < older, /compareTokens/);
+  assert.throws(() => newer >= '0:99', /compareTokens/);
+  assert.deepEqual(['is ' + newer, [newer].join()], ['is 0:100', '0:100']);
+  assert.equal(JSON.stringify(token), '{"lineage":0,"epoch":"100"}');
+  assert.deepEqual(structuredClone(token), token);
 });
