@@ -272,12 +272,10 @@ const bodyFinalizers = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
 
-function createDispatchWatch(
-  { body, dispatcher, hasLargeFile, isForLeader }: LeaderRequest,
-  named?: NamedRequest,
-): DispatchWatch {
+function createDispatchWatch(request: LeaderRequest, named?: NamedRequest): DispatchWatch {
+  const { body, hasLargeFile } = request;
   const isStreamed = body instanceof ReplayBody || (body !== null && hasLargeFile);
-  return new DispatchWatch(dispatcher, isStreamed, isForLeader, named);
+  return new DispatchWatch(request, isStreamed, named);
 }
 
 async function send(

@@ -4,7 +4,9 @@ import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { patienceMs } from '@herald/testbed';
 import { Agent } from 'undici-8';
+import { NotLeaderError } from '../call/work-failure.ts';
 import { createTestTier } from '../memory/index.ts';
+import { atSuccessor, failOver } from '../test-support/http-leaders.ts';
 import { serveTls, type TlsServer } from '../test-support/https-service.ts';
 
 /** The leader answers with the protocol of each request. At `/go-away` it first sends GOAWAY, once in each connection. */
@@ -55,10 +57,30 @@ test('an Agent without allowH2 keeps to HTTP/1.1, so GOAWAY fails no call', asyn
   assert.deepEqual(new Set(await Promise.all(answers)), new Set(['1.1']));
 });
 
-test("P5.5: a POST is not repeated after GOAWAY, because Node's server may have run it", async (t) => {
-  const { post, ran } = await setUp(t, 'both protocols');
+for (const body of ['1', null]) {
+  test(`P5.5: a POST with the body ${body} is not repeated after GOAWAY, because Node's server may have run it`, async (t) => {
+    const { post, ran } = await setUp(t, 'both protocols');
+    await post('/');
+    await Promise.all(Array.from({ length: 16 }, () => post('/go-away', { body })));
+    assert.ok(ran.length > 1);
+    assert.deepEqual(ran, [...new Set(ran)]);
+    assert.equal(await post('/'), '2.0');
+  });
+}
+
+test('an idempotent request is sent again after GOAWAY', async (t) => {
+  const { post } = await setUp(t, 'both protocols');
   await post('/');
-  await Promise.all(Array.from({ length: 16 }, () => post('/go-away')));
-  assert.ok(ran.length > 1);
-  assert.deepEqual(ran, [...new Set(ran)]);
+  const init = { body: null, idempotent: true };
+  const answers = Array.from({ length: 4 }, () => post('/go-away', init));
+  assert.deepEqual(new Set(await Promise.all(answers)), new Set(['2.0']));
+});
+
+test('P5.3: a request of fetch over HTTP/2 counts once, so its own refusal is followed', async () => {
+  using leader = await serveTls('HTTP/2', (_request, response) => response.writeHead(503).end());
+  const outcome = await failOver(leader.address, async ({ address }, { headers }) => {
+    await fetch(`https://${address}/pay?to=7`, { method: 'POST', headers });
+    throw new NotLeaderError();
+  });
+  assert.equal(outcome, atSuccessor);
 });
