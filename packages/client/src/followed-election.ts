@@ -292,6 +292,7 @@ export class FollowedElection implements Election {
     const lastAnswerMs = parseLastAnswerMs(options.lastAnswerMs) ?? givenLastAnswerMs;
     const rules = {
       hasNoTimeout,
+      observesItself: limit !== undefined,
       idempotent: parseBoolean(options.idempotent, 'idempotent'),
       lastAnswerMs: lastAnswerMs ?? defaults.lastAnswerMs,
       // Work without a deadline that ends only on its signal would otherwise stay at the former leader for ever.

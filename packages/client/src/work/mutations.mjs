@@ -81,6 +81,15 @@ export const lists = [
       ['P5.3', 'a request without headers is overlooked', ' || servers.some(isUsed)', ''],
       ['P5.3', 'a refusal hides an earlier request', 'this.#sent > 1', 'false'],
       ['P5.3', 'the request of a nested call is overlooked', 'openRuns.size > 0', 'false'],
+      ['P5.3', 'a refusal hides a nested call', 'outer.#election === this.#election', 'false'],
+      ['P5.3', 'a refusal hides a gRPC call', "!path.startsWith('/herald.v1.')", 'false'],
+      [
+        'P5.3',
+        'a refusal hides a request without headers',
+        'openRuns.get(creators.get(request))',
+        'undefined',
+      ],
+      ['P5.3', "a logger's request costs a call", 'servers.includes(server)', 'true'],
     ],
   },
   {
