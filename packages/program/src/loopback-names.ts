@@ -59,6 +59,11 @@ export function addressesFor(
   return hostKind(local) === 'other' && !local.includes('%') ? [local] : [];
 }
 
+/** Whether `host` means the loopback address `ip` on this machine, but may mean another one elsewhere. */
+export function isLoopbackOnlyHere(host: string, ip: string): boolean {
+  return hostKind(ip) === 'loopback' && !isExplicit(host);
+}
+
 /** Debian's address also marks the aliases of the machine's name. */
 function isOwnName(host: string, addresses: Addresses): boolean {
   const [given, own] = [host, hostname()].map((name) => name.toLowerCase().split('.')[0]);

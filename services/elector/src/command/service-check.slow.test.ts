@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { ownNetwork } from '@herald/testbed';
 import { tryAddress } from './service-check.ts';
 
-ownNetwork();
+const network = ownNetwork();
 
 test('K13: a probe that connects to itself counts as refused, and leaves the port free', async () => {
   writeFileSync('/proc/sys/net/ipv4/ip_local_port_range', '50050 50053');
@@ -17,3 +17,17 @@ test('K13: a probe that connects to itself counts as refused, and leaves the por
   await once(server, 'listening');
   server.close();
 });
+
+for (const [name, addresses, expected] of [
+  ['web-1', ['127.0.1.1'], 'unknown'],
+  ['web-2', ['127.0.0.1', '::1'], 'unknown'],
+  ['web-3', ['127.0.1.1', network.address], 'refused'],
+  ['web-4', [network.address], 'refused'],
+  ['localhost', ['127.0.0.1', '::1'], 'refused'],
+  ['web.localhost', ['127.0.0.1'], 'refused'],
+] as const) {
+  test(`K13: a closed port of ${name} at ${addresses.join(' and ')} is ${expected}`, async () => {
+    network.name(name, ...addresses);
+    assert.equal(await tryAddress(`${name}:8080`), expected);
+  });
+}

@@ -10,8 +10,8 @@ import {
 } from '@grpc/grpc-js';
 import { channelOptions, clientOf, readableReason } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
-import { bareHost, joinAddress } from '@herald/core';
-import { isLoopback } from '@herald/program';
+import { bareHost, hostOf, joinAddress } from '@herald/core';
+import { isLoopback, isLoopbackOnlyHere } from '@herald/program';
 import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
 import { NoAnswer, type HealthCheck } from '../health/health.ts';
 import { pace } from '../config.ts';
@@ -65,9 +65,14 @@ export async function tryAddress(address: string): Promise<Accepted | 'refused' 
   try {
     return await connectTo(new URL(`tcp://${address}`), limit.signal);
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ECONNREFUSED' ? 'refused' : 'unknown';
+    // Debian maps the name of a machine to 127.0.1.1, but only on that machine, so callers dial another address.
+    const { errors = [error as Failure] } = error as { errors?: readonly Failure[] };
+    const dialled = errors.find(({ address: ip = '' }) => !isLoopbackOnlyHere(hostOf(address), ip));
+    return dialled?.code === 'ECONNREFUSED' ? 'refused' : 'unknown';
   }
 }
+
+type Failure = NodeJS.ErrnoException & { readonly address?: string };
 
 function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<Accepted> {
   return new Promise((resolve, reject) => {
@@ -80,7 +85,7 @@ function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<Accept
         const error = new Error(
           `connect ECONNREFUSED ${joinAddress({ host: ip, port: Number(port) })}`,
         );
-        reject(Object.assign(error, { code: 'ECONNREFUSED' }));
+        reject(Object.assign(error, { address: ip, code: 'ECONNREFUSED' }));
         return;
       }
       socket.destroy();
