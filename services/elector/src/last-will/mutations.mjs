@@ -87,11 +87,45 @@ export const lists = [
       [
         'P12.10',
         'the workers of a pool get the signal',
-        'pids.has(parent) && !isPassedOver',
-        'false',
+        "passed !== 'none' && signalled.has(parent) && isShell(parent)",
+        'true',
       ],
-      ['P12.10', 'a clean-up gets the signal', ' || !earlier.has(pid)', ''],
-      ['P12.10', 'a server behind a trap never gets the signal', ' && !isPassedOver', ''],
+      ['P12.10', 'a clean-up gets the signal', ' || !(working.has(pid) || pid < 0)', ''],
+      ['P12.10', 'a server behind a trap never gets the signal', 'isShell(parent)', 'false'],
+      [
+        'P12.10',
+        'a later task counts as a clean-up',
+        'for (const each of tree) working.add(each);',
+        '',
+      ],
+      ['P12.10', 'an earlier kill does not shorten the wait', 'usedMs + cutInMs()', 'wholeMs'],
+      ['P12.10', 'a task without a handler is cut early', 'tree.every(lacksTermHandler)', 'false'],
+    ],
+  },
+  {
+    file: 'process-session.ts',
+    tests: ['../run/confined.slow'],
+    edits: [
+      ['P1.10', 'an empty search ends the session', '...this.#findHiddenGroups(all, found)', ''],
+      [
+        'P12.10',
+        'a hidden pool is signalled as a group',
+        'canProcHide() ? this.#findHidden(visible) : []',
+        '[]',
+      ],
+      [
+        'P1.10',
+        'zombies conceal a hidden process',
+        "send(-group, 'SIGKILL');\n      return false;",
+        'return false;',
+      ],
+      [
+        'P1.10',
+        'su is killed before its program is found',
+        "'SIGSTOP');\n    try",
+        "'SIGKILL');\n    try",
+      ],
+      ['P1.10', 'an exempt helper is adopted', '!haveOtherUsers(pid, parent.pid) || ', ''],
     ],
   },
   {
@@ -101,8 +135,8 @@ export const lists = [
       [
         'P1.10',
         'only the group of the command is found',
-        'stat?.session === id',
-        'stat?.group === id',
+        'stat.session === id ||',
+        'stat.group === id ||',
       ],
       [
         'P1.10',

@@ -2,28 +2,41 @@
  * A shell that kills a session when all processes that hold its input have ended, even by SIGKILL. It outlives a clean-up
  * of all Node processes, and a lack of memory that keeps a guardian from starting.
  */
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import type { SessionIdentity } from './process-session.ts';
 
-/** Each line names the present session, or is empty. The search is that of `process-session.ts`, in one round. */
+/**
+ * Each line names the present session, or is empty. The search is that of `process-session.ts`, and also halts each group
+ * before it kills any. Its rounds find the command's processes, their children of another user, and the sessions of those.
+ */
 const script = `trap '' HUP INT QUIT TERM USR1 USR2
 last=; while read -r line; do last=$line; done
 set -- $last; id=$1 ticks=$2 mark=$3
 [ -n "$id" ] || exit
 fields() { read -r stat <"$1/stat" && stat=\${stat##*) }; }
+owner() { while read -r key uid rest; do [ "$key" != Uid: ] || return 0; done <"$1/status"; return 1; }
 [ -n "$ticks" ] && fields "/proc/$id" && set -- $stat && [ "\${20}" != "$ticks" ] && exit
-kill -s KILL -- "-$id"
+kill -s STOP -- "-$id"
+sids=" $id " pids=' ' groups=-$id
+trap 'for each in $groups; do kill -s KILL -- "$each"; done' EXIT
 [ -n "$ticks" ] || exit
 marked=; [ -z "$mark" ] || marked=$(grep -ls "^Max file locks  *$mark " /proc/[0-9]*/limits)
-for each in /proc/[0-9]*; do
+for round in 1 2 3; do for each in /proc/[0-9]*; do
+  case $pids in *" $each "*) continue ;; esac
   fields "$each" && set -- $stat || continue
-  case $marked in *"$each/"*) ;; *) [ "$4" = "$id" ] || continue ;; esac
-  kill -s KILL -- "-$3"
-done`;
+  case $sids$marked in *" $4 "* | *"$each/"*) ;; *)
+    case $pids in *" /proc/$2 "*) ;; *) continue ;; esac
+    owner "/proc/$2" && above=$uid && owner "$each" && [ "$uid" != "$above" ] || continue
+    sids="$sids$4 " ;;
+  esac
+  kill -s STOP -- "-$3"; pids="$pids$each " groups="-$3 $groups"
+done; done`;
 
-export class Sweeper implements Disposable {
+export class Sweeper implements AsyncDisposable {
   readonly #onReplaced: () => void;
+  #shell: ChildProcess | undefined;
   #input: Writable | undefined;
   #line = '';
   #isClosed = false;
@@ -46,10 +59,11 @@ export class Sweeper implements Disposable {
       }).on('error', ignore);
       if (shell.pid === undefined) return undefined;
       shell.once('exit', (code) => {
-        this.#input = undefined;
+        this.#shell = this.#input = undefined;
         if (code === null && this.open() !== undefined) this.#onReplaced();
       });
       shell.unref();
+      this.#shell = shell;
       this.#input = shell.stdin.on('error', ignore);
       this.#input.write(`${this.#line}\n`);
     } catch {
@@ -65,9 +79,13 @@ export class Sweeper implements Disposable {
     return this.open() !== undefined;
   }
 
-  [Symbol.dispose](): void {
+  /** Waits for the shell, because a container without an init would keep it as a zombie. Other holders of its input have to end. */
+  async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     // `end` would also close the input for the children that share it.
     this.#input?.destroy();
+    if (this.#shell === undefined) return;
+    this.#shell.ref();
+    await once(this.#shell, 'exit');
   }
 }

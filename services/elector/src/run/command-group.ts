@@ -56,6 +56,7 @@ export class CommandGroup {
   #isBegun = false;
   #isStopped = false;
   #mayWait: () => boolean = () => false;
+  #cutInMs = (): number => Infinity;
   #leftBehind: readonly string[] | undefined;
   #wasDaemon = false;
 
@@ -138,6 +139,11 @@ export class CommandGroup {
     this.#gate.end([...entries.reverse(), '\n'].join('\n'));
   }
 
+  /** @param cutInMs Polled during a stop: the time until the caller kills the command, or Infinity if it does not plan to. */
+  expectKill(cutInMs: () => number): void {
+    this.#cutInMs = cutInMs;
+  }
+
   discard(): void {
     this.#gate.destroy();
   }
@@ -180,7 +186,7 @@ export class CommandGroup {
       while (!this.#isStopped && performance.now() < untilMs && mayWait() && session.isAlive())
         await pause(pollMs);
     };
-    const areDaemons = (): boolean => (session.members()[0]?.session ?? this.id) !== this.id;
+    const areDaemons = (): boolean => session.members()[0]?.isDaemon === true;
     await waitUpTo(this.#options.stopTimeoutMs, this.#mayWait);
     const mayBeDaemon = hasSucceeded && !this.#isStopped && areDaemons();
     if (mayBeDaemon) await waitUpTo(helperMs, () => true);
@@ -197,10 +203,9 @@ export class CommandGroup {
     if (this.#killTimer !== undefined || this.over.aborted) return;
     const { stopTimeoutMs } = this.#options;
     const untilMs = performance.now() + stopTimeoutMs;
+    const leftMs = (): number => untilMs - performance.now();
     this.#killTimer = setTimeout(() => this.#session.kill(), stopTimeoutMs);
     // A search fails without a free descriptor. SIGKILL then ends the command.
-    stopSession(this.#session, this.#options, () => untilMs - performance.now()).catch(
-      () => undefined,
-    );
+    stopSession(this.#session, this.#options, leftMs, () => this.#cutInMs()).catch(() => undefined);
   }
 }

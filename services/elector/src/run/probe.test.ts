@@ -27,7 +27,7 @@ async function setUp(t: TestContext, command: string, timeoutMs = patienceMs) {
   const ending = new AbortController();
   t.after(() => {
     ending.abort();
-    probe[Symbol.dispose]();
+    return probe[Symbol.asyncDispose]();
   });
   const lines = () => (existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : []);
   const ask = (election = 'a') => probe.ask({ election, address: 'a:1' }, ending.signal);

@@ -49,7 +49,7 @@ interface Shared {
   readonly takenBy: Set<string>;
 }
 
-export class Probe implements Checker, Disposable {
+export class Probe implements Checker, AsyncDisposable {
   readonly intervalMs: number;
   readonly #options: ProbeOptions;
   readonly #queue = new SerialQueue();
@@ -81,8 +81,8 @@ export class Probe implements Checker, Disposable {
     return latest.finding;
   }
 
-  [Symbol.dispose](): void {
-    this.#sweeper[Symbol.dispose]();
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#sweeper[Symbol.asyncDispose]();
   }
 
   async #run(service: CheckedService, signal: AbortSignal): Promise<FailedCheck | undefined> {

@@ -326,11 +326,18 @@ function bind(
   const stop = (): void => {
     if (held.isLeader()) void group.stop();
   };
+  const noticeMs = pace.noticeMs(candidacy.profile.ttlSeconds * 1_000);
+  group.expectKill(() => {
+    const { progress } = term;
+    // Until the notice, the lease is expected to be renewed.
+    const leaseMs = held.leadingForMs() > noticeMs ? Infinity : held.leadingForMs();
+    return Math.min(leaseMs, progress?.step === 'stopping' ? progress.leftMs : Infinity);
+  });
   if (held.signal.aborted) kill();
   else if (open.signal.aborted) stop();
   held.signal.addEventListener('abort', kill, { signal: group.over });
   open.signal.addEventListener('abort', stop, { signal: group.over });
-  void stepDownInTime(candidacy, term, group.over);
+  void stepDownInTime(candidacy, term, noticeMs, group.over);
   const { end } = term.begin('command', { kill });
   cleared.then(end, end);
 }
@@ -355,9 +362,9 @@ async function nextTerm(candidacy: Candidacy, signal: AbortSignal): Promise<Term
 async function stepDownInTime(
   candidacy: Candidacy,
   { held: leadership, ticket }: Term,
+  noticeMs: number,
   over: AbortSignal,
 ): Promise<void> {
-  const noticeMs = pace.noticeMs(candidacy.profile.ttlSeconds * 1_000);
   const leftMs = (): number => leadership.leadingForMs() - noticeMs;
   while (!over.aborted && leftMs() > 0) await processClock.sleep(leftMs(), over);
   if (over.aborted || !leadership.isLeader()) return;

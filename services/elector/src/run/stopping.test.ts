@@ -1,46 +1,10 @@
 /** Real shells show which processes of a command get the stop signal by default, and when. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, test, type TestContext } from 'node:test';
-import { eventually, needsLinux, processRuns, temporaryFolder } from '@herald/testbed';
-import { CommandGroup, type StopOptions } from './command-group.ts';
-
-const files = {
-  note: 'echo "$1" >>events',
-  /** Notes each signal, and after the first ends when it is released. */
-  server: `trap 'asked=1; sh note "server asked"' TERM QUIT; echo $$ >pid
-    until [ -n "$asked" ] && [ -e released ] || ! [ -e note ]; do sleep 0.02; done; sh note 'server ends'`,
-  upload: `echo $$ >pid; until [ -e released ] || ! [ -e note ]; do sleep 0.02; done; sleep 0.1; sh note 'upload ends'`,
-  /** Its task dies at a signal, like that of Celery's worker. */
-  pool: `(echo $$ >pid; until [ -e released ] || ! [ -e note ]; do sleep 0.02; done; sh note 'task ends') &
-    trap 'sh note "pool asked"' TERM; : >trapped; until wait; do :; done`,
-};
-
-async function start(t: TestContext, script: string, options: Partial<StopOptions> = {}) {
-  const { path } = await temporaryFolder('herald-stopping');
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(path, name), text);
-  const read = (name: string) =>
-    existsSync(join(path, name)) ? readFileSync(join(path, name), 'utf8') : '';
-  const command = ['sh', '-c', `cd "$0"; exec >/dev/null 2>&1; ${script}`, path];
-  const group = await CommandGroup.create(
-    command,
-    {},
-    { stopTimeoutMs: 600_000, endsDaemons: true, ...options },
-  );
-  const release = () => writeFileSync(join(path, 'released'), '');
-  t.after(() => group.kill());
-  group.begin();
-  const pid = await eventually('it runs', () => Number(read('pid')) || undefined);
-  if (script.includes('pool'))
-    await eventually('its trap', () => existsSync(join(path, 'trapped')));
-  const events = () => read('events').split('\n').slice(0, -1);
-  const asked = () => eventually('the signal', () => events().length > 0);
-  return { asked, events, group, pid, release };
-}
-
-const served = ['server asked', 'server ends'];
-const pooled = ['pool asked', 'task ends'];
+import { describe, test } from 'node:test';
+import { eventually, needsLinux, processRuns } from '@herald/testbed';
+import { pooled, served, start } from '../test-support/stop-scene.ts';
 
 describe(
   'P12.10: by default, a stop cuts no work',
@@ -85,6 +49,51 @@ describe(
       await group.stop();
       assert.deepEqual(events(), served);
       assert.ok(performance.now() - stoppedMs >= 3_000);
+    });
+
+    // The kill stays as far away as the stop is old, times a factor. So the share of the time is fixed.
+    for (const [title, task, factor, expected] of [
+      ['a server gets the signal after half', 'sh server', 0.9, served],
+      ['so does a server behind another script', `sh -c 'sh server; :'`, 0.9, served],
+      ['a task without a handler may finish after half', 'sh upload', 0.9, ['upload ends']],
+      ['it gets the signal in the last tenth', 'sh upload', 0.1, []],
+    ] as const) {
+      test(`behind a trap, and before an earlier kill: ${title}`, async (t) => {
+        const { events, group, release } = await start(t, `trap : TERM; ${task}; :`);
+        const stoppedMs = performance.now();
+        group.expectKill(() => (performance.now() - stoppedMs) * factor);
+        const stopped = group.stop();
+        if (expected === served) await eventually('the signal', () => events().length > 0);
+        if (expected.length > 0) release();
+        await stopped;
+        assert.deepEqual(events(), expected);
+      });
+    }
+
+    test('a task that a loop begins while the server drains gets the signal', async (t) => {
+      const loop = `until [ -e draining ]; do sleep 0.02; done; rm pid; sh server; :`;
+      const drain = `: >draining; until [ -e drained ]; do sleep 0.02; done; exit`;
+      const script = `(${loop}) & trap '${drain}' TERM; echo $$ >pid; while :; do sleep 0.02; done`;
+      const { asked, events, group, path, pid, read, release } = await start(t, script);
+      const stopped = group.stop();
+      await eventually('the task', () => ![0, pid].includes(Number(read('pid'))));
+      writeFileSync(join(path, 'drained'), '');
+      await asked();
+      release();
+      await stopped;
+      assert.deepEqual(events(), served);
+    });
+
+    test('a clean-up of a worker that its program has told to stop gets no signal', async (t) => {
+      const worker = `trap 'sh upload & until [ -s pid ]; do sleep 0.02; done; exit' USR1; echo $$ >pid; while :; do sleep 0.02; done`;
+      const script = `(${worker}) & trap 'rm pid; kill -USR1 $!; wait; exit' TERM; : >trapped; wait`;
+      const { events, group, path, release } = await start(t, script);
+      await eventually('its trap', () => existsSync(join(path, 'trapped')));
+      const stopped = group.stop();
+      await eventually('the program to exit', () => group.exited.aborted);
+      release();
+      await stopped;
+      assert.deepEqual(events(), ['upload ends']);
     });
   },
 );
