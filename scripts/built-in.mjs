@@ -64,14 +64,17 @@ export const protoFiles = {
       if (loaderAt(id) === undefined) return null;
       const call = /(?:\(0, \w+\.loadSync\)|\w+\.loadSync)\([^,]+,/;
       if (!call.test(code)) throw new Error(`${id} no longer calls loadSync(path, options)`);
-      return code
-        .replace(
-          /^const \w+ = require\("(@grpc\/proto-loader|protobufjs\/ext\/descriptor)"\);$/gm,
-          '',
-        )
-        .replaceAll('descriptor_1.', 'require("protobufjs/ext/descriptor").')
-        .replace(call, () => `require(${JSON.stringify(id + generated)}).services(`)
-        .replaceAll('__dirname', "'.'");
+      return (
+        code
+          .replace(
+            /^const \w+ = require\("(@grpc\/proto-loader|protobufjs\/ext\/descriptor)"\);$/gm,
+            '',
+          )
+          .replaceAll('descriptor_1.', 'require("protobufjs/ext/descriptor").')
+          .replace(call, () => `require(${JSON.stringify(id + generated)}).services(`)
+          // An absolute path, because resolving a relative one fails in a working folder that was deleted.
+          .replaceAll('__dirname', "'/'")
+      );
     },
   },
 };

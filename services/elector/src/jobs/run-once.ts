@@ -9,6 +9,7 @@ import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
 import { oneLineMessage, ElectorError, isElectorError } from '../errors.ts';
 import { futureRunError, sinceZoneChange, standingOf } from './decide-run.ts';
+import type { HeldJob } from './etcd-job-store.ts';
 import { refuseHeld } from './give-order.ts';
 import type { DueRun, JobState, Round } from './job-plan.ts';
 import { Job } from './job.ts';
@@ -30,13 +31,28 @@ export interface OnceOptions {
   readonly obstacle?: Obstacle | undefined;
   /** Called for each run that has ended, also for earlier ones that were not reported. */
   readonly onEnd: (run: EndedRun) => void;
-  /** Called if there is nothing to run here, with the last run of the job and its hold. */
-  readonly onSkip: (last: Run | undefined, hold: Order | undefined) => void;
+  /** Called if there is nothing to run here, with what etcd holds of the job. */
+  readonly onSkip: (held: HeldJob) => void;
   /** See `ScheduleOptions`. */
   readonly finishTimeoutMs?: number | undefined;
   /** How long the process waits to become the leader, and then how long it waits for its result to be recorded. */
   readonly waitMs: number;
   readonly signal: AbortSignal;
+}
+
+type Start = Pick<OnceOptions, 'schedule' | 'startedMs'>;
+
+/** The last run, if it stands for the latest due time at `startedMs`. */
+export function coveringRun(
+  record: JobRecord | undefined,
+  { schedule, startedMs }: Start,
+): Run | undefined {
+  const last = record?.runs.at(-1);
+  if (last === undefined) return undefined;
+  const isCurrent = standingOf(last, schedule, startedMs) === 'current';
+  return isCurrent || schedule.latest(startedMs) < sinceZoneChange(record, schedule)
+    ? last
+    : undefined;
 }
 
 /**
@@ -47,13 +63,12 @@ export interface OnceOptions {
 export function isBegun(
   election: ElectionName,
   record: JobRecord | undefined,
-  { schedule, startedMs }: Pick<OnceOptions, 'schedule' | 'startedMs'>,
+  start: Start,
 ): boolean {
   const last = record?.runs.at(-1);
-  if (last === undefined) return false;
-  const standing = standingOf(last, schedule, startedMs);
-  if (standing === 'future') throw futureRunError(election, last, startedMs);
-  return standing === 'current' || schedule.latest(startedMs) < sinceZoneChange(record, schedule);
+  if (last !== undefined && standingOf(last, start.schedule, start.startedMs) === 'future')
+    throw futureRunError(election, last, start.startedMs);
+  return coveringRun(record, start) !== undefined;
 }
 
 /**
@@ -81,7 +96,7 @@ export async function runOnce(
     if (order === undefined) {
       if (!isCaughtUp && !isBegun(election, record, options)) return false;
       if (isOpenHere) throw cutOffError();
-      onSkip(last, orders.hold);
+      onSkip(state.snapshot.held);
       return true;
     }
     refuseHeld({ election }, orders);

@@ -7,7 +7,9 @@ import { parseElectionName } from '@herald/core';
 import {
   etcdctl,
   eventually,
+  heraldProgram,
   runHerald,
+  runProgram,
   startEtcd,
   startHerald,
   temporaryFolder,
@@ -81,18 +83,74 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
 
   test('P11: a skip is silent only if the same job has run', async () => {
     const schedule = justDue();
-    const line = async (words: string, env = {}): Promise<string> => {
+    const line = async (words: string, env = {}, cwd = folder): Promise<string> => {
       const there = ['--schedule', schedule, '--etcd', etcd.endpoint, '--cluster', 'lines'];
-      await using once = startHerald(['once', 'backup', ...there, ...words.split(' ')], env, {
-        cwd: folder,
-      });
+      await using once = startHerald(
+        ['once', 'backup', ...there, ...words.split(' ')],
+        { XDG_CONFIG_HOME: folder, ...env },
+        {
+          cwd,
+        },
+      );
       return `${String(await once.ended())} ${once.stdout}${once.stderr}`;
     };
     assert.equal(await line('-- echo orders'), '0 orders');
     assert.equal(await line('-- echo orders'), '0 ');
-    assert.equal(await line('--id other-machine -- echo new-release'), '0 ');
+    assert.equal(await line('--id other-machine -- echo orders', { DB: 'x' }, '/'), '0 ');
+    assert.match(await line('--id other-machine -- echo uploads'), /^0 .* with another command/);
     assert.match(await line('-- echo customers'), /^1 .*another command.*own job name/);
-    assert.match(await line('-- echo orders', { DB: 'customers' }), /^0 .*other variables/);
+    assert.match(await line('-- echo orders', { DB: 'customers' }), /^1 .*other variables/);
+    assert.match(await line('-- echo orders', {}, '/'), /^1 .*another folder/);
+  });
+
+  test('P11.10: a held job is reported, although its last run began a moment ago', async () => {
+    const { file, once } = newJob('held');
+    await writeFile(file, '0');
+    await using first = once('a');
+    assert.equal(await first.ended(), 0);
+    await runHerald(['runs', 'nightly', '--hold', '--etcd', etcd.endpoint, '--cluster', 'held']);
+    await using next = once('a', justDue());
+    assert.deepEqual([await next.ended(), next.stdout], [0, '']);
+    assert.match(next.stderr, /was not run: it is held/);
+  });
+
+  test('P11.11: machines in two zones run a job once', async () => {
+    const start = async (TZ: string) => {
+      const words = ['once', 'zones', '--schedule', yearly, '--etcd', etcd.endpoint];
+      const { exit, stderr, stdout } = await runHerald(
+        [...words, '--id', TZ.slice(-3), '--', 'echo', 'ran'],
+        { TZ },
+      );
+      const [held] = await etcd.keys(jobKey('herald/default', parseElectionName('zones')));
+      return [exit, stdout, stderr, readJob(held?.value ?? '')?.timezone].join('|');
+    };
+    assert.equal(await start('Europe/Berlin'), '0|ran||Europe/Berlin');
+    assert.equal(await start('Europe/Paris'), '0|||Europe/Berlin');
+    assert.match(await start('UTC'), /^0\|\|.* in UTC, but the job keeps .*\|Europe\/Berlin$/);
+  });
+
+  test('P11.11: asks for --timezone if only the C library can read the zone', async () => {
+    const words = ['--schedule', yearly, '--etcd', etcd.endpoint, '--', 'echo', 'ran'];
+    const env = { TZ: 'AEST-10AEDT,M10.1.0,M4.1.0/3' };
+    const { exit, stderr } = await runHerald(['once', 'misread', ...words], env);
+    assert.equal(exit, 2);
+    assert.match(
+      stderr,
+      /--timezone: is required, because this machine's clock is at UTC\+1[01]:00/,
+    );
+    const named = await runHerald(
+      ['once', 'misread', '--timezone', 'Australia/Sydney', ...words],
+      env,
+    );
+    assert.equal(named.stdout, 'ran');
+  });
+
+  test('runs from a folder that was deleted', async () => {
+    const once = ['once', 'deleted', '--schedule', yearly, '--etcd', etcd.endpoint];
+    const script = 'mkdir "$0" && cd "$0" && rmdir "$0" && exec "$@" -- /bin/echo ran';
+    const words = ['sh', '-c', script, join(folder, 'gone'), process.execPath, heraldProgram()];
+    const { exit, stderr, stdout } = await runProgram([...words, ...once]);
+    assert.deepEqual([exit, stdout], [0, 'ran'], stderr);
   });
 
   test('reports that it leads and has nothing to run, as after --forget', async () => {
