@@ -14,7 +14,7 @@ import { JobCalls } from './job-calls.ts';
 import { listJobs, readJobInfo } from './job-info.ts';
 import { OrderWatch } from './order-watch.ts';
 
-export type ElectorJobsOptions = Omit<JobRef, 'election'> &
+export type ElectorJobsOptions = Omit<JobRef, 'election' | 'lineageTracker'> &
   Pick<ElectorContext, 'clock' | 'lineageTracker' | 'logger'>;
 
 export class ElectorJobs {

@@ -33,7 +33,7 @@ describe('the record of a job', { concurrency: true }, () => {
     const created = { key: mark.key, value: 'the mark', leaseId: 0n };
     const { modRevision: markRevision } = await etcd.create(created, mark);
     const accepted = { clusterId: '', lineage: 0, revision: 0n, markRevision };
-    const lineageTracker = { accepted, markKey: mark.key };
+    const lineageTracker = { accepted, markKey: mark.key, rememberWrite: () => undefined };
     const leader = async (name: string) => {
       const key = { key: `${clusterPath}/nightly/${name}`, value: name, leaseId: 0n };
       const own = await etcd.create(key, { ...mark, modRevision: markRevision });

@@ -13,6 +13,7 @@ import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { LineageTracker } from '../lineage/index.ts';
+import { isSameRun } from './decide-run.ts';
 import { formatOrders, noOrders, ordersIn, ordersKey, readOrders, type Orders } from './orders.ts';
 import { formatJob, jobKey, readJob, type JobRecord } from './record.ts';
 
@@ -21,6 +22,8 @@ export interface JobRef {
   readonly clusterPath: string;
   readonly election: ElectionName;
   readonly etcd: Pick<Etcd, 'getAll' | 'putIf' | 'readKeys' | 'readValues'>;
+  /** Undefined for a command that writes to etcd itself, and so has no state folder. */
+  readonly lineageTracker?: Pick<LineageTracker, 'rememberWrite'>;
 }
 
 /** What etcd holds of a job, at one moment. */
@@ -35,9 +38,9 @@ export interface HeldJob {
 
 export type JobChange = { readonly record: JobRecord } | { readonly orders: Orders };
 
-interface EtcdJobStoreOptions extends Omit<JobRef, 'etcd'> {
+interface EtcdJobStoreOptions extends Omit<JobRef, 'etcd' | 'lineageTracker'> {
   readonly etcd: Pick<Etcd, 'getAll' | 'putIf'>;
-  readonly lineageTracker: Pick<LineageTracker, 'accepted' | 'markKey'>;
+  readonly lineageTracker: Pick<LineageTracker, 'accepted' | 'markKey' | 'rememberWrite'>;
   /** All known candidates. */
   readonly line: () => readonly Pick<EtcdKey, 'createRevision' | 'key'>[];
 }
@@ -87,6 +90,8 @@ export class EtcdJobStore {
   readonly #options: EtcdJobStoreOptions;
   /** The last orders that had a hold, with the lineage of the mark at that read. */
   #lastHold: Orders | undefined;
+  /** What was last given to the state folder. */
+  #remembered: HeldJob | undefined;
 
   constructor(options: EtcdJobStoreOptions) {
     this.#options = options;
@@ -100,7 +105,8 @@ export class EtcdJobStore {
   async read(): Promise<HeldJob> {
     const { clusterPath, election, etcd, lineageTracker } = this.#options;
     const { accepted, markKey } = lineageTracker;
-    const held = await readHeldJob(etcd, clusterPath, election);
+    const found = await etcd.getAll([...keysOfJob(clusterPath, election), markKey]);
+    const held = this.#remember(toHeldJob(election, found), found[2]?.modRevision);
     const { orders } = held;
     const known = this.#lastHold;
     if (accepted === undefined) return held;
@@ -155,12 +161,29 @@ export class EtcdJobStore {
         { key: markKey, modRevision: accepted.markRevision },
       ]);
       if (revision !== undefined) {
-        return 'record' in change
-          ? { ...held, record: change.record, revision }
-          : { ...held, orders: change.orders, ordersRevision: revision };
+        const changed =
+          'record' in change
+            ? { ...held, record: change.record, revision }
+            : { ...held, orders: change.orders, ordersRevision: revision };
+        return this.#remember(changed, accepted.markRevision);
       }
     }
     const message = `${put.key} was not written, because the job's record, its orders, the leader or etcd's history changed since the last read`;
     throw new ElectorError('FENCED', message);
+  }
+
+  /** Gives a new claim and new orders to the state folder (P11.12). A run's result costs no second write. */
+  #remember(held: HeldJob, markRevision: bigint | undefined): HeldJob {
+    const { clusterPath, election, lineageTracker } = this.#options;
+    const [recordKey, orderKey] = keysOfJob(clusterPath, election);
+    const { ordersRevision, revision } = held;
+    const before = this.#remembered;
+    const [run, runBefore] = [held.record?.runs.at(-1), before?.record?.runs.at(-1)];
+    if (run !== undefined && !(runBefore !== undefined && isSameRun(run, runBefore)))
+      lineageTracker.rememberWrite({ key: recordKey, modRevision: revision }, markRevision);
+    if (ordersRevision > 0n && ordersRevision !== before?.ordersRevision)
+      lineageTracker.rememberWrite({ key: orderKey, modRevision: ordersRevision }, markRevision);
+    this.#remembered = held;
+    return held;
   }
 }

@@ -2,6 +2,18 @@
 export const lists = [
   {
     file: 'tracker.ts',
+    tests: ['../jobs/set-back'],
+    edits: [
+      [
+        'P11.12',
+        'a revision that has caught up hides a lost claim',
+        'await this.#checkSavedWrite(first, before);',
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'tracker.ts',
     tests: [
       '../../simulation/rules',
       '../../simulation/leases',

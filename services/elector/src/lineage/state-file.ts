@@ -7,6 +7,9 @@
  * written when their records arrive. If the folder cannot be used, the elector warns and leads
  * anyway.
  *
+ * The file also names the latest claim or order of a job, because expiring leases alone can take a
+ * rolled-back etcd past that revision. No run waits for that write.
+ *
  * Each elector writes a file of its own and reads those of its whole cluster, so electors can share
  * a folder.
  */
@@ -20,6 +23,7 @@ import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage } from '../errors.ts';
 import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
+import type { EtcdKey } from '../etcd/etcd.ts';
 import type { KnownLineage } from './judge.ts';
 import { realDisk, type StateDisk } from './state-disk.ts';
 
@@ -35,6 +39,11 @@ export interface StateFileOptions {
   readonly disk?: StateDisk | undefined;
   /** How long to wait for a write. Default: `pace.stateWaitMs`. */
   readonly waitMs?: number | undefined;
+}
+
+export interface SavedState extends KnownLineage {
+  /** A write that this lineage of etcd must still have. */
+  readonly write?: Pick<EtcdKey, 'key' | 'modRevision'> | undefined;
 }
 
 /** Incremented when a field changes its meaning, but not when a field is added. */
@@ -53,9 +62,9 @@ export class StateFile {
    * id.
    */
   readonly #suffix: string;
-  #written: KnownLineage | undefined;
+  #written: SavedState | undefined;
   /** The content of the next write. One write serves all callers that wait for it. */
-  #next: KnownLineage | undefined;
+  #next: SavedState | undefined;
   #writing: Promise<boolean> | undefined;
 
   constructor(options: StateFileOptions) {
@@ -66,14 +75,14 @@ export class StateFile {
   }
 
   /** Returns the highest lineage and revision that any elector of this cluster has saved in the folder. */
-  async read(): Promise<KnownLineage | undefined> {
+  async read(): Promise<SavedState | undefined> {
     const { folder } = this.#options;
-    let newest: KnownLineage | undefined;
+    let newest: SavedState | undefined;
     try {
       const names = await this.#withReadTimeout(this.#disk.list(folder));
       for (const name of names.filter((each) => each.endsWith(this.#suffix))) {
         const known = await this.#withReadTimeout(this.#readOne(join(folder, name)));
-        if (known !== undefined && !covers(newest, known)) newest = known;
+        if (known !== undefined) newest = merge(newest, known);
       }
     } catch (error) {
       // A missing folder is no error, because the first write creates it.
@@ -88,11 +97,11 @@ export class StateFile {
   }
 
   /** Resolves when `known` has been saved, or the write has failed or timed out. Never rejects. */
-  async write(known: KnownLineage): Promise<void> {
-    if (!covers(this.#next, known)) this.#next = known;
+  async write(known: SavedState): Promise<void> {
+    this.#next = merge(this.#next, known);
     const { clock, waitMs = pace.stateWaitMs } = this.#options;
     using deadline = clock.timeout(waitMs);
-    while (!this.has(known.lineage, known.revision)) {
+    while (!covers(this.#written, known)) {
       // A write in progress may hold an older revision, so this loops.
       this.#writing ??= this.#writeNext().finally(() => (this.#writing = undefined));
       const isWritten = await untilAborted(this.#writing, deadline.signal);
@@ -106,7 +115,9 @@ export class StateFile {
     const next = this.#next;
     if (next === undefined) return true;
     const { clusterPath: cluster, conditions, folder, id, logger } = this.#options;
-    const content = { herald: format, cluster, ...next, revision: next.revision.toString() };
+    const revision = next.revision.toString();
+    const write = next.write && { key: next.write.key, revision: String(next.write.modRevision) };
+    const content = { herald: format, cluster, ...next, revision, write };
     try {
       await this.#disk.replace(folder, `${id}${this.#suffix}`, `${JSON.stringify(content)}\n`);
     } catch (error) {
@@ -136,15 +147,19 @@ export class StateFile {
     return read.value;
   }
 
-  async #readOne(path: string): Promise<KnownLineage | undefined> {
+  async #readOne(path: string): Promise<SavedState | undefined> {
     try {
       const fields = readFields(await this.#disk.read(path));
       const { clusterId, herald, installation, lineage, revision } = fields;
+      const write = fields['write'] as Readonly<Record<string, unknown>> | undefined;
       if (herald !== format) throw new Error('it has another format');
       return {
         clusterId: textIn(clusterId, /^[0-9]{1,20}$/),
         lineage: wholeNumberIn(lineage, 0),
-        revision: BigInt(textIn(revision, /^[0-9]{1,19}$/)),
+        revision: revisionIn(revision),
+        ...(write && {
+          write: { key: textIn(write['key']), modRevision: revisionIn(write['revision']) },
+        }),
         ...(installation !== undefined && { installation: wholeNumberIn(installation, 1) }),
       };
     } catch (error) {
@@ -168,11 +183,24 @@ export class StateFile {
   }
 }
 
-/** Whether `known` has reached the given lineage and revision, or is beyond them. */
-function covers(
-  known: KnownLineage | undefined,
-  { lineage, revision }: Pick<KnownLineage, 'lineage' | 'revision'>,
-): boolean {
+const revisionIn = (value: unknown): bigint => BigInt(textIn(value, /^[0-9]{1,19}$/));
+
+type Position = Pick<SavedState, 'lineage' | 'revision' | 'write'>;
+
+const isLaterWrite = (a: Position, b: Position): boolean =>
+  (a.write?.modRevision ?? 0n) > (b.write?.modRevision ?? 0n);
+
+/** Whether `known` has reached the wanted lineage, revision and write, or is beyond them. */
+function covers(known: SavedState | undefined, wanted: Position): boolean {
   if (known === undefined) return false;
-  return known.lineage === lineage ? known.revision >= revision : known.lineage > lineage;
+  if (known.lineage !== wanted.lineage) return known.lineage > wanted.lineage;
+  return known.revision >= wanted.revision && !isLaterWrite(wanted, known);
+}
+
+/** The state that covers both. */
+function merge(a: SavedState | undefined, b: SavedState): SavedState {
+  if (a === undefined || a.lineage < b.lineage) return b;
+  if (covers(a, b)) return a;
+  const { write } = isLaterWrite(a, b) ? a : b;
+  return { ...(a.revision > b.revision ? a : b), ...(write && { write }) };
 }
