@@ -124,7 +124,7 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * Hands over, and keeps this elector out of all its elections until `resume`, even after a restart with the same id.
+   * Hands over, and keeps this elector out of all its elections until `resume`, even after a restart.
    * `graceful` says how long the call waits.
    *
    * @throws ElectorError `PAUSE_REFUSED` if the write to etcd fails. Nothing has changed, and the call can be repeated.

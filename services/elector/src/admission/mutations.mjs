@@ -31,6 +31,30 @@ export const lists = [
     ],
   },
   {
+    file: 'pause-key.ts',
+    tests: ['./pause-key'],
+    edits: [
+      [
+        'K15',
+        "a service takes another's pause",
+        'services.some((each) => this.#isOwn(each))',
+        'services.length > 0',
+      ],
+      [
+        'K15',
+        'a pause stays behind at the former id',
+        'await this.#findFormer(others)',
+        'undefined',
+      ],
+      [
+        'K15',
+        'a replica takes the pause of one that runs',
+        ' && !(await isTaken(electionOf(shared)))',
+        '',
+      ],
+    ],
+  },
+  {
     file: 'strangers.ts',
     tests: ['../../simulation/strangers'],
     edits: [

@@ -1,8 +1,10 @@
 /** Electors that are paused for maintenance, against a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { parseNodeId } from '@herald/core';
-import { etcdctl, eventually, startEtcd, type EtcdServer } from '@herald/testbed';
+import { parseElectionName, parseNodeId } from '@herald/core';
+import { silentLogger } from '@herald/program/log';
+import { etcdctl, eventually, patienceMs, startEtcd, type EtcdServer } from '@herald/testbed';
+import { Etcd } from '../etcd/etcd.ts';
 import {
   cluster,
   election,
@@ -12,13 +14,18 @@ import {
 } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
+import { PauseKey } from './pause-key.ts';
 
 describe('an elector that is paused', { concurrency: 4 }, () => {
   let etcd: EtcdServer;
+  let client: Etcd;
   before(async () => {
     etcd = await startEtcd();
+    const { endpoints } = etcd;
+    client = new Etcd({ access: {}, callTimeoutMs: patienceMs, endpoints, random: Math.random });
   });
   after(async () => {
+    client[Symbol.dispose]();
     await etcd[Symbol.asyncDispose]();
   });
 
@@ -92,6 +99,88 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
 
     await a.runtime.resume();
     await eventually('a waits', () => a.candidacy.state === 'waiting');
+  });
+
+  /** The default ids `m-1` to `m-3` of one machine. Each start is a process of a service, named by its elections. */
+  const newMachine = (prefix: string) => {
+    const running = new Map<string, readonly string[]>();
+    const start = async (port: number, ...entries: readonly string[]) => {
+      const id = parseNodeId(`m-${port}`);
+      const elections = new Map(
+        entries.map((entry) => {
+          const [name = '', address] = entry.split('=');
+          return [parseElectionName(name), { address }] as const;
+        }),
+      );
+      running.set(id, [...elections.keys()]);
+      const neighbours = [1, 2, 3]
+        .filter((each) => each !== port)
+        .map((each) => ({
+          id: parseNodeId(`m-${each}`),
+          isTaken: (name: string) =>
+            Promise.resolve(running.get(`m-${each}`)?.includes(name) === true),
+        }));
+      const lineageTracker = { mark: { key: 'none', modRevision: 0n }, refusal: undefined };
+      const options = { clusterPath: prefix, elections, etcd: client, id, lineageTracker };
+      const pause = new PauseKey({ ...options, logger: silentLogger, neighbours });
+      await pause.read();
+      return pause;
+    };
+    const stored = async () =>
+      (await etcd.keys(`${prefix}/`)).map(({ key, value }) => `${key.slice(-3)} ${value}`);
+    return { reboot: () => running.clear(), start, stored };
+  };
+
+  test('K15: stays with its service if default ids change hands, until that service resumes', async () => {
+    const { reboot, start, stored } = newMachine('order');
+    await (await start(1, 'payments')).write(true);
+    for (const order of [
+      ['reports', 'payments'],
+      ['payments', 'reports'],
+      ['mail', 'reports', 'payments'],
+    ]) {
+      reboot();
+      for (const [index, name] of order.entries())
+        assert.equal((await start(index + 1, name)).isSet, name === 'payments', order.join());
+    }
+    assert.deepEqual(await stored(), ['m-3 paused\npayments']);
+    reboot();
+    const payments = await start(1, 'refunds', 'payments');
+    assert.ok(payments.isSet, 'a deployment has added an election');
+    await payments.write(false);
+    assert.deepEqual(await stored(), []);
+  });
+
+  test('K15: two paused services can swap their ids, and resume one by one', async () => {
+    const { reboot, start, stored } = newMachine('both');
+    await (await start(1, 'payments')).write(true);
+    await (await start(2, 'reports')).write(true);
+    reboot();
+    const reports = await start(1, 'reports');
+    assert.ok(reports.isSet);
+    await reports.write(false);
+    assert.ok((await start(2, 'payments')).isSet);
+    assert.deepEqual(await stored(), ['m-2 paused\npayments']);
+  });
+
+  test('K15: does not pass to another replica on the same machine, if its own runs or has another port', async () => {
+    const { reboot, start } = newMachine('replicas');
+    await (await start(2, 'payments=m:8082')).write(true);
+    assert.equal((await start(1, 'payments=m:8082')).isSet, false);
+    reboot();
+    assert.equal((await start(1, 'payments=m:8081')).isSet, false);
+    assert.equal((await start(2, 'payments=m:8082')).isSet, true);
+  });
+
+  test('K15: a stored pause that names no service holds, and then stays with its service', async () => {
+    const { reboot, start } = newMachine('plain');
+    await etcdctl(etcd.endpoint, 'put', 'plain/.paused/m-1', 'paused');
+    assert.ok((await start(1, 'payments')).isSet);
+    reboot();
+    assert.deepEqual(
+      [(await start(1, 'reports')).isSet, (await start(2, 'payments')).isSet],
+      [false, true],
+    );
   });
 
   test('leaves no candidate key if it was still joining the election', async () => {

@@ -58,13 +58,15 @@ type Needs = ElectorContext & PauseKeyOptions & ElectorJobsOptions;
 
 export function etcdOver(keys: MemoryKeys): Needs['etcd'] {
   return {
-    get: (key) => Promise.resolve(keys.get(key)),
     getAll: (names) => Promise.resolve(names.map((key) => keys.get(key))),
     putIf: (entry) => Promise.resolve(keys.put(entry)),
     change: (key, _, value) => Promise.resolve(keys.put({ key, value })),
-    create: (entry) => {
-      const revision = keys.put(entry);
-      return Promise.resolve({ ...entry, createRevision: revision, modRevision: revision });
+    writeIf: (edits) => {
+      for (const { key, value } of edits) {
+        if (value === undefined) keys.remove(key);
+        else keys.put({ key, value });
+      }
+      return Promise.resolve(true);
     },
     remove: (key) => {
       keys.remove(key);
@@ -86,6 +88,7 @@ export const intactLineage: Needs['lineageTracker'] = {
   mark: { key: 'mark', modRevision: 0n },
   accepted: { clusterId: '0', lineage: 0, markRevision: 0n, revision: 0n },
   remember: () => undefined,
+  rememberWrite: () => undefined,
   onChange: () => undefined,
 };
 

@@ -105,7 +105,7 @@ export class TestElector implements AsyncDisposable {
       health: undefined,
       jobs: new ElectorJobs({ ...store, clock, logger }),
       keys,
-      pauseKey: new PauseKey({ ...store, id, logger }),
+      pauseKey: new PauseKey({ ...store, elections: settings.elections, id, logger }),
       random: () => 0.5,
       standbys,
       warn,
