@@ -20,7 +20,7 @@ import {
 } from '../lineage/index.ts';
 import { processClock } from '../time/clock.ts';
 import { withEtcd, type AskedEtcdOptions } from './ask-etcd.ts';
-import { writeFounding, type InitResult } from './init-cluster.ts';
+import { writeFounding, type FoundingLimits, type InitResult } from './init-cluster.ts';
 import { reachOneEtcd } from './reach-one-etcd.ts';
 
 interface RaiseInEtcdRequest {
@@ -68,11 +68,11 @@ export function raiseInEtcd(
 /** See `writeFounding`. */
 export function initInEtcd(
   options: AskedEtcdOptions,
-  mayUpgrade: boolean,
+  limits: FoundingLimits,
 ): Promise<InitResult & { cluster: ClusterName }> {
   return withEtcd(options, async (open, cluster) => {
     const clusterPath = formatClusterPath(options.prefix, cluster);
-    return { cluster, ...(await writeFounding(open, options.etcd, clusterPath, mayUpgrade)) };
+    return { cluster, ...(await writeFounding(open, options.etcd, clusterPath, limits)) };
   });
 }
 
