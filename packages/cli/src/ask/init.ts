@@ -28,8 +28,8 @@ const answerMsMax = 5_000;
  * rollback. An elector that does not answer is no obstacle, since none may run yet.
  */
 async function refuseKnownCluster(options: ClientChoice, signal: AbortSignal): Promise<void> {
-  const { transport, trustedKeys } = connect(overGrpc, options);
-  await using _ = transport;
+  const { trustedKeys, ...connection } = connect(overGrpc, options);
+  await using transport = connection.transport;
   const answers = await Promise.allSettled(
     options.join.map((elector) =>
       createOperator({ elector, transport, trustedKeys }).status({

@@ -63,7 +63,7 @@ describe('P11.12: a restarted elector', { concurrency: true }, () => {
 
 test('P11.12: no run waits for the state folder', async () => {
   await using scene = await newScene();
-  const hung = Promise.withResolvers<void>();
+  const hung = Promise.withResolvers<undefined>();
   let isAsked = false;
   const elector = await scene.start({
     ...realDisk,
@@ -74,5 +74,5 @@ test('P11.12: no run waits for the state folder', async () => {
   });
   await runLatestDueTime(elector);
   await eventually('the write to begin', () => isAsked);
-  hung.resolve();
+  hung.resolve(undefined);
 });
