@@ -8,8 +8,10 @@ const { NAME, ELECTOR } = process.env;
 async function askElector() {
   try {
     const url = `http://${ELECTOR}:9400/leader?election=payments`;
+    // This service relies on HERALD_STOP_DELAY, so it asks for no promise of leadingForMs.
+    const headers = { 'herald-if-ready': 'true' };
     const response = await new Promise((resolve, reject) => {
-      get(url, { signal: AbortSignal.timeout(1_000) }, resolve).on('error', reject);
+      get(url, { headers, signal: AbortSignal.timeout(1_000) }, resolve).on('error', reject);
     });
     const answer = await json(response);
     return response.statusCode === 200 ? answer : undefined;

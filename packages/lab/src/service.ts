@@ -65,7 +65,9 @@ export async function startService(electorId: string): Promise<LabService> {
 async function epochAt(url: string): Promise<string | undefined> {
   using limit = timeLimit(askTimeoutMs);
   try {
-    const response = await fetch(url, { signal: limit.signal });
+    // Ask for no promise, which a hand-over would have to wait out.
+    const headers = { 'herald-if-ready': 'true' };
+    const response = await fetch(url, { headers, signal: limit.signal });
     const body = await response.json();
     return response.ok ? leadershipSchema.parse(body).epoch : undefined;
   } catch {

@@ -110,9 +110,9 @@ export class Application {
 
   async #loop(candidacy: Candidacy, pieceMs: () => number): Promise<void> {
     const { process } = this.machine.life;
-    for await (const { isLeader, signal } of candidacy.leadership()) {
+    for await (const { isLeader } of candidacy.leadership()) {
       let hasEnded = false;
-      this.#checks?.note({ signal, what: 'a loop', isOfJob: false, hasEnded: () => hasEnded });
+      this.#checks?.note({ isLeader, what: 'a loop', isOfJob: false, hasEnded: () => hasEnded });
       while (isLeader()) await process.sleep(pieceMs());
       hasEnded = true;
     }
@@ -122,11 +122,11 @@ export class Application {
     const { retry, runMs } = this.#options;
     const { id, life } = this.machine;
     const checked = this.#world.jobChecks.began(this.machine, run, retry ? 3 : 1);
-    const { signal } = run;
+    const { isLeader } = run;
     let hasReturned = false;
     const ends = { hasEnded: checked.isSettled, hasReturned: () => hasReturned };
-    this.#checks?.note({ signal, what: 'a run', isOfJob: true, ...ends });
-    if (this.#running?.signal === run.signal) {
+    this.#checks?.note({ isLeader, what: 'a run', isOfJob: true, ...ends });
+    if (this.#running?.isLeader === isLeader) {
       this.#world.report(new BrokenPromise('P11', `${id} began a run beside its last one`));
     }
     this.runs.push(run);

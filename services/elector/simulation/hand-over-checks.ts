@@ -33,9 +33,9 @@ const causes: Readonly<Record<Ending, 'asked' | 'closing' | 'gone' | 'unfit'>> =
 };
 const roundingMs = 2;
 
-/** A piece of work, identified by the abort signal of its leadership. */
+/** A piece of work, identified by the `isLeader` of its leadership. */
 interface Noted {
-  readonly signal: AbortSignal;
+  readonly isLeader: () => boolean;
   readonly what: string;
   readonly isOfJob: boolean;
   readonly hasEnded: () => boolean;
@@ -126,7 +126,11 @@ export class HandOverChecks {
   /** The longest wait that this cause allows. */
   #limitMs({ ticket }: Term, ending: Ending): number {
     if (causes[ending] === 'closing') return this.#stopTimeoutMs;
-    return Math.min(this.#waitMsMax, causes[ending] === 'unfit' ? ticket.lease.ttlMs : Infinity);
+    const unfitMs = Math.max(
+      ticket.lease.ttlMs,
+      ending === 'unhealthy' ? defaults.stopTimeoutMs : 0,
+    );
+    return Math.min(this.#waitMsMax, causes[ending] === 'unfit' ? unfitMs : Infinity);
   }
 
   #checkWait(
@@ -146,7 +150,10 @@ export class HandOverChecks {
       (work.hasReturned?.() === true || (causes[ending] === 'asked' && askers.includes('program')));
     const cut = this.#work.find(
       (work) =>
-        work.signal === term.open.signal && counts(work) && !work.hasEnded() && !isExcused(work),
+        work.isLeader === term.open.isLeader &&
+        counts(work) &&
+        !work.hasEnded() &&
+        !isExcused(work),
     );
     if (cut !== undefined)
       this.#break(`${did} ${cut.what} after ${waitedMs.toFixed(0)} ms (${ending})`);

@@ -16,7 +16,7 @@ import { checked, ElectorError } from './errors.ts';
 // The published declaration of `Elector.history` names this type `EtcdHistory`.
 import type { LineageTracker as EtcdHistory } from './lineage/index.ts';
 import type { ElectorServices } from './service.ts';
-import { ownMode, planned, type HandOverMode } from './term/hand-over-mode.ts';
+import { isPlanned, ownMode, planned, type HandOverMode } from './term/hand-over-mode.ts';
 import type { Listener } from './hand-over/shutdown.ts';
 
 export interface CloseOptions extends GracefulOptions {
@@ -145,8 +145,8 @@ export class Elector implements AsyncDisposable {
 
   /**
    * Hands over in all elections, and leaves the cluster. The call waits for the leader's work, so do not await it
-   * inside that work. With `graceful: false`, it waits only if a hand-over is under way, as after SIGTERM. It is safe to
-   * call again, and never rejects.
+   * inside that work. In a job's run it resolves at once, and the elector closes after that run. With `graceful: false`, it
+   * waits only if a hand-over is under way, as after SIGTERM. It is safe to call again, and never rejects.
    *
    * @param options A number is taken as `timeoutMs`.
    */
@@ -156,10 +156,12 @@ export class Elector implements AsyncDisposable {
       typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
     // `close` never rejects, so invalid options are ignored.
     const validTimeoutMs = tryRead(() => takeNumber(timeoutMs, 'timeoutMs', { min: -Infinity }));
-    return this.#close(
-      tryRead(() => modeOf({ graceful: graceful ?? true })) ?? ownMode(true),
-      validTimeoutMs,
-    );
+    const mode = tryRead(() => modeOf({ graceful: graceful ?? true })) ?? ownMode(true);
+    const isInRun = this.elections.some(({ term }) => term?.isCalledByRun === true);
+    if (!isInRun || !isPlanned(mode)) return this.#close(mode, validTimeoutMs);
+    // The run has to return before its result can be recorded, which needs the elector.
+    void this.#close(planned, validTimeoutMs);
+    return Promise.resolve();
   }
 
   /** @internal Leaves all elections gracefully, and keeps serving gRPC calls until `close`. */

@@ -55,6 +55,53 @@ export const lists = [
   },
   {
     file: 'elector.ts',
+    tests: ['./memory/test-elector'],
+    edits: [['P12.5', 'close() cuts off the run that awaits it', '!isInRun || ', 'true || ']],
+  },
+  {
+    file: 'term/term.ts',
+    tests: ['./memory/test-elector'],
+    edits: [
+      [
+        'P12.5',
+        'close() resolves early after its run has ended',
+        "this.#work.has((work) => work === caller && work.kind === 'run')",
+        "caller?.kind === 'run'",
+      ],
+    ],
+  },
+  {
+    file: 'jobs/job-runner.ts',
+    tests: ['./memory/test-elector'],
+    edits: [
+      [
+        'P12.1',
+        "a run's signal aborts after that run",
+        "term.open.signal.removeEventListener('abort', stop);",
+        '',
+      ],
+      [
+        'P12.1',
+        "a run's signal never aborts",
+        "term.open.signal.addEventListener('abort', stop);",
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'memory/test-election.ts',
+    tests: ['./memory/test-elector'],
+    edits: [['P8.4', 'test tokens begin anew in each process', 'keys.skipTo(revisionNow());', '']],
+  },
+  {
+    file: 'hand-over/signals.ts',
+    tests: ['./hand-over/signals'],
+    edits: [
+      ['P12.11', 'an exit during a hand-over is silent', "process.on('exit', warnOfExit);", ''],
+    ],
+  },
+  {
+    file: 'elector.ts',
     tests: ['./run/runner'],
     edits: [
       [

@@ -33,7 +33,7 @@ the change.
 {{- $finish := dict "root" . "name" "HERALD_FINISH_TIMEOUT" "default" (print $stop "s") | include "herald.seconds" }}
 {{- add $stop $finish 10 }}
 {{- else }}
-{{- dict "root" . "name" "HERALD_STOP_DELAY" "default" "8s" | include "herald.seconds" | add 10 }}
+{{- dict "root" . "name" "HERALD_STOP_DELAY" "default" "8s" | include "herald.seconds" | max 8 | add 10 }}
 {{- end }}
 {{- end }}
 

@@ -1,6 +1,6 @@
 /**
  * `herald elector` cannot see the work of its service. So the service counts as working for as long as `/leader` has
- * promised it the leadership, or else for a fixed time after a hand-over has begun (P12).
+ * promised it the leadership, and for at least `--stop-delay` after a hand-over has begun (P12).
  */
 import { aborted } from '@herald/wire/wait';
 import type { Candidacy } from '../candidacy.ts';

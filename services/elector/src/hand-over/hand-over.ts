@@ -92,7 +92,8 @@ async function isLeftAtWork(
   { resolvesEarly }: HandOverMode,
   { clock }: ElectorContext,
 ): Promise<boolean> {
-  const isAtWork = (): boolean => term.held.isLeader() && term.has('loop', 'call', 'run');
+  const isAtWork = (): boolean =>
+    term.held.isLeader() && term.has('loop', 'call', 'function', 'run');
   if (resolvesEarly === true) {
     await untilAborted(handing, term.open.signal);
     // A body that only waits for its signal returns within this turn.

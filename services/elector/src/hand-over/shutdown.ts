@@ -2,8 +2,8 @@
  * The steps in which an elector shuts down: on a signal, on `close()`, or when its command ends.
  *
  * Rule P12.5: The program's own `stepDown()`, `pause()` and `close()` wait for work unless
- * `graceful` is false. None of them waits for the run that calls it. `close()` always waits for a
- * planned change that is under way. A run that has just returned is always recorded.
+ * `graceful` is false. A run may await them. Its `close()` resolves at once, and the hand-over then lets it finish. Any
+ * other `close()` waits for a planned change that is under way. A run that has just returned is always recorded.
  */
 import type { ElectorContext } from '../campaign/context.ts';
 import type { ControlLoop } from '../campaign/control-loop.ts';

@@ -8,6 +8,8 @@
  *
  * Rule P12.6: Every other listener of the signal counts as the program's handler, except those of `signal-exit`. They
  * act only when they are alone, so Herald calls them again after its hand-over.
+ *
+ * Rule P12.11: If the process exits during a hand-over, it prints one warning.
  */
 import { constants } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
@@ -22,6 +24,7 @@ import { processLimits } from '@herald/program/embedding';
 interface Closable {
   stop(): Promise<void>;
   hurry(): void;
+  isHandingOver?(): boolean;
   readonly warn?: Warn;
 }
 
@@ -84,13 +87,14 @@ function register(elector: Closable): () => void {
       moveToFront(signal);
     }
     process.on('newListener', stayFirst);
+    process.on('exit', warnOfExit);
   }
   open.add(elector);
   return () => {
     open.delete(elector);
     if (open.size > 0) return;
     for (const signal of signals) process.off(signal, onSignal);
-    process.off('newListener', stayFirst);
+    process.off('newListener', stayFirst).off('exit', warnOfExit);
   };
 }
 
@@ -156,6 +160,15 @@ function warnOfStaying(signal: NodeJS.Signals, warn: Warn | undefined): void {
     'handleSignals',
     `the process still runs ${staysMs / 1_000} s after the hand-over, because Herald leaves its end to a listener for ${signal}. ` +
       'If that listener acts only when it is alone, add a handler that awaits elector.close() and then ends the process',
+  );
+}
+
+/** Writes to the console, because neither Node's warnings nor a logger's transport get another turn. */
+function warnOfExit(): void {
+  if (![...open].some((elector) => elector.isHandingOver?.())) return;
+  console.error(
+    'HeraldWarning: the process exited during a hand-over, which cuts off any work in progress, and lets the successor wait for ' +
+      "the lease. Await elector.close() before process.exit(), or turn off your framework's own handling of signals",
   );
 }
 

@@ -199,12 +199,20 @@ export class JobRunner {
     state.begun = run;
     state.end = undefined;
     logger.info({ due, attempt, epoch: run.epoch, orderedBy: run.orderedBy }, 'run begins');
-    const working = runAs(this.#hold(term, 'run'), () => work({ ...term.open, due, attempt })).then(
+    // Give the run a signal of its own, so that its listeners end with it.
+    const own = new AbortController();
+    const stop = (): void => own.abort(term.open.signal.reason);
+    term.open.signal.addEventListener('abort', stop);
+    // A logger's hook may have ended the leadership.
+    if (term.open.signal.aborted) stop();
+    const dueRun = { ...term.open, signal: own.signal, due, attempt };
+    const working = runAs(this.#hold(term, 'run'), () => work(dueRun)).then(
       (value): RunEnd => ({ result: 'ok', detail: isInstance(value, RunRemark) ? value.text : '' }),
       (error: unknown): RunEnd => ({ result: 'failed', detail: oneLineMessage(error) }),
     );
     // Stop waiting when the leadership ends. Other machines no longer wait for the run either.
     const end = await untilAborted(working, term.held.signal);
+    term.open.signal.removeEventListener('abort', stop);
     // A run that was told to stop may return early, so what it returns does not count.
     if (end === undefined || !term.open.isLeader()) return;
     state.end = { ...end, atMs: clock.dayMs() };

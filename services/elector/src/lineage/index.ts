@@ -7,5 +7,5 @@ export { installationAfter, LineageTracker, replaceMark } from './tracker.ts';
 export { judgeLineage, lineageMax, markKey, newInstallation, readMark } from './judge.ts';
 export { raiseLineage } from './raise.ts';
 export type { RaiseAnswer } from './raise.ts';
-export { lineageAfter, stampIn } from './stamp.ts';
+export { lineageAfter, stampAt, stampIn } from './stamp.ts';
 export type { StateDisk } from './state-disk.ts';

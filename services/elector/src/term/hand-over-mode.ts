@@ -14,6 +14,8 @@ export interface HandOverMode {
   readonly resultMs?: number | undefined;
   /** Whether the application itself requested the hand-over. The caller may then be part of the awaited work. */
   readonly isOwn?: boolean;
+  /** Whether an operator requested it, with `herald step-down` or `herald pause`. */
+  readonly isOrdered?: boolean;
   /** Whether `stepDown` and `pause` resolve while work is still in progress, because that work may be awaiting them. */
   readonly resolvesEarly?: boolean;
   /** Overrides the recorded cause, which is otherwise derived from the kind of request. */
@@ -22,6 +24,9 @@ export interface HandOverMode {
 
 /** The mode of a graceful hand-over that is requested from outside the application. */
 export const planned: HandOverMode = { waitsFor: 'all' };
+
+/** The same at an operator's request. */
+export const ordered: HandOverMode = { ...planned, isOrdered: true };
 
 /**
  * The mode of a hand-over that the application requests by calling `stepDown`, `pause` or `close`.

@@ -13,6 +13,7 @@ const kinds = {
   result: ["the record of a run's result", 'records of results'],
   loop: ['the body of a leadership() loop', 'bodies of leadership() loops'],
   call: ['a guarded call', 'guarded calls'],
+  function: ['a function in guard.run()', 'functions in guard.run()'],
   command: ['the command', 'commands'],
   delay: ['its service (--stop-delay)', 'services (--stop-delay)'],
   promise: ['the time that /leader has promised its service', 'promised times'],
@@ -28,6 +29,11 @@ export interface WorkOptions {
    * time limit (P1.10).
    */
   readonly kill?: () => void;
+  /**
+   * Whether a call may change something, and its caller is still waiting for the answer to begin. Once false, it stays
+   * false. Only a hand-over asks.
+   */
+  readonly isCallerWaiting?: (() => boolean) | undefined;
 }
 
 export interface Work extends WorkOptions {
