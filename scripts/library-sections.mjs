@@ -12,10 +12,10 @@ const firstMembers = words('getLeader fetch withLeader leadership isLeader');
 
 /** The page just names these. They serve a replacement for one of Herald's own parts, or repeat what it describes elsewhere. */
 const onlyNamed =
-  words(`CallerKnowledge CallerLike GuardedCandidacy GuardedElector MetricsRegistry RecordCheck RecordObjection
+  words(`CallerKnowledge CallerLike GuardedCandidacy GuardedElector GuardedReply MetricsRegistry RecordCheck RecordObjection
   createClientOver ClientOverOptions Transport OperatorTransport TransportCall MemberSample HeardRecord
   FetchDispatcher HttpResponseHead Clock CancelTimer systemClock
-  AllowUndefined GuardMiddleware HealthCheck LeaderFetch ProfileChange`);
+  AllowUndefined GuardMiddleware UnaryWork HealthCheck LeaderFetch ProfileChange`);
 
 /** The same for members, by their type. */
 const membersOnlyNamed = {

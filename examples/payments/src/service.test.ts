@@ -4,9 +4,10 @@ import { EventEmitter, once } from 'node:events';
 import { describe, it, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import Fastify from 'fastify';
+import { FencedError } from 'herald';
 import { createTestElector } from 'herald/testing';
 import { addService, type Bank } from './service.ts';
-import { FencedError, type Payment, type Store } from './store.ts';
+import type { Payment, Store } from './store.ts';
 
 async function start(t: TestContext, given: Partial<Store> & { bank?: Bank } = {}) {
   const payments = new Map<string, Payment>();

@@ -1,10 +1,10 @@
 /** The routes, the outbox and the job. It opens no connection itself, so tests need no etcd or database. */
 import { setTimeout as pause } from 'node:timers/promises';
 import websocket from '@fastify/websocket';
-import type { FastifyInstance, FastifyReply, preHandlerHookHandler } from 'fastify';
-import { leaderGuard, type Elector, type LeaderGuard } from 'herald';
+import type { FastifyInstance, preHandlerHookHandler } from 'fastify';
+import { leaderGuard, type Elector } from 'herald';
 import { register } from '@prometheus-io/client';
-import { FencedError, type Payment, type Store } from './store.ts';
+import type { Payment, Store } from './store.ts';
 
 export type Bank = (payment: Payment) => Promise<void>;
 
@@ -19,15 +19,8 @@ const body = {
 
 /** Adds the routes. They refuse calls until `campaign` gets the elector, so the server can listen first. */
 export async function addService(app: FastifyInstance, store: Store, sendToBank: Bank) {
-  let guard: LeaderGuard | undefined;
+  const guard = leaderGuard('payments');
   let isReady = (): boolean => false;
-
-  // 421 tells the caller that nothing was done, so Herald's client repeats the call at the leader.
-  const refuse = (reply: FastifyReply) => reply.code(421).header('connection', 'close').send();
-  const leaderOnly: preHandlerHookHandler = (request, reply, next) => {
-    if (guard === undefined) refuse(reply);
-    else guard.middleware()(request.raw, reply.raw, next);
-  };
 
   await app.register(websocket);
   const quiet = { logLevel: 'warn' } as const; // probes would fill the log
@@ -37,32 +30,23 @@ export async function addService(app: FastifyInstance, store: Store, sendToBank:
     reply.type(register.contentType).send(await register.metrics()),
   );
   // The guard closes these connections when the leadership ends.
-  app.get('/feed', { websocket: true, preHandler: leaderOnly }, () => undefined);
+  const guarded = guard.middleware();
+  const preHandler: preHandlerHookHandler = ({ raw }, reply, next) => guarded(raw, reply.raw, next);
+  app.get('/feed', { websocket: true, preHandler }, () => undefined);
 
-  app.post<{ Body: Payment }>(
-    '/payments',
-    { schema: { body }, preHandler: leaderOnly },
-    async (request, reply) => {
-      const { id, cents } = request.body;
-      const leadership = guard?.leadership();
-      if (leadership === undefined) return refuse(reply);
-      try {
-        if (!(await store.add(leadership.token, { id, cents })))
-          return await reply.code(409).send();
-      } catch (error) {
-        if (!(error instanceof FencedError)) throw error;
-        request.log.warn(error);
-        return refuse(reply);
-      }
+  // A standby answers 421, and so does a leader whose store throws FencedError. Herald's client then repeats the call.
+  app.post<{ Body: Payment }>('/payments', { schema: { body } }, ({ body: { id, cents } }, reply) =>
+    guard.respond(reply, async ({ token }) => {
+      if (!(await store.add(token, { id, cents }))) return reply.code(409).send();
       for (const socket of app.websocketServer.clients) socket.send(JSON.stringify({ id, cents }));
       return reply.code(201).send();
-    },
+    }),
   );
 
   /** Does the leader's work whenever `elector` leads. Resolves when the elector closes. */
   async function campaign(elector: Elector): Promise<void> {
     const election = elector.election('payments');
-    guard = leaderGuard(elector, 'payments');
+    guard.attach(elector);
     // It stays ready in an outage of etcd or the database. Kubernetes would give a stalled release to all unready pods.
     let hasJoined = false;
     isReady = () => (hasJoined ||= election.state === 'leading' || election.state === 'waiting');

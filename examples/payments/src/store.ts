@@ -1,5 +1,5 @@
 /** The service's data in PostgreSQL. Every read and write passes the fence. */
-import type { FencingToken } from 'herald';
+import { FencedError, type FencingToken } from 'herald';
 import type { Pool } from 'pg';
 
 export interface Payment {
@@ -14,9 +14,6 @@ export interface Store {
   markSent(token: FencingToken, id: string): Promise<void>;
   closeDay(token: FencingToken, due: Date): Promise<void>;
 }
-
-/** A later leader has used the database, so the statement did not run. */
-export class FencedError extends Error {}
 
 export function createStore(pool: Pool): Store {
   async function fenced(token: FencingToken, sql: string, values: unknown[] = []) {
@@ -33,7 +30,7 @@ export function createStore(pool: Pool): Store {
         FROM fence WHERE name = $1 AND lineage = $2 AND epoch = $3 FOR SHARE`,
         own,
       );
-      if (held.rowCount === 0) throw new FencedError('a later leader has raised the fence');
+      if (held.rowCount === 0) throw new FencedError();
       const result = await db.query<Payment>(sql, values);
       await db.query('COMMIT');
       db.release();

@@ -12,7 +12,7 @@ export type { Leadership } from './term/leadership.ts';
 export type { Profile } from './candidates/candidate.ts';
 export type { DueRun, ScheduleOptions } from './jobs/index.ts';
 export type { HealthCheck } from './health/health.ts';
-export { ElectorError } from './errors.ts';
+export { ElectorError, FencedError } from './errors.ts';
 export type { ElectorErrorCode } from './errors.ts';
 export { compareTokens, Fence, fence, LeaderGuard, leaderGuard } from './guard/index.ts';
 export type {
@@ -21,9 +21,12 @@ export type {
   FencingToken,
   GuardedCandidacy,
   GuardedElector,
+  GuardedReply,
+  GuardedWork,
   GuardInterceptorOptions,
   GuardMiddleware,
   GuardMiddlewareOptions,
+  UnaryWork,
 } from './guard/index.ts';
 export type { MetricsRegistry } from '@herald/member/metrics';
 export type { AllowUndefined, TokenLike, WholeNumber } from '@herald/core';

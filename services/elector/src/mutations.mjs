@@ -170,4 +170,9 @@ export const lists = [
       ['K9', "a candidate with the leader's id passes for a member", 'id === profile.id', 'false'],
     ],
   },
+  {
+    file: 'service.ts',
+    tests: ['./service'],
+    edits: [['P12.4', "an operator's step-down cuts a call", ', isOrdered: true', '']],
+  },
 ];

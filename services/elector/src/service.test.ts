@@ -192,6 +192,19 @@ for (const [name, change] of Object.entries(plannedChanges)) {
   });
 }
 
+for (const name of ['StepDown', 'SetPaused']) {
+  test(`P12.4: ${name} waits without a limit for a call whose caller is waiting`, async () => {
+    await using a = await start('a', newPrefix());
+    const term = await eventually('a leads', () => a.election(election).term);
+    const call = term.begin('call', { isCallerWaiting: () => true });
+    const changed = plannedChanges[name]!(a);
+    const { leftMs } = await eventually('it waits', () => term.progress);
+    call.end();
+    await changed;
+    assert.equal(leftMs, Infinity);
+  });
+}
+
 for (const [name, change] of Object.entries(unplannedChanges)) {
   test(`P12.5: ${name} does not wait for the running job`, async () => {
     assert.equal(await letsRunFinish(change), false);

@@ -8,7 +8,7 @@ import {
   type ClientOptions as GrpcClientOptions,
   type Interceptor,
 } from '@grpc/grpc-js';
-import type { AllowUndefined } from '@herald/core';
+import { ifGiven, takeText, takeWholeNumber, type AllowUndefined } from '@herald/core';
 import { creationCheck } from '@herald/wire';
 import { parseDelays, parseSeeds, parseBoolean, parseChoice } from '../options/client-options.ts';
 import type { Election } from '../election.ts';
@@ -20,6 +20,7 @@ import {
   policyName,
 } from './leader-balancer.ts';
 import {
+  portMax,
   registeredElection,
   resolverClass,
   settingsKey,
@@ -50,6 +51,11 @@ export interface LeaderChannelOptions {
    * with UNAVAILABLE at once. Default: they wait within the client's `timeoutMs`.
    */
   readonly waitForReady?: boolean;
+  /**
+   * The port to call, if it is not that of the leader's address. `{ metadata: 'grpcPort' }` takes it from that entry of
+   * the leader's metadata.
+   */
+  readonly port?: number | { readonly metadata: string };
   /** The service config to use, e.g. with a `retryPolicy`; its load balancing is Herald's. */
   readonly serviceConfig?: Readonly<Record<string, unknown>>;
 }
@@ -75,6 +81,7 @@ const checkResolverNames = creationCheck<HeraldResolverOptions>('registerHeraldR
 const checkChannelNames = creationCheck<LeaderChannelOptions>('leaderChannel', {
   allowExpired: true,
   waitForReady: true,
+  port: true,
   serviceConfig: true,
 });
 
@@ -137,11 +144,12 @@ export function leaderChannelOptions(
   const { serviceConfig } = given;
   const allowExpired = parseBoolean(given.allowExpired, 'allowExpired');
   const waitForReady = parseChoice(given.waitForReady, 'waitForReady');
+  const port = checked(() => ifGiven(given.port, 'port', takePort));
   const followed =
     typeof source === 'string'
       ? registeredElection(parseTarget(source), registration)
       : givenElection(source);
-  const settings: ResolverSettings = { source: followed, allowExpired };
+  const settings: ResolverSettings = { source: followed, allowExpired, port };
   return {
     'grpc.service_config': JSON.stringify({ ...serviceConfig, loadBalancingConfig }),
     'grpc.initial_reconnect_backoff_ms': redialMs.first,
@@ -151,6 +159,11 @@ export function leaderChannelOptions(
     [settingsKey]: settings,
     interceptors: [stubInterceptor({ source: followed, allowExpired, waitForReady })],
   };
+}
+
+function takePort(given: NonNullable<LeaderChannelOptions['port']>, field: string): typeof given {
+  if (typeof given === 'object') return { metadata: takeText(given.metadata, `${field}.metadata`) };
+  return takeWholeNumber(given, field, { min: 1, max: portMax });
 }
 
 function stubInterceptor(settings: StubCallSettings): Interceptor {

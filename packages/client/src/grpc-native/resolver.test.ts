@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { status, type ChannelOptions, type experimental } from '@grpc/grpc-js';
 import { eventually } from '@herald/testbed';
 import { revocable } from '../test-support/fixture.ts';
-import { startWorld, type World } from '../test-support/tickets.ts';
+import { leaderAt, startWorld, type World } from '../test-support/tickets.ts';
 import { leaderChannelOptions } from './leader-channel.ts';
 import { resolverClass } from './resolver.ts';
 
@@ -44,6 +44,29 @@ test('the certificate must name the host of the leader, unless the user override
     ]);
     resolver.destroy();
   }
+});
+
+test("P5.4: `port` replaces the port of the leader's address, and a leader that publishes none is not called", async () => {
+  await using world = startWorld();
+  const record = leaderAt(1, 'https://[::1]:8080/api');
+  const metadata = { grpcPort: '9091', zone: 'a' };
+  world.network.at('node:1').hold({ ...record, leader: { ...record.leader, metadata } });
+  for (const [port, expected] of [
+    [9090, /"host":"::1","port":9090/],
+    [{ metadata: 'grpcPort' }, /"host":"::1","port":9091/],
+    [{ metadata: 'zone' }, /has no port in the entry/],
+    [{ metadata: 'missing' }, /has no port in the entry/],
+  ] as const) {
+    const { reports, resolver } = resolve(world, leaderChannelOptions(world.client, { port }));
+    resolver.updateResolution();
+    await eventually('a report', () => reports.length > 0);
+    resolver.destroy();
+    assert.match(JSON.stringify(reports[0]!.endpoints), expected);
+  }
+  for (const port of [0, 65_536, 'grpcPort', {}])
+    assert.throws(() => leaderChannelOptions(world.client, { port } as never), {
+      code: 'INVALID_ARGUMENT',
+    });
 });
 
 test('the resolver calls its listener only asynchronously, between the first record and destroy()', async () => {

@@ -4,7 +4,7 @@
  * `leader-balancer.ts` manages the connections.
  */
 import { experimental, Metadata, status, type ChannelOptions } from '@grpc/grpc-js';
-import { formatVersion, type AllowUndefined } from '@herald/core';
+import { formatVersion, hostOf, type AllowUndefined } from '@herald/core';
 import { abort, onAbort } from '@herald/wire/wait';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
@@ -21,7 +21,10 @@ type ResolverListener = experimental.ResolverListener;
 export interface ResolverSettings {
   readonly source: ElectionSource;
   readonly allowExpired: boolean;
+  readonly port?: number | { readonly metadata: string } | undefined;
 }
+
+export const portMax = 65_535;
 
 /** The channel option that holds `ResolverSettings`. The prefix stops grpc-js from passing it on to subchannels. */
 export const settingsKey = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_resolver`;
@@ -164,7 +167,16 @@ class LeaderResolver implements experimental.Resolver {
   }
 
   #reportLeader(leader: LeaderFacts): void {
-    const address = experimental.splitHostPort(leader.address);
+    const { port: other } = this.#settings;
+    const otherPort = typeof other === 'object' ? portIn(leader.metadata[other.metadata]) : other;
+    if (typeof other === 'object' && otherPort === undefined) {
+      const message = `the leader of ${this.#target.election} has no port in the entry ${JSON.stringify(other.metadata)} of its metadata; add it to the election of every replica`;
+      this.#reportNoLeader(new HeraldClientError('REJECTED', message));
+      return;
+    }
+    const address = experimental.splitHostPort(
+      otherPort === undefined ? leader.address : `${hostOf(leader.address)}:${otherPort}`,
+    );
     if (address?.port === undefined) {
       const message = `the leader of ${this.#target.election} is at ${JSON.stringify(leader.address)}, which is no host:port that gRPC can call; set the address that its elector campaigns with`;
       this.#reportNoLeader(new HeraldClientError('REJECTED', message));
@@ -197,6 +209,10 @@ class LeaderResolver implements experimental.Resolver {
       : { ok: true as const, value: { loadBalancingConfig, methodConfig: [] } };
     this.#listener(endpoints, attributes, config, `the leader of ${this.#target.election}`);
   }
+}
+
+function portIn(text: string | undefined): number | undefined {
+  return /^[1-9]\d*$/.test(text ?? '') && Number(text) <= portMax ? Number(text) : undefined;
 }
 
 /** The election that a target names. If it names no nodes, the registered ones are asked. */

@@ -47,14 +47,14 @@ export function callerMetadata(caller: Caller, onto = new Metadata()): Metadata 
  * Reads the election and token that a caller sent. Returns undefined if they are missing or malformed, as for a caller
  * that does not use Herald. Never throws.
  *
- * @param from Metadata of a gRPC call, or headers of an HTTP request.
+ * @param from Metadata of a gRPC call, or the headers of an HTTP request, as Node's object or as `Headers`.
  */
-export function readCaller(from: Metadata | HttpHeaders): Caller | undefined {
+export function readCaller(from: Metadata | Headers | HttpHeaders): Caller | undefined {
   return withJson(callerIn(from));
 }
 
 /** Like `readCaller`, but without `toJSON`, which costs more than the reading. */
-export function callerIn(from: Metadata | HttpHeaders): Caller | undefined {
+export function callerIn(from: Metadata | Headers | HttpHeaders): Caller | undefined {
   const metadata = valuesOf(from);
   try {
     const election = metadataText(metadata, keys.election);
@@ -84,8 +84,8 @@ export function hasDialled(headers: HttpHeaders, address: string): boolean {
 }
 
 /** Metadata has a method `get`, also that of another copy of grpc-js. So have the headers of `fetch`, and of mocked requests. */
-function valuesOf(from: Metadata | HttpHeaders): MetadataValues {
-  const hasGet = typeof from['get'] === 'function';
+function valuesOf(from: Metadata | Headers | HttpHeaders): MetadataValues {
+  const hasGet = typeof from.get === 'function';
   return {
     get: (key) => {
       const value: unknown =

@@ -23,12 +23,13 @@ test('a call whose caller is gone keeps no timer after its answer', () => {
   const call = new GuardedCall({
     election: 'payments',
     check: () => undefined,
+    refusal: () => assert.fail(),
     addressMeantBy: () => undefined,
     open: () => term.open,
     term: () => term,
   });
   const timers = clock.pendingTimers;
-  call.begin(undefined);
+  call.begin(undefined, () => true);
   call.close();
   assert.deepEqual([term.has('call'), clock.pendingTimers], [true, timers + 1]);
   call.answer();

@@ -5,18 +5,26 @@
  * disconnects first, the handler may still take effect, so the call counts until the handler
  * answers, or for a minute (`Term.abandon`).
  *
+ * Rule P12.12: If the handler is a function with a promise, nothing is inferred from its response. The work lasts until
+ * that promise has settled, and the answer has left or its caller has gone.
+ *
  * A response stream has no end to wait for, and would stay silent for ever at a former leader. So
  * it is ended when no new work may begin (`term/stream-ending.ts`), unless `endStreams` is false.
  */
+import { assert } from '@herald/core';
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { Streams, type ResponseStream } from '../term/stream-ending.ts';
 import type { Term } from '../term/term.ts';
 import type { Work } from '../term/work.ts';
 
+/** Work that only the leader may do. It lasts until its promise has settled. */
+export type GuardedWork<T> = (leadership: Leadership) => T | PromiseLike<T>;
+
 export interface CallGuard {
   readonly election: string;
   check(caller?: Caller): NotLeader | undefined;
+  refusal(caller?: Caller): NotLeader;
   /** The published address, if the caller names this elector's own latest leadership. */
   addressMeantBy(caller: Caller): string | undefined;
   /** The leadership under which a call may begin now. */
@@ -29,28 +37,54 @@ export interface CallGuard {
 }
 
 export class GuardedCall {
+  /** Called once, by `close`. */
+  onClose: (() => void) | undefined;
   readonly #guard: CallGuard;
   #leadership: Leadership | undefined;
   #term: Term | undefined;
   #awaited: { readonly term: Term; readonly work: Work } | undefined;
   #isAnswered = false;
   #isClosed = false;
+  #isPending: boolean;
+  #isUnanswered: (() => boolean) | undefined;
   #forgetStream: (() => void) | undefined;
 
-  constructor(guard: CallGuard) {
+  /** @param endsWith With `promise`, pass the handler to `run`. */
+  constructor(guard: CallGuard, endsWith: 'answer' | 'promise' = 'answer') {
     this.#guard = guard;
+    this.#isPending = endsWith === 'promise';
   }
 
-  /** The last check before the handler runs. Returns the refusal, or binds the call to the present leadership. */
-  begin(caller: Caller | undefined): NotLeader | undefined {
+  /**
+   * The last check before the handler runs. Returns the refusal, or binds the call to the present leadership.
+   *
+   * @param isUnanswered What the protocol knows of `Work.isCallerWaiting`. Work without a caller has none.
+   */
+  begin(caller: Caller | undefined, isUnanswered?: () => boolean): NotLeader | undefined {
     const term = this.#guard.term();
     this.#leadership = this.#guard.open();
     this.#term = term;
     const refusal = this.#guard.check(caller);
     if (refusal !== undefined) return refusal;
-    if (term !== undefined) this.#awaited = { term, work: term.begin('call') };
+    const kind = isUnanswered === undefined ? 'function' : 'call';
+    this.#isUnanswered = isUnanswered;
+    const isCallerWaiting = (): boolean => !this.#isAnswered && this.#isUnanswered?.() === true;
+    if (term !== undefined) this.#awaited = { term, work: term.begin(kind, { isCallerWaiting }) };
     this.#settle();
     return undefined;
+  }
+
+  /** Runs the handler of a call that has begun. Its leadership lasts through a hand-over, so that it can finish. */
+  async run<T>(work: GuardedWork<T>): Promise<T> {
+    try {
+      const leadership = this.#term?.held ?? this.#leadership;
+      assert(leadership !== undefined, 'a call begins under a leadership');
+      return await work(leadership);
+    } finally {
+      this.#isPending = false;
+      this.#isAnswered = true;
+      this.#settle();
+    }
   }
 
   /**
@@ -73,16 +107,23 @@ export class GuardedCall {
     this.#settle();
   }
 
+  answerIfClosed(): void {
+    if (this.#isClosed) this.answer();
+  }
+
   /** Nothing more can be sent, because the response is complete or the caller has disconnected. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.onClose?.();
+    // Nobody waits for the answer any more, and a promise that never settles must not keep the request in memory.
+    this.onClose = this.#isUnanswered = undefined;
     this.#forgetStream?.();
     this.#settle();
   }
 
   #settle(): void {
-    if (!this.#isClosed || this.#awaited === undefined) return;
+    if (this.#isPending || !this.#isClosed || this.#awaited === undefined) return;
     const { term, work } = this.#awaited;
     if (this.#isAnswered) work.end();
     else this.#awaited = { term, work: term.abandon(work) };

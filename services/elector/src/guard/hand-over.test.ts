@@ -37,7 +37,7 @@ import { election, newContestant, type ContestantOptions } from '../test-support
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
 import { leaderGuard } from './leader-guard.ts';
-import type { GuardMiddlewareOptions } from './middleware.ts';
+import type { GuardMiddlewareOptions } from './http-refusal.ts';
 
 let etcd: EtcdServer;
 let prefixCount = 0;
@@ -187,6 +187,18 @@ describe('P12: behind the middleware', () => {
     assert.equal(term.progress?.waitingFor, 'a guarded call');
     second.end();
     await untilHandedOver();
+  });
+
+  it('also if the handler has looked up `end` before its caller left, as `end(await work())` does', async () => {
+    const { next, port, term } = await newHttpLeader();
+    const socket = send(port, get);
+    const response = await next();
+    const end = response.end.bind(response);
+    socket.destroy();
+    await once(response, 'close');
+    assert.ok(term.has());
+    end();
+    assert.ok(!term.has());
   });
 
   it('a call whose caller is gone eventually stops counting', async () => {

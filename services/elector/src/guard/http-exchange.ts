@@ -28,6 +28,15 @@ export function isUpgraded(request: AnyRequest): boolean {
   return isDetached(request) && !offers.test(request.headers?.upgrade ?? '');
 }
 
+/** Whether the method changes nothing, as in a long poll. */
+export function isReading(method: string | undefined): boolean {
+  return method === 'GET' || method === 'HEAD';
+}
+
+export function isEventStream(contentType: unknown): boolean {
+  return typeof contentType === 'string' && /^text\/event-stream\b/i.test(contentType);
+}
+
 export function isArriving(request: AnyRequest): boolean {
   return request.complete === false && request.readableEnded !== true && !isDetached(request);
 }
@@ -76,7 +85,7 @@ export function onEventStream(
     const type = contentTypeIn(args.at(-1)) ?? response.getHeader('content-type');
     // Node passes only the status if it sends the headers by itself.
     let isWriting = args.slice(1).every((each) => each === undefined);
-    if (typeof type === 'string' && /^text\/event-stream\b/i.test(type)) then(() => isWriting);
+    if (isEventStream(type)) then(() => isWriting);
     isWriting = false;
     return written;
   };
@@ -131,8 +140,9 @@ function closeListenersOf(socket: Socket): Set<() => void> {
 /** A response without a connection emits no event when its handler ends it. */
 export function onLateEnd(response: ServerResponse, then: () => void): void {
   const end = response.end.bind(response) as (...args: unknown[]) => ServerResponse;
-  response.end = (...args: unknown[]) => {
+  const ending = (...args: unknown[]): ServerResponse => {
     then();
     return end(...args);
   };
+  response.end = ending;
 }

@@ -3,7 +3,8 @@
  * runs to completion, and a response stream is ended with ABORTED (`guarded-call.ts`).
  *
  * Rule P8.2: NOT_LEADER means that the call did not run, so its caller may send it elsewhere. Once
- * the handler runs, the guard never ends a call that way, because it may have taken effect.
+ * the handler runs, the guard never ends a call that way, because it may have taken effect. Only the handler can say
+ * otherwise, by throwing `FencedError`.
  *
  * Rule P8.5: If the option `guards` throws, the call is guarded.
  */
@@ -60,7 +61,7 @@ export function guardInterceptor(
       return { mute, written: () => sent, cut: () => call.sendStatus(mute()) };
     };
     const begins = (): boolean => {
-      if (!passes(guarded.begin(caller))) return false;
+      if (!passes(guarded.begin(caller, () => true))) return false;
       if (responseStream) guarded.stream(endStreams ? toEnd : undefined);
       return true;
     };

@@ -6,9 +6,10 @@
  * Rule P8.1: A guarded call begins only while its elector leads, by its own deadline, and its
  * caller knows of no later leader.
  */
-import type { ServerInterceptor } from '@grpc/grpc-js';
+import type { handleUnaryCall, ServerInterceptor } from '@grpc/grpc-js';
 import {
   parseElectionName,
+  takeFunction,
   takeName,
   takeObject,
   withJson,
@@ -19,22 +20,23 @@ import {
   type Version,
   type AllowUndefined,
 } from '@herald/core';
-import { creationCheck, type NotLeader } from '@herald/wire';
+import { creationCheck, type Caller, type NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { Term } from '../term/term.ts';
 import { Ticket } from '../term/ticket.ts';
-import { checked } from '../errors.ts';
+import { pace } from '../config.ts';
+import { checked, ElectorError, FencedError, invalidArgument } from '../errors.ts';
 import { retryAfterMs } from '../term/retry-after.ts';
 import type { Gossip } from '../gossip.ts';
 import { compareTokens, readToken } from './fence.ts';
-import type { CallGuard } from './guarded-call.ts';
+import { respondToReply, type GuardedReply } from './fastify-reply.ts';
+import { GuardedCall, type CallGuard, type GuardedWork } from './guarded-call.ts';
+import { takeHttpSettings, type GuardMiddlewareOptions } from './http-refusal.ts';
 import { guardInterceptor, type GuardInterceptorOptions } from './interceptor.ts';
-import {
-  guardMiddleware,
-  type GuardMiddleware,
-  type GuardMiddlewareOptions,
-} from './middleware.ts';
+import { guardMiddleware, type GuardMiddleware } from './middleware.ts';
+import { respondToRequest } from './standard-response.ts';
+import { guardUnary, type UnaryWork } from './unary.ts';
 
 /** The part of an elector that a guard uses. `Elector` implements it. */
 export interface GuardedElector {
@@ -68,41 +70,121 @@ const checkInterceptorNames = creationCheck<GuardInterceptorOptions>('intercepto
   guards: true,
   endStreams: true,
 });
-const checkMiddlewareNames = creationCheck<GuardMiddlewareOptions>('middleware', {
-  status: true,
-  endStreams: true,
-});
+const httpNames = { status: true, endStreams: true } as const;
+const checkMiddlewareNames = creationCheck<GuardMiddlewareOptions>('middleware', httpNames);
+const checkRespondNames = creationCheck<GuardMiddlewareOptions>('respond', httpNames);
+const httpDefaults = takeHttpSettings({});
 
 export class LeaderGuard {
-  readonly #elector: GuardedElector;
-  readonly #candidacy: GuardedCandidacy;
+  /** Name of the election. */
+  readonly election: ElectionName;
+  #elector: GuardedElector | undefined;
+  #candidacy: GuardedCandidacy | undefined;
   readonly #callGuard: CallGuard;
 
   /** Use `leaderGuard`. */
-  constructor(elector: GuardedElector, candidacy: GuardedCandidacy) {
-    this.#elector = elector;
-    this.#candidacy = candidacy;
+  constructor(election: ElectionName) {
+    this.election = election;
     this.#callGuard = {
-      election: candidacy.election,
+      election,
       check: (caller) => this.check(caller),
+      refusal: (caller) => this.refusal(caller),
       addressMeantBy: (caller) => {
-        const own = lastTermOf(candidacy)?.held.token;
+        const own = lastTermOf(this.#candidacy)?.held.token;
         const isOwn = own !== undefined && compareTokens(caller, own) === 0;
-        return isOwn ? candidacy.profile.address : undefined;
+        return isOwn ? this.#candidacy?.profile.address : undefined;
       },
-      open: () => candidacy.currentLeadership(),
-      term: () => termOf(candidacy),
+      open: () => this.#candidacy?.currentLeadership(),
+      term: () => termOf(this.#candidacy),
     };
   }
 
-  /** Name of the election. */
-  get election(): ElectionName {
-    return this.#candidacy.election;
+  /**
+   * Gives the guard its elector. Until then it refuses every call, so a server can listen before it may lead.
+   *
+   * @throws ElectorError `UNKNOWN_ELECTION`
+   */
+  attach(elector: GuardedElector): this {
+    this.#candidacy = candidacyOf(elector, this.election);
+    this.#elector = elector;
+    return this;
+  }
+
+  /**
+   * Runs `work` if this elector leads, in any protocol. A hand-over waits for its promise as for the body of a loop.
+   *
+   * @param caller As in `check`.
+   * @throws ElectorError `NOT_LEADER` if the work did not run, or threw `FencedError`
+   */
+  async run<T>(work: GuardedWork<T>, caller?: CallerLike | TokenLike | string): Promise<T> {
+    checked(() => takeFunction(work, 'work'));
+    const call = new GuardedCall(this.#callGuard, 'promise');
+    const notLeader = (options?: ErrorOptions): ElectorError =>
+      new ElectorError('NOT_LEADER', `this replica does not lead ${this.election}`, options);
+    if (call.begin(this.#callerOf(caller) as Caller | undefined) !== undefined) throw notLeader();
+    call.close();
+    try {
+      return await call.run(work);
+    } catch (error) {
+      throw error instanceof FencedError ? notLeader({ cause: error }) : error;
+    }
+  }
+
+  /**
+   * Answers an HTTP request with the result of `work` if this elector leads, and otherwise with a refusal. A hand-over
+   * waits until the promise has settled and the answer has left. Pass a standard `Request`, as in Hono, or Fastify's
+   * `reply`, and return the result from your route.
+   */
+  respond(
+    request: Request,
+    work: GuardedWork<Response>,
+    options?: GuardMiddlewareOptions,
+  ): Promise<Response>;
+  respond<T>(
+    reply: GuardedReply,
+    work: GuardedWork<T>,
+    options?: GuardMiddlewareOptions,
+  ): Promise<T>;
+  respond(
+    to: Request | GuardedReply,
+    work: GuardedWork<unknown>,
+    options?: GuardMiddlewareOptions,
+  ): Promise<unknown> {
+    const settings =
+      options === undefined
+        ? httpDefaults
+        : takeHttpSettings(checked(() => checkRespondNames(options)));
+    const given = Object(to) as Partial<Request & GuardedReply>;
+    checked(() => takeFunction(work, 'work'));
+    if (given.raw !== undefined && typeof given.then === 'function')
+      return respondToReply(this.#callGuard, to as GuardedReply, work, settings);
+    if (typeof given.headers?.get !== 'function')
+      throw invalidArgument(
+        'request',
+        "must be a standard Request, such as c.req.raw, or Fastify's reply",
+      );
+    return respondToRequest(
+      this.#callGuard,
+      to as Request,
+      work as GuardedWork<Response>,
+      settings,
+    );
+  }
+
+  /**
+   * Returns a handler for a unary method of grpc-js, which does the same as `respond`:
+   * `{ pay: guard.unary(({ request }, { token }) => pay(request, token)) }`.
+   */
+  unary<Request, Response>(work: UnaryWork<Request, Response>): handleUnaryCall<Request, Response> {
+    return guardUnary(
+      this.#callGuard,
+      checked(() => takeFunction(work, 'work')),
+    );
   }
 
   /**
    * Returns undefined if a call may begin now, or else the refusal. Pass that to `notLeaderStatus` for gRPC, or send it in
-   * the server's own protocol. A hand-over does not wait for such a call, because it cannot see its end.
+   * the server's own protocol. A hand-over does not wait for such a call, as it does for `run`.
    *
    * @param given The newest leadership that the caller knows of. A bare token refers to this election. If omitted, the
    * guard checks only whether this elector leads.
@@ -114,7 +196,7 @@ export class LeaderGuard {
     const isMeant = caller === undefined || caller.election === this.election;
     if (caller !== undefined && isMeant)
       lastTicketOf(this.#candidacy)?.noteCaller(readToken(caller));
-    const own = this.#candidacy.version;
+    const own = this.#candidacy?.version;
     const isCallerAhead =
       caller !== undefined && own !== undefined && compareTokens(caller, own) > 0;
     if (isMeant && own !== undefined && !isCallerAhead) return undefined;
@@ -132,6 +214,8 @@ export class LeaderGuard {
       caller === undefined
         ? this.election
         : takeName(caller.election, 'election', parseElectionName);
+    if (this.#elector === undefined || this.#candidacy === undefined)
+      return { election, known: undefined, retryAfterMs: pace.retryVacantMs };
     const best = this.#elector.member.answer(election, caller && startOf(caller));
     const ttlMs = this.#candidacy.profile.ttlSeconds * 1_000;
     const waitMs = retryAfterMs(best, { id: this.#elector.id, ttlMs });
@@ -148,8 +232,8 @@ export class LeaderGuard {
    */
   leadership(): Leadership | undefined {
     const term = termOf(this.#candidacy);
-    if (term === undefined) return this.#candidacy.currentLeadership();
-    return term.open.isLeader() || term.has('call') ? term.held : undefined;
+    if (term === undefined) return this.#candidacy?.currentLeadership();
+    return term.open.isLeader() || term.has('call', 'function') ? term.held : undefined;
   }
 
   /**
@@ -171,7 +255,7 @@ export class LeaderGuard {
    */
   middleware(options: GuardMiddlewareOptions = {}): GuardMiddleware {
     checked(() => checkMiddlewareNames(options));
-    return guardMiddleware(this.#callGuard, options);
+    return guardMiddleware(this.#callGuard, takeHttpSettings(options));
   }
 
   #callerOf(given: CallerLike | TokenLike | string | undefined): CallerLike | undefined {
@@ -185,30 +269,39 @@ function isCaller(given: CallerLike | TokenLike | string | null): given is Calle
 }
 
 /**
- * A guard for one election of an elector.
+ * A guard for one election. Without an elector, it refuses all calls until `attach`.
  *
  * @throws ElectorError `UNKNOWN_ELECTION` when the elector does not take part in it.
  */
-export function leaderGuard(elector: GuardedElector, election: string): LeaderGuard {
+export function leaderGuard(election: string): LeaderGuard;
+export function leaderGuard(elector: GuardedElector, election: string): LeaderGuard;
+export function leaderGuard(first: GuardedElector | string, election?: string): LeaderGuard {
+  if (typeof first === 'string' && election === undefined)
+    return new LeaderGuard(checked(() => takeName(first, 'election', parseElectionName)));
+  const elector = first as GuardedElector;
+  return new LeaderGuard(candidacyOf(elector, election ?? '').election).attach(elector);
+}
+
+function candidacyOf(elector: GuardedElector, election: string): GuardedCandidacy {
   checked(() => takeObject(elector, 'elector', 'what createElector returns', ['election']));
-  return new LeaderGuard(elector, elector.election(election));
+  return elector.election(election);
 }
 
 /**
  * Undefined for a custom `GuardedCandidacy`, which does not track its leaderships as `Term`
  * objects.
  */
-function lastTermOf(candidacy: GuardedCandidacy): Term | undefined {
-  const { lastTerm } = candidacy as { readonly lastTerm?: unknown };
+function lastTermOf(candidacy: GuardedCandidacy | undefined): Term | undefined {
+  const { lastTerm } = (candidacy ?? {}) as { readonly lastTerm?: unknown };
   return lastTerm instanceof Term ? lastTerm : undefined;
 }
 
-function lastTicketOf(candidacy: GuardedCandidacy): Ticket | undefined {
-  const { lastTicket } = candidacy as { readonly lastTicket?: unknown };
+function lastTicketOf(candidacy: GuardedCandidacy | undefined): Ticket | undefined {
+  const { lastTicket } = (candidacy ?? {}) as { readonly lastTicket?: unknown };
   return lastTicket instanceof Ticket ? lastTicket : undefined;
 }
 
-function termOf(candidacy: GuardedCandidacy): Term | undefined {
+function termOf(candidacy: GuardedCandidacy | undefined): Term | undefined {
   const term = lastTermOf(candidacy);
   return term?.held.isLeader() === true ? term : undefined;
 }

@@ -221,7 +221,7 @@ export const lists = [
       [
         'P12.3',
         "the guard's calls are no work of the term",
-        'term: () => termOf(candidacy)',
+        'term: () => termOf(this.#candidacy)',
         'term: () => undefined',
       ],
       [
@@ -239,8 +239,121 @@ export const lists = [
       [
         'P8.2',
         'a refused HTTP request reaches its handler',
-        '{ status, isDirect });\n      return;',
-        '{ status, isDirect });',
+        'settings);\n    return false;',
+        'settings);',
+      ],
+    ],
+  },
+  {
+    file: 'guarded-call.ts',
+    tests: ['./promise'],
+    edits: [
+      ['P12.12', 'a function ends before its promise', 'this.#isPending || ', ''],
+      ['P12.12', 'a function loses its leadership in a hand-over', 'this.#term?.held ?? ', ''],
+      [
+        'P12.4',
+        'a function without a caller has a limit',
+        "? 'function' : 'call'",
+        "? 'call' : 'call'",
+      ],
+      ['P12.4', 'a settled call is awaited without a limit', '!this.#isAnswered && ', ''],
+    ],
+  },
+  {
+    file: 'middleware.ts',
+    tests: ['./promise'],
+    edits: [
+      ['P12.4', 'a GET is awaited without a limit', '!isReading(request.method) && ', ''],
+      [
+        'P12.4',
+        'an answer that has begun is awaited without a limit',
+        ' && !response.headersSent',
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'standard-response.ts',
+    tests: ['./promise'],
+    edits: [
+      [
+        'P12.4',
+        'a Request with GET is awaited without a limit',
+        '!isReading(request.method) && ',
+        '',
+      ],
+      ['P12.4', 'an aborted Request is awaited without a limit', ' && !request.signal.aborted', ''],
+      [
+        'P8.2',
+        'any error of a Request is a refusal',
+        'if (!(error instanceof FencedError)) throw error;',
+        '',
+      ],
+      [
+        'P12.12',
+        'a body is not awaited',
+        'if (isWhole || response.body === null) {',
+        'if (true) {',
+      ],
+      ['P12.12', 'a large body is read ahead', ' && bytes <= bufferedBytesMax', ''],
+      ['P12.12', 'a dropped body is awaited for ever', 'isUnread() && ', 'false && '],
+      [
+        'P12.7',
+        'the event stream of a Response is awaited',
+        'if (isEventStream(type))',
+        'if (false)',
+      ],
+      ['P12.8', 'the bare end of a Response looks complete', 'done && owesGoodbye', 'false'],
+    ],
+  },
+  {
+    file: 'fastify-reply.ts',
+    tests: ['integration-tests/src/hand-over/frameworks'],
+    edits: [
+      [
+        'P12.12',
+        'a reply is awaited after its caller has gone',
+        'state.waiting.push(fulfilled);',
+        '',
+      ],
+      ['P12.12', 'the wait for a reply ends before it was sent', 'state.isSent && ', ''],
+      ['P8.2', 'a reply that was sent is refused', ' || state.isSent', ''],
+    ],
+  },
+  {
+    file: 'unary.ts',
+    tests: ['./promise'],
+    edits: [
+      [
+        'P8.2',
+        "another server's refusal is passed on",
+        ' && readNotLeader(error) === undefined',
+        '',
+      ],
+      ['P8.2', 'FencedError is no refusal in gRPC', 'error instanceof FencedError', 'false'],
+    ],
+  },
+  {
+    file: 'leader-guard.ts',
+    tests: ['./promise'],
+    edits: [
+      [
+        'P8.1',
+        'a guard without an elector admits calls',
+        'if (isMeant && own !== undefined &&',
+        'if (isMeant && (own !== undefined || !this.#candidacy) &&',
+      ],
+    ],
+  },
+  {
+    file: 'middleware.ts',
+    tests: ['./hand-over'],
+    edits: [
+      [
+        'P12.3',
+        'an end that was looked up early is missed',
+        'onLateEnd(response, () => call.answerIfClosed());',
+        '',
       ],
     ],
   },

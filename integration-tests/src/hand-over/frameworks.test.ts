@@ -1,0 +1,185 @@
+/** `guard.respond` on the real Hono and Fastify, each with compression. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { Server, ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
+import { describe, test, type TestContext } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import fastifyCompress from '@fastify/compress';
+import { eventually, patienceMs, portOf } from '@herald/testbed';
+import { getRequestListener, serve } from '@hono/node-server';
+import Fastify, { type FastifyReply } from 'fastify';
+import { FencedError, leaderGuard, type LeaderGuard } from 'herald';
+import { createTestElector } from 'herald/testing';
+import { Hono, type Context } from 'hono';
+import { compress } from 'hono/compress';
+import { stream, streamSSE } from 'hono/streaming';
+
+const large = { text: 'a'.repeat(200_000) };
+const fenced = () => Promise.reject(new FencedError());
+
+type Start = (guard: LeaderGuard, before: () => Promise<void>) => Promise<Server>;
+
+function hono(answer: (c: Context) => Response | Promise<Response>): Start {
+  return async (guard, before) => {
+    const app = new Hono().use(compress());
+    app.post('/', (c) => guard.respond(c.req.raw, () => before().then(() => answer(c))));
+    // Other tests share this process, and need Node's own `Response`.
+    const server = serve({
+      fetch: app.fetch,
+      hostname: '127.0.0.1',
+      port: 0,
+      overrideGlobalObjects: false,
+    });
+    await once(server, 'listening');
+    return server as Server;
+  };
+}
+
+function fastify(answer: (reply: FastifyReply) => unknown): Start {
+  return async (guard, before) => {
+    const app = Fastify();
+    await app.register(fastifyCompress);
+    app.post('/', (_, reply) => guard.respond(reply, () => before().then(() => answer(reply))));
+    await app.listen({ host: '127.0.0.1', port: 0 });
+    return app.server;
+  };
+}
+
+async function lead(t: TestContext, start: Start, before = () => Promise.resolve()) {
+  const kit = createTestElector({ elections: ['orders'] });
+  await kit.grant();
+  const server = await start(leaderGuard(kit.elector, 'orders'), before);
+  t.after(() => server.close().closeAllConnections());
+  const { term } = kit.elector.election('orders');
+  const post = (signal: AbortSignal | null = null) =>
+    fetch(`http://127.0.0.1:${portOf(server)}`, { method: 'POST', signal });
+  const untilIdle = () => eventually('no work is left', () => !term!.has(), { timeoutMs: 10_000 });
+  return { kit, post, server, term: term!, untilIdle };
+}
+
+const answers: Record<string, Start> = {
+  'Hono, a status': hono((c) => c.body(null, 204)),
+  'Hono, compressed JSON': hono((c) => c.json(large)),
+  'Hono, a stream': hono((c) => stream(c, (out) => out.write(large.text).then(() => undefined))),
+  'Hono, a fetch': hono(() => fetch('data:,a')),
+  'Fastify, a status': fastify((reply) => void reply.code(204)),
+  'Fastify, compressed JSON': fastify(() => large),
+  'Fastify, compressed JSON that is sent': fastify((reply) => reply.send(large)),
+  'Fastify, a stream': fastify((reply) => reply.send(Readable.from(['a', 'b']))),
+  'Fastify, a Response': fastify(() => new Response('a')),
+};
+
+describe('P12.12: guard.respond', { timeout: patienceMs }, () => {
+  for (const [name, start] of Object.entries(answers)) {
+    test(`${name}: a call whose caller has gone counts until its promise has settled`, async (t) => {
+      let gate = Promise.resolve();
+      const { post, server, term, untilIdle } = await lead(t, start, () => gate);
+      const patient = await post();
+      await patient.text();
+      assert.ok(patient.ok);
+      await untilIdle();
+
+      const [caller, held] = [new AbortController(), Promise.withResolvers<undefined>()];
+      gate = held.promise;
+      post(caller.signal).catch(String);
+      const [, response] = (await once(server, 'request')) as [unknown, ServerResponse];
+      await eventually('it has begun', () => term.has());
+      caller.abort();
+      await once(response, 'close');
+      await nextTurn();
+      assert.ok(term.has());
+      held.resolve(undefined);
+      await untilIdle();
+    });
+  }
+
+  test('Fastify: work after the answer counts, and so does a handler that answers later', async (t) => {
+    const gate = Promise.withResolvers<undefined>();
+    const early = await lead(
+      t,
+      fastify((reply) => (void reply.send('a'), gate.promise)),
+    );
+    await (await early.post()).text();
+    const late = await lead(
+      t,
+      fastify((reply) => (void gate.promise.then(() => void reply.send(large)), reply)),
+    );
+    const caller = new AbortController();
+    late.post(caller.signal).catch(String);
+    const [, response] = (await once(late.server, 'request')) as [unknown, ServerResponse];
+    await eventually('it has begun', () => late.term.has());
+    caller.abort();
+    await once(response, 'close');
+    await nextTurn();
+    assert.deepEqual([early.term.has(), late.term.has()], [true, true]);
+    gate.resolve(undefined);
+    await Promise.all([early.untilIdle(), late.untilIdle()]);
+  });
+
+  test('P8.2: FencedError is a refusal, unless an answer was sent', async (t) => {
+    for (const start of [hono(fenced), fastify(fenced)]) {
+      const { post, untilIdle } = await lead(t, start);
+      const { headers, status } = await post();
+      assert.deepEqual([status, headers.get('herald-reason')], [421, 'NOT_LEADER']);
+      await untilIdle();
+    }
+    const { post } = await lead(
+      t,
+      fastify((reply) => (void reply.send(large), fenced())),
+    );
+    assert.notEqual(await post().then(({ status }) => status, String), 421);
+  });
+
+  test('an event stream is cut when the leadership ends', async (t) => {
+    t.mock.method(console, 'error', () => undefined); // Hono logs the cut
+    const events = new Readable({ read: () => undefined });
+    events.push('data: a\n\n');
+    for (const start of [
+      hono((c) =>
+        streamSSE(c, (out) =>
+          out.writeSSE({ data: 'a' }).then(() => new Promise((end) => out.onAbort(end))),
+        ),
+      ),
+      fastify((reply) => reply.type('text/event-stream').send(events)),
+    ]) {
+      const { kit, post, term } = await lead(t, start);
+      const reader = (await post()).body!.getReader();
+      await reader.read();
+      assert.ok(!term.has());
+      await Promise.all([assert.rejects(reader.read()), kit.handOver()]);
+    }
+  });
+
+  test("Hono's app.request() and Fastify's inject() need no server", async () => {
+    await using kit = createTestElector({ elections: ['orders'] });
+    const guard = leaderGuard(kit.elector, 'orders');
+    const first = new Hono().post('/', (c) => guard.respond(c.req.raw, () => c.text('a')));
+    const second = Fastify().post('/', (_, reply) => guard.respond(reply, () => 'a'));
+    const statuses = async () => [
+      (await first.request('/', { method: 'POST' })).status,
+      (await second.inject({ method: 'POST', url: '/' })).statusCode,
+    ];
+    assert.deepEqual(await statuses(), [421, 421]);
+    await kit.grant();
+    assert.deepEqual(await statuses(), [200, 200]);
+    await eventually('no work is left', () => kit.elector.election('orders').term?.has() === false);
+  });
+
+  test("a small text of Hono's Node server is not turned into a stream", async (t) => {
+    const globals = Object.getOwnPropertyDescriptors(globalThis);
+    t.after(() =>
+      Object.defineProperties(globalThis, { Request: globals.Request, Response: globals.Response }),
+    );
+    getRequestListener(() => new Response());
+    await using kit = createTestElector({ elections: ['orders'] });
+    await kit.grant();
+    const guard = leaderGuard(kit.elector, 'orders');
+    for (const answer of [{}, large]) {
+      const response = Response.json(answer);
+      const guarded = await guard.respond(new Request('http://a.test'), () => response);
+      assert.equal(guarded === response, answer !== large);
+      assert.deepEqual(await guarded.json(), answer);
+    }
+  });
+});

@@ -1,0 +1,68 @@
+/** The guard for a handler of Fastify, which answers through Node's response. */
+import type { ServerResponse } from 'node:http';
+import { callerIn } from '@herald/wire';
+import { FencedError } from '../errors.ts';
+import { GuardedCall, type CallGuard, type GuardedWork } from './guarded-call.ts';
+import { refuse, type HttpSettings } from './http-refusal.ts';
+import { admit } from './middleware.ts';
+
+/** The part of Fastify's `reply` that a guard uses. */
+export interface GuardedReply {
+  /** The response of `node:http` or `node:http2`. */
+  readonly raw: { readonly headersSent: boolean };
+  /** Sends the answer. */
+  send(...payload: never[]): unknown;
+  /** Waits until the answer has left. */
+  then(fulfilled: () => void, rejected: (error: Error) => void): void;
+}
+
+export async function respondToReply<T>(
+  guard: CallGuard,
+  reply: GuardedReply,
+  work: GuardedWork<T>,
+  settings: HttpSettings,
+): Promise<T | undefined> {
+  const raw: unknown = reply.raw;
+  const response = raw as ServerResponse;
+  const call = new GuardedCall(guard, 'promise');
+  const state = endWaitAfterClose(reply, call);
+  if (!admit(guard, call, response.req, response, settings)) return undefined;
+  try {
+    return await call.run(work);
+  } catch (error) {
+    if (!(error instanceof FencedError) || state.isSent || response.headersSent) throw error;
+    refuse(guard, guard.refusal(callerIn(response.req.headers)), response.req, response, settings);
+    return undefined;
+  }
+}
+
+/**
+ * A handler that returns or awaits its `reply` waits until the response has ended. Fastify does not end a stream whose
+ * caller has gone, so that promise would never settle. This ends the wait once the handler has sent its answer.
+ */
+function endWaitAfterClose(reply: GuardedReply, call: GuardedCall): { readonly isSent: boolean } {
+  const state = { isSent: false, isClosed: false, waiting: [] as (() => void)[] };
+  const resume = (): void => {
+    if (state.isSent && state.isClosed) for (const each of state.waiting.splice(0)) each();
+  };
+  const [send, then] = [reply.send.bind(reply), reply.then.bind(reply)];
+  // See `onEventStream` for why these functions have names.
+  const sending: GuardedReply['send'] = (...payload) => {
+    state.isSent = true;
+    resume();
+    return send(...payload);
+  };
+  const waiting: GuardedReply['then'] = (fulfilled, rejected) => {
+    then(fulfilled, rejected);
+    state.waiting.push(fulfilled);
+    resume();
+  };
+  const closed = (): void => {
+    state.isClosed = true;
+    resume();
+  };
+  reply.send = sending;
+  reply.then = waiting;
+  call.onClose = closed;
+  return state;
+}

@@ -1,0 +1,133 @@
+/**
+ * The guard for a handler that takes a standard `Request` and returns a `Response`. No connection is visible here, so an
+ * answer has left when the server has read its body to the end, or has cancelled it.
+ */
+import { timeLimit } from '@herald/program/clock';
+import { callerIn } from '@herald/wire';
+import { FencedError } from '../errors.ts';
+import type { ResponseStream } from '../term/stream-ending.ts';
+import { afterRealMs } from '../time/real-timers.ts';
+import { GuardedCall, type CallGuard, type GuardedWork } from './guarded-call.ts';
+import { isEventStream, isReading } from './http-exchange.ts';
+import { discardMs, refusalOf, type HttpSettings } from './http-refusal.ts';
+
+/** This much of a body is read without waiting for the server, as a socket would buffer it. */
+const bufferedBytesMax = 65_536;
+
+/** If no server has begun to read a body by then, it was dropped, as for HEAD or by a middleware. */
+const unreadMs = 500;
+
+export async function respondToRequest(
+  guard: CallGuard,
+  request: Request,
+  work: GuardedWork<Response>,
+  settings: HttpSettings,
+): Promise<Response> {
+  const call = new GuardedCall(guard, 'promise');
+  const caller = callerIn(request.headers);
+  let refusal = call.begin(caller, () => !isReading(request.method) && !request.signal.aborted);
+  if (refusal === undefined) {
+    try {
+      return follow(call, request, await call.run(work), settings);
+    } catch (error) {
+      call.close();
+      if (!(error instanceof FencedError)) throw error;
+      refusal = guard.refusal(caller);
+    }
+  }
+  // A server resets a connection that it closes during an upload, and the caller could not tell that nothing was done.
+  using limit = timeLimit(discardMs);
+  await request.body
+    ?.pipeTo(new WritableStream(), { signal: limit.signal, preventCancel: true })
+    .catch(() => undefined);
+  const { body, headers } = refusalOf(guard, refusal, Object.fromEntries(request.headers), true);
+  return new Response(body, { status: settings.status, headers });
+}
+
+/** Returns the same answer, with a body that reports its end to `call`. */
+function follow(
+  call: GuardedCall,
+  request: Request,
+  response: Response,
+  { endStreams }: HttpSettings,
+): Response {
+  // Bun's handlers return nothing for a WebSocket.
+  const isWhole = (response as Response | undefined) === undefined || isSmallText(response);
+  // Read the headers first, because Bun derives the type of a file from a body that is still untouched.
+  const type = isWhole ? null : response.headers.get('content-type');
+  if (isWhole || response.body === null) {
+    call.close();
+    return response;
+  }
+  const { body, cancel, isUnread, stream } = relay(response.body.getReader(), call);
+  if (isEventStream(type)) call.stream(endStreams ? () => stream : undefined);
+  const forgetIfDropped = (): void => {
+    if (body.locked) return;
+    if (request.signal.aborted) cancel();
+    else if (isUnread() && !isEventStream(type)) call.close();
+    else if (stream.written() === 0)
+      call.onClose = afterRealMs(unreadMs, forgetIfDropped, { ref: false });
+  };
+  call.onClose = afterRealMs(unreadMs, forgetIfDropped, { ref: false });
+  const relayed = new Response(body, response);
+  // Bun adds the type of a text only as it sends it. Without one, browsers would guess.
+  if (type === null && 'bun' in process.versions)
+    relayed.headers.set('content-type', 'text/plain;charset=utf-8');
+  return relayed;
+}
+
+/**
+ * Hono's Node server has a `Response` that keeps a text as it is, and writes it at once. Reading its `body` would turn
+ * that text into a stream, which costs several times as much as the whole call.
+ */
+function isSmallText(response: Response): boolean {
+  const key = Object.getOwnPropertySymbols(response).find((each) => each.description === 'cache');
+  const text = key && (Reflect.get(response, key) as readonly unknown[] | undefined)?.[1];
+  return text === null || (typeof text === 'string' && text.length <= bufferedBytesMax);
+}
+
+function relay(reader: ReadableStreamDefaultReader<Uint8Array>, call: GuardedCall) {
+  let output: ReadableStreamDefaultController<Uint8Array>;
+  let [bytes, chunks, isOver, owesGoodbye] = [0, 0, false, false];
+  const cancel = (reason?: unknown): void => {
+    isOver = true;
+    call.close();
+    reader.cancel(reason).catch(() => undefined);
+  };
+  const fail = (error: unknown): void => {
+    output.error(error);
+    cancel(error);
+  };
+  const cut = (): void => fail(new Error('the leadership has ended'));
+  const pass = ({ done, value }: Awaited<ReturnType<typeof reader.read>>): void => {
+    if (isOver) return;
+    // P12.8: a bare end after a signal must not look complete.
+    if (done && owesGoodbye) {
+      cut();
+    } else if (done) {
+      isOver = true;
+      output.close();
+      call.close();
+    } else {
+      bytes += value.length;
+      chunks++;
+      owesGoodbye = false;
+      output.enqueue(value);
+    }
+  };
+  const pull = (): Promise<void> => reader.read().then(pass).catch(fail);
+  const start = async (controller: typeof output): Promise<void> => {
+    output = controller;
+    while (!isOver && bytes <= bufferedBytesMax) await pull();
+  };
+  const stream: ResponseStream = {
+    mute: () => undefined,
+    expectGoodbye: () => void (owesGoodbye = true),
+    written: () => bytes,
+    cut,
+  };
+  const body = new ReadableStream({ start, pull, cancel }, { highWaterMark: 0 });
+  // Bun reads a body without locking it.
+  const isUnread = (): boolean => chunks > 0 && output.desiredSize === -chunks;
+  return { body, cancel, isUnread, stream };
+}

@@ -1,0 +1,45 @@
+/** The guard for a handler of gRPC that answers once. */
+import type { handleUnaryCall, ServerUnaryCall, ServiceError } from '@grpc/grpc-js';
+import { messageOf } from '@herald/core';
+import { callerIn, notLeaderStatus, readNotLeader } from '@herald/wire';
+import { FencedError } from '../errors.ts';
+import type { Leadership } from '../term/leadership.ts';
+import { GuardedCall, type CallGuard } from './guarded-call.ts';
+
+export type UnaryWork<Request, Response> = (
+  call: ServerUnaryCall<Request, Response>,
+  leadership: Leadership,
+) => Response | PromiseLike<Response>;
+
+export function guardUnary<Request, Response>(
+  guard: CallGuard,
+  work: UnaryWork<Request, Response>,
+): handleUnaryCall<Request, Response> {
+  return (call, answer) => {
+    const guarded = new GuardedCall(guard, 'promise');
+    const caller = callerIn(call.metadata);
+    const refusal = guarded.begin(caller, () => true);
+    if (refusal !== undefined) {
+      answer(notLeaderStatus(refusal));
+      return;
+    }
+    // grpc-js emits this whenever a call ends, even if its status has been sent.
+    if (call.cancelled) guarded.close();
+    else call.on('cancelled', () => guarded.close());
+    guarded
+      .run((leadership) => work(call, leadership))
+      .then((response) => answer(null, response))
+      .catch((error: unknown) =>
+        answer(
+          error instanceof FencedError ? notLeaderStatus(guard.refusal(caller)) : failureOf(error),
+        ),
+      );
+  };
+}
+
+/** P8.2: if the work fails with another server's refusal, it has run all the same. So that status is not passed on. */
+function failureOf(error: unknown): Partial<ServiceError> {
+  const isStatus =
+    typeof error === 'object' && error !== null && readNotLeader(error) === undefined;
+  return isStatus ? error : new Error(messageOf(error));
+}
