@@ -1,7 +1,7 @@
 /** A marked secret goes into every option and variable that can hold one, and must come out nowhere. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
@@ -9,7 +9,14 @@ import { createClient } from '@herald/client';
 import { createElector } from '@herald/elector';
 import { createLogger } from '@herald/program/log';
 import { ProgramHere, runHere } from '@herald/program/test-support';
-import { eventually, patienceMs, startEtcd, takeFreePorts, temporaryFolder } from '@herald/testbed';
+import {
+  eventually,
+  foundCluster,
+  patienceMs,
+  startEtcd,
+  takeFreePorts,
+  temporaryFolder,
+} from '@herald/testbed';
 import { listCommands } from './commands.ts';
 import { createProgram } from './program.ts';
 
@@ -98,121 +105,198 @@ test('K12: the library quotes no secret that is given in the wrong place', async
   }
 });
 
-test('K12: the credentials in failures of checks and jobs reach no log, etcd, route or command', async () => {
-  await using etcd = await startEtcd();
-  const { path } = await temporaryFolder('herald-secrets');
-  const [grpc, http, service] = (await takeFreePorts(3)).map((port) => `127.0.0.1:${port}`) as [
-    string,
-    string,
-    string,
-  ];
-  const shared = [
-    '--insecure',
-    '--etcd',
-    etcd.endpoint,
-    '--log-level',
-    'debug',
-    '--check-interval',
-    '100ms',
-    '--check-timeout',
-    '20s',
-    '--ttl',
-    '60s',
-  ];
-  await using checked = new ProgramHere(
-    createProgram(),
-    ['elector', ...shared, '--election', 'command', '--listen', grpc, '--http-listen', http],
-    {
-      HERALD_CHECK_COMMAND: `test ! -e ${path}/broken || { echo "no ${url}"; env | grep ${mark}; false; }`,
-    },
-  );
-  // The other elector's port answers 404.
-  await using asking = new ProgramHere(
-    createProgram(),
-    ['elector', ...shared, '--election', 'url', '--listen', service, '--join', grpc],
-    { HERALD_CHECK: `http://app:${mark}@${http}/missing?q=${mark}` },
-  );
-  let log = '';
-  const destination = { write: (line: string) => void (log += line) };
-  const thrown: unknown[] = [];
-  const logger = createLogger({ name: 'library', level: 'debug', destination });
-  const error = logger.error.bind(logger);
-  // A program's own logger gets the fields as they are.
-  const child = () =>
-    Object.assign(Object.create(logger) as typeof logger, {
-      error: (fields: object, text: string) => {
-        thrown.push(fields);
-        error(fields, text);
-      },
-    });
-  let isBroken = false;
-  const fail = (): never => {
-    throw Object.assign(new Error(`cannot reach ${url}`), { config: { url } });
-  };
-  await using library = await createElector({
-    ...{ insecure: true, listen: '127.0.0.1:0', join: [grpc], ttlSeconds: 60 },
-    etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
-    elections: ['job', 'health'],
-    health: ({ election }) => election === 'job' || !isBroken || fail(),
-    handleSignals: false,
-    logger: Object.assign(Object.create(logger) as typeof logger, { child }),
-  });
-  library.election('job').schedule('* * * * *', fail, { since: new Date(0) });
-  const patiently = ['--insecure', '--timeout', '20s'];
-  const stored = async () => JSON.stringify((await etcd.keys('herald/')).map(({ value }) => value));
-  await checked.logged('leadership started');
-  await herald([
-    'step-down',
-    ...patiently,
-    '--elector',
-    grpc,
-    '--election',
-    'command',
-    '--reason',
-    `move to ${url}`,
-  ]);
-  await eventually(
-    'both lead',
-    () =>
-      checked.stdout.split('leadership started').length > 2 &&
-      library.election('health').isLeader(),
-  );
-  isBroken = true;
-  writeFileSync(join(path, 'broken'), '');
-  await eventually('each failure is stored or logged', async () => {
-    const text = await stored();
-    const causes = ['move to http://…@', 'no http://…@'];
-    const isRecorded = text.split('cannot reach http://…@').length > 2;
-    return (
-      causes.every((cause) => text.includes(cause)) &&
-      isRecorded &&
-      asking.stdout.includes('answered 404')
-    );
-  });
+/** A form that no pattern knows, and a password in a URL, which not even the log gets. */
+const password = 'hunter 2';
+const ownText = `tool -a ${mark} postgres://app:${password}@db`;
+const shown = `tool -a ${mark} postgres://…@db`;
 
-  assertClean(await stored(), 'etcd');
-  assertClean(checked.stdout + checked.stderr + asking.stdout + asking.stderr + log, 'a log');
-  assert.match(inspect(thrown, { depth: 9 }), /cannot reach/);
-  assertClean(inspect(thrown, { depth: 9 }), "the program's logger");
-  const elections = ['command', 'url', 'job', 'health'];
-  const ofElections = elections.flatMap((name) =>
-    ['history', 'leader', 'convergence'].map((part) => `v1/elections/${name}/${part}`),
-  );
-  for (const route of [
-    'leader',
-    'livez',
-    'readyz',
-    'metrics',
-    'v1/elections',
-    'v1/members',
-    ...ofElections,
-  ])
-    assertClean(await (await fetch(`http://${http}/${route}`)).text(), route);
-  for (const argv of [['status'], ['status', '--json'], ['runs', 'job'], ['history', 'health']]) {
-    const { stderr, stdout } = await herald([...argv, ...patiently, '--join', grpc]);
-    assert.match(stdout, /http:\/\/…@/);
-    assertClean(stdout + stderr, argv.join(' '));
-  }
+for (const security of ['with keys', 'insecure']) {
+  test(`K12: ${security}, the text of a job or a check reaches only the log and operators`, async () => {
+    await using etcd = await startEtcd();
+    await using folder = await temporaryFolder('herald-secrets');
+    const { path } = folder;
+    await herald(['certs', '--cluster', 'default', '--out', path]);
+    await foundCluster(etcd, 'default');
+    const isInsecure = security === 'insecure';
+    const as = (role: string) => (isInsecure ? ['--insecure'] : ['--keys', join(path, role)]);
+    const ports = (await takeFreePorts(4)).map((port) => `127.0.0.1:${port}`);
+    const [grpc, http, nodeHttp, nodeGrpc] = ports as [string, string, string, string];
+
+    // An earlier release has stored its texts.
+    const at = '2027-01-01T00:00:00Z';
+    const run = {
+      due: at,
+      attempt: 1,
+      by: 'old',
+      epoch: '1',
+      begun: at,
+      result: 'failed',
+      detail: ownText,
+    };
+    const job = { schedule: '0 0 1 1 *', timezone: 'UTC', lineage: 0, since: at, runs: [run] };
+    const end = { cause: 'failed-check', detail: ownText, at };
+    const leaderships = [{ token: '0:1', id: 'old', began: at, end }];
+    await etcd.ctl('put', 'herald/default/.jobs/old', JSON.stringify({ herald: 1, ...job }));
+    await etcd.ctl(
+      'put',
+      'herald/default/.history/old',
+      JSON.stringify({ herald: 1, leaderships }),
+    );
+
+    const common = [
+      '--log-level',
+      'debug',
+      '--check-interval',
+      '100ms',
+      '--check-timeout',
+      '20s',
+      '--ttl',
+      '60s',
+    ];
+    await using checked = new ProgramHere(
+      createProgram(),
+      [
+        'elector',
+        ...as('elector'),
+        ...common,
+        '--etcd',
+        etcd.endpoint,
+        '--election',
+        'command',
+        '--listen',
+        grpc,
+        '--http-listen',
+        http,
+      ],
+      { HERALD_CHECK_COMMAND: `test ! -e ${path}/broken || { echo "${ownText}"; exit 7; }` },
+    );
+    await using node = new ProgramHere(createProgram(), [
+      'node',
+      ...as('node'),
+      '--join',
+      grpc,
+      '--listen',
+      nodeGrpc,
+      '--http-listen',
+      nodeHttp,
+    ]);
+    let log = '';
+    let isBroken = false;
+    const fail = (): never => {
+      throw Object.assign(new RangeError(ownText), { code: 'E_DUMP', signal: ownText });
+    };
+    const destination = { write: (line: string) => void (log += line) };
+    await using library = await createElector({
+      ...(isInsecure ? { insecure: true } : { keys: join(path, 'elector') }),
+      ...{ listen: '127.0.0.1:0', join: [grpc], ttlSeconds: 60, handleSignals: false },
+      etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
+      elections: ['job', 'health'],
+      health: ({ election }) => election === 'job' || !isBroken || fail(),
+      logger: createLogger({ name: 'library', level: 'info', destination }),
+    });
+    library.election('job').schedule('0 0 1 1 *', fail, { since: new Date(0) });
+    const ask = async (role: string, ...argv: string[]) => {
+      const { stderr, stdout } = await herald([
+        ...argv,
+        ...as(role),
+        '--timeout',
+        '20s',
+        '--join',
+        grpc,
+      ]);
+      return stdout + stderr;
+    };
+    await checked.logged('leadership started');
+    await node.logged('HTTP server ready');
+    const reason = 'see http://wiki/?zipcode=1&email=bob@example.com';
+    const stepDown = await ask('operator', 'step-down', 'command', '--reason', reason);
+    assert.match(stepDown, /stepped down/);
+    await eventually(
+      'both lead',
+      () =>
+        checked.stdout.split('leadership started').length > 2 &&
+        library.election('health').isLeader(),
+    );
+    isBroken = true;
+    writeFileSync(join(path, 'broken'), '');
+
+    const stored = await eventually('each failure is stored', async () => {
+      const keys = (await etcd.keys('herald/')).filter(({ key }) => !key.endsWith('/old'));
+      const text = JSON.stringify(keys.map(({ value }) => value));
+      return text.includes('exit code 7 (') && text.split('RangeError E_DUMP (').length > 2 && text;
+    });
+    assertClean(stored, 'etcd');
+    assert.ok(stored.includes(reason));
+    for (const each of [checked.stdout, log])
+      assert.ok(each.includes(shown) && !each.includes(password), each);
+    assertClean(
+      node.stdout +
+        JSON.stringify(library.election('job').job) +
+        library.election('health').trouble,
+      'the library',
+    );
+
+    const get = async (url: string, until = /^data: .*\n\n/m): Promise<string> => {
+      const response = await fetch(url, { signal: AbortSignal.timeout(patienceMs) });
+      if (!response.headers.get('content-type')?.includes('event-stream')) return response.text();
+      let text = '';
+      for await (const chunk of response.body!) {
+        text += Buffer.from(chunk as Uint8Array).toString();
+        if (until.test(text)) break;
+      }
+      return text;
+    };
+    const bothChecks = new RegExp(
+      `^(?=[^]*check failed: exit code 7)(?=[^]*check failed: RangeError)|${mark}`,
+    );
+    assertClean(await get(`http://${nodeHttp}/v1/overview`, bothChecks), 'the web UI');
+    const elections = ['command', 'job', 'health', 'old'];
+    for (const address of [http, nodeHttp]) {
+      const { paths } = JSON.parse(await get(`http://${address}/openapi.json`)) as {
+        paths: object;
+      };
+      for (const route of Object.keys(paths))
+        for (const name of elections)
+          assertClean(await get(`http://${address}${route.replace('{election}', name)}`), route);
+    }
+    assert.match(await get(`http://${nodeHttp}/v1/elections/health/history`), /E_DUMP/);
+
+    for (const [isOwn, ...argv] of [
+      [true, 'status'],
+      [true, 'runs', 'old'],
+      [true, 'runs'],
+      [true, 'history', 'old'],
+      [false, 'runs', 'job'],
+      [false, 'history', 'health'],
+      [false, 'history', 'command'],
+    ] as const) {
+      const answer = await ask('operator', ...argv, '--json');
+      assert.deepEqual([answer.includes(shown), answer.includes(password)], [isOwn, false], answer);
+      // The two checks and the job.
+      if (argv[0] === 'status')
+        assert.match(
+          answer,
+          /^(?=[^]*exit code 7: tool)(?=[^]*failed: tool)(?=[^]*"detail": ?"tool)/,
+        );
+      if (isInsecure) continue;
+      const forClient = await ask('client', ...argv, '--json');
+      assert.match(forClient, /failed/);
+      assertClean(forClient, argv.join(' '));
+    }
+  });
+}
+
+test('a signing key that was replaced as SECURITY.md says is not trusted after a renewal', async () => {
+  await using folder = await temporaryFolder('herald-secrets');
+  const trusted = async (): Promise<string> => {
+    await herald(['certs', '--cluster', 'prod', '--out', folder.path]);
+    return readFileSync(join(folder.path, 'client', 'trusted-keys.pem'), 'utf8');
+  };
+  const stolen = await trusted();
+  rmSync(join(folder.path, 'elector', 'signing.key'));
+  const replaced = await trusted();
+  assert.ok(!replaced.includes(stolen));
+  assert.equal(await trusted(), replaced);
 });
 
 test('Git ignores the folders that Herald creates for keys, and no others', async () => {

@@ -37,8 +37,8 @@ export const lists = [
       [
         'P5.5',
         'a request that was reported as not sent is sent later',
-        'if (this.#isCancelled) abortWith',
-        'if (false) abortWith',
+        'this.#isCancelled || isRepeat',
+        'isRepeat',
       ],
       [
         'P5.5',

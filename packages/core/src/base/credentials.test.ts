@@ -13,6 +13,13 @@ test('K12: credentials are removed from URLs, and the rest stays', () => {
     ['postgres://me@srv:a@b/s3cret@db/x', 'postgres://…@db/x'],
     [String.raw`"https:\/\/app:s3cret@db\/x"`, String.raw`"https:\/\/…@db\/x"`],
     ['{"u":"https://h/?key=s3cret","error":"boom"}', '{"u":"https://h/?key=…","error":"boom"}'],
+    ['postgres://app:correct horse staple@db/x', 'postgres://…@db/x'],
+    [
+      'http://app:2024/Spring@db or redis://:12 34@cache.example',
+      'http://…@db or redis://…@cache.example',
+    ],
+    ['redis://app:12?ab@cache', 'redis://…@cache'],
+    ['http://a:s3cret@h/?email=bob@example.com', 'http://…@h/?email=bob@example.com'],
     ['postgres://app:s3"cret@db/x', 'postgres://…@db/x'],
     ['amqp://a:s3cret@one,amqp://a:s3cret@two', 'amqp://…@one,amqp://…@two'],
     ['"http://h/p?deep=1&access_token=s3cret".', '"http://h/p?deep=1&access_token=…".'],
@@ -33,6 +40,9 @@ test('texts that only resemble credentials stay as they are', () => {
     'http://registry:4873/@scope/name and mail to ops@example.com',
     'http://[::1]:8080/users/@me?page=2&monkeys=3',
     '{"url":"https://api.example.com","status":403,"user":"bob@example.com"}',
+    'http://h:8080/x?zipcode=1&email=bob@example.com',
+    'http://h?email=bob@example.com',
+    'redis://cache:6379 failed, ask ops@example.com',
     'the token 0:17 is stale; key=value',
   ]) {
     assert.equal(withoutCredentials(text), text);
@@ -50,4 +60,12 @@ test('K12: a text is cleaned before it is shortened', () => {
 test('K7: a URL of many megabytes is cleaned too', () => {
   const long = 'x'.repeat(12_000_000);
   assert.equal(withoutCredentials(`http://app:${long}@db?key=${long}`), 'http://…@db?key=…');
+});
+
+test('K7: only the ends of a huge message, and the start of a huge list, are read', () => {
+  const unread = { toString: () => assert.fail('it was read') };
+  assert.match(messageOf([...Array<string>(10_000).fill('row'), unread]), /^row,.*….*,row$/);
+  // Cleaning all of it would remove everything after the key's first line.
+  const half = ' '.repeat(100_000);
+  assert.match(messageOf(`start${half}-----BEGIN PRIVATE KEY-----${half}end`), /^start +… +end$/);
 });

@@ -4,9 +4,14 @@ export const lists = [
     file: 'credentials.ts',
     tests: ['./credentials'],
     edits: [
-      ['K12', 'a URL keeps its password', 'withUser.test(rest)', 'false'],
+      ['K12', 'a URL keeps its password', ".replace(userInfo, '…@')", ''],
       ['K12', 'a URL keeps its token', ".replace(secretParameter, '$1…')", ''],
       ['K12', 'a private key stays', ".replace(privateKey, '$1…')", ''],
     ],
+  },
+  {
+    file: 'thrown.ts',
+    tests: ['./credentials'],
+    edits: [['K7', 'a huge message is read whole', '8 * messageCharactersMax', 'Infinity']],
   },
 ];

@@ -224,11 +224,11 @@ describe('health checks and proclaim()', { concurrency: 4 }, () => {
     await using fixture = newFixture();
     const throwing = await fixture.join('a', {
       health: () => {
-        throw new Error('disk full');
+        throw Object.assign(new Error('disk full'), { code: 'ENOSPC' });
       },
     });
     const hanging = await fixture.join('b', { health: () => new Promise<boolean>(() => {}) });
-    await eventually('a says why', () => throwing.candidacy.trouble.includes('disk full'));
+    await eventually('a says why', () => throwing.candidacy.trouble.includes('ENOSPC'));
     await eventually('b says why', () => hanging.candidacy.trouble.includes('took longer'));
     assert.match(await etcdctl(etcd.endpoint, 'get', '--prefix', fixture.path), /^$/);
   });

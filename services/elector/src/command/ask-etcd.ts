@@ -2,7 +2,13 @@
 import type { ClusterName, ElectionName } from '@herald/core';
 import { identityOf } from '@herald/gossip-node/command';
 import { ProcessError, visibleText } from '@herald/program';
-import type { History, JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
+import {
+  forOperator,
+  type History,
+  type JobInfo,
+  type JobOrderRequest,
+  type ListedJob,
+} from '@herald/wire';
 import { directlyBelow, formatClusterPath } from '../candidates/candidate.ts';
 import { processClock } from '../time/clock.ts';
 import { defaults } from '../config.ts';
@@ -36,9 +42,10 @@ export function askEtcdDirectly<Answer>(
     const asked = { clusterPath: formatClusterPath(options.prefix, cluster), etcd };
     const stored: StoredInEtcd = {
       elections: () => listElections(asked),
-      history: (election) => readHistory({ ...asked, election }, processClock.dayMs()),
-      jobs: () => listJobs(asked),
-      job: (election) => readJobInfo({ ...asked, election }),
+      history: (election) =>
+        readHistory({ ...asked, election }, processClock.dayMs()).then(forOperator),
+      jobs: () => listJobs(asked).then(forOperator),
+      job: (election) => readJobInfo({ ...asked, election }).then(forOperator),
       forgetRuns: (election) => forgetRuns({ ...asked, election }, processClock.dayMs()),
       orderJob: ({ election, order }) =>
         giveOrder({ ...asked, election }, order, { by, atMs: processClock.dayMs() }),

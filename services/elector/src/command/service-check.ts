@@ -107,7 +107,12 @@ function isGoodOverHttp(url: URL, signal: AbortSignal): Promise<boolean> {
     const request = get(url, { ...addressing, agent: false, signal }, ({ statusCode = 0 }) => {
       request.destroy();
       if (statusCode < 400) resolve(true);
-      else reject(new Error(`${url.origin}${url.pathname} answered ${statusCode}`));
+      else
+        reject(
+          Object.assign(new Error(`${url.origin}${url.pathname} answered ${statusCode}`), {
+            statusCode,
+          }),
+        );
     });
     request.on('error', (error) => {
       reject(failureOf(error));

@@ -7,7 +7,7 @@ type Kind = CheckResult['kind'];
 
 const healthAfter = (checks: readonly Kind[], failuresMax: number) =>
   checks.reduce(
-    (health, kind) => afterCheck(health, { kind, what: '', detail: '' }, failuresMax),
+    (health, kind) => afterCheck(health, { kind, what: '', full: '' }, failuresMax),
     unchecked,
   );
 

@@ -18,7 +18,8 @@ export interface FailedCheck {
   readonly kind: (typeof kinds)[number];
   /** The text that follows "the health check " in messages. */
   readonly what: string;
-  readonly detail: string;
+  /** `what` with the check's own words, for the log and for operators. */
+  readonly full: string;
   readonly isMistake?: boolean;
 }
 
@@ -37,7 +38,7 @@ export interface Health {
   readonly passesInRow: number;
   readonly failuresInRow: number;
   readonly timeoutsInRow: number;
-  readonly lastFailure: Pick<FailedCheck, 'detail' | 'what'> & { readonly isHang: boolean };
+  readonly lastFailure: Pick<FailedCheck, 'full' | 'what'> & { readonly isHang: boolean };
 }
 
 export const unchecked: Health = {
@@ -47,7 +48,7 @@ export const unchecked: Health = {
   passesInRow: 0,
   failuresInRow: 0,
   timeoutsInRow: 0,
-  lastFailure: { what: 'has not run', detail: 'it has not run', isHang: false },
+  lastFailure: { what: 'has not run', full: 'has not run', isHang: false },
 };
 
 /** @param failuresMax The number of consecutive failed checks that make a service unhealthy. */
@@ -66,7 +67,7 @@ export function afterCheck(health: Health, result: CheckResult, failuresMax = 1)
       timeoutsInRow: 0,
     };
   }
-  const { detail, isMistake = false, kind, what } = result;
+  const { full, isMistake = false, kind, what } = result;
   const failuresInRow = health.failuresInRow + 1;
   const timeoutsInRow = kind === 'timeout' ? health.timeoutsInRow + 1 : 0;
   const isExplicit = kind === 'failure' || kind === 'own-timeout';
@@ -81,7 +82,7 @@ export function afterCheck(health: Health, result: CheckResult, failuresMax = 1)
     passesInRow: 0,
     failuresInRow,
     timeoutsInRow,
-    lastFailure: { what, detail, isHang },
+    lastFailure: { what, full, isHang },
   };
 }
 

@@ -8,7 +8,7 @@ import type { Conditions } from '@herald/wire';
 import { untilAborted } from '@herald/wire/wait';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import { oneLineMessage, ElectorError } from '../errors.ts';
+import { oneLineMessage, ElectorError, publicFactsOf, restInLog } from '../errors.ts';
 import type { Trouble } from '../report/trouble.ts';
 import {
   afterCheck,
@@ -58,12 +58,8 @@ export interface Checker {
   ): Promise<FailedCheck | undefined>;
 }
 
-export function failedCheck(
-  kind: FailedCheck['kind'],
-  what: string,
-  detail = `it ${what}`,
-): FailedCheck {
-  return { kind, what, detail };
+export function failedCheck(kind: FailedCheck['kind'], what: string, full = what): FailedCheck {
+  return { kind, what: full === what ? what : `${what} ${restInLog}`, full };
 }
 
 /**
@@ -73,13 +69,13 @@ export function failedCheck(
 export class NoAnswer extends Error {}
 
 export class CheckError extends ElectorError {
-  readonly #detail: string;
+  /** See `Finding`. */
+  readonly fullText: string;
   readonly #isHang: boolean;
 
-  /** @param detail The text that follows "failed check: " in `herald history`. */
-  constructor(message: string, detail: string, isHang: boolean) {
-    super('UNHEALTHY', message);
-    this.#detail = detail;
+  constructor({ full, isHang, what }: Health['lastFailure'], sequel = '') {
+    super('UNHEALTHY', `the health check ${what}${sequel}`);
+    this.fullText = `the health check ${full}${sequel}`;
     this.#isHang = isHang;
   }
 
@@ -88,7 +84,8 @@ export class CheckError extends ElectorError {
   }
 
   static causeOf(problem: ElectorError): Cause & { readonly detail: string } {
-    return { code: 'failed-check', detail: #detail in problem ? problem.#detail : problem.message };
+    const detail = problem.message.replace(/^the health check failed: /, '');
+    return { code: 'failed-check', detail: detail.replace(/^the health check /, 'it ') };
   }
 }
 
@@ -102,8 +99,7 @@ interface HealthContext {
 
 /** Why the service is unhealthy; undefined while it is healthy. */
 export function problemOf({ isHealthy, lastFailure }: Health): CheckError | undefined {
-  const { detail, isHang, what } = lastFailure;
-  return isHealthy ? undefined : new CheckError(`the health check ${what}`, detail, isHang);
+  return isHealthy ? undefined : new CheckError(lastFailure);
 }
 
 /**
@@ -138,8 +134,8 @@ export async function* healthOf(
       trouble?.clear();
     } else {
       const warning = health.hasAnswered
-        ? `this elector does not lead in ${election}: ${problem.message}`
-        : `the check has returned neither true nor false since the start, so this elector does not lead in ${election}: ${problem.message}`;
+        ? `this elector does not lead in ${election}: ${problem.fullText}`
+        : `the check has returned neither true nor false since the start, so this elector does not lead in ${election}: ${problem.fullText}`;
       trouble?.report(problem, {
         warning,
         variant: health.hasAnswered ? undefined : 'never-answered',
@@ -260,9 +256,9 @@ async function ask(
     }
     return answer ? undefined : failedCheck('failure', 'returned false');
   } catch (error) {
-    const trouble = oneLineMessage(error);
+    const [what, full] = [`failed: ${publicFactsOf(error)}`, `failed: ${oneLineMessage(error)}`];
     const kind = signal.aborted ? 'timeout' : kindOf(error);
-    return { ...failedCheck(kind, `failed: ${trouble}`, trouble), isMistake: isMistake(error) };
+    return { ...failedCheck(kind, what, full), isMistake: isMistake(error) };
   }
 }
 

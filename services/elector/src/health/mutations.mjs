@@ -13,4 +13,29 @@ export const lists = [
       ['K1', 'an extra pass ends the start', "health.hasStarted || result.kind === 'pass'", 'true'],
     ],
   },
+  {
+    file: 'health.ts',
+    tests: ['packages/cli/src/secrets'],
+    edits: [
+      [
+        'K12',
+        "a check's error is public",
+        'failedCheck(kind, what, full)',
+        'failedCheck(kind, full)',
+      ],
+    ],
+  },
+  {
+    file: '../service.ts',
+    tests: ['packages/cli/src/secrets'],
+    edits: [
+      ['K12', 'a client counts as an operator', "role === 'operator' && ", ''],
+      [
+        'K12',
+        "an insecure node serves a check's text",
+        ' && call.metadata.get(publishesKey).length === 0',
+        '',
+      ],
+    ],
+  },
 ];

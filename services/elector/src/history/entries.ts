@@ -104,7 +104,8 @@ function formatEntry({ beganMs, end, former, id, token }: Entry) {
     end: end && {
       cause: end.cause.code,
       by: ifSet(end.cause.by, readName),
-      detail: end.cause.detail === '' ? undefined : ifSet(end.cause.detail, readDetail),
+      detail: end.cause.detail ? readDetail(end.cause.detail) : end.cause.privateDetail,
+      public: end.cause.code === 'failed-check' && end.cause.detail ? true : undefined,
       exitCode: end.cause.exitCode,
       earliest: end.earliestMs === end.atMs ? undefined : formatTime(end.earliestMs),
       at: formatTime(end.atMs),
@@ -145,13 +146,14 @@ function readSighting(value: unknown): Sighting {
 }
 
 function readEnd(value: unknown): End {
-  const { at, by, cause, detail, earliest = at, exitCode } = fieldsIn(value);
+  const { at, by, cause, detail, earliest = at, exitCode, ...rest } = fieldsIn(value);
   const code = textIn(cause);
+  const isPrivate = code === 'failed-check' && rest['public'] !== true;
   return {
     cause: {
       code: isCauseCode(code) ? code : 'unknown',
       by: ifSet(by, readName),
-      detail: ifSet(detail, readDetail),
+      [isPrivate ? 'privateDetail' : 'detail']: ifSet(detail, readDetail),
       exitCode: ifSet(exitCode, (each) => wholeNumberIn(each, 0, 255)),
     },
     earliestMs: readTime(earliest),

@@ -5,8 +5,8 @@
  * Rule P16.3: The time without a leader lies within the stated range if the clocks of both electors
  * agree. If they do not, it is still limited to what the successor has measured by its own clock.
  */
-import { limits, type FencingToken, type NodeId } from '@herald/core';
-import type { LeadershipEnd, ListedLeadership } from '@herald/wire';
+import { limits, withoutCredentials, type FencingToken, type NodeId } from '@herald/core';
+import { onlyForOperators, type LeadershipEnd, type ListedLeadership } from '@herald/wire';
 import { compareTokens } from '../guard/index.ts';
 import { describeCause, type Cause } from '../term/cause.ts';
 import type { Entry } from './entries.ts';
@@ -67,7 +67,8 @@ function endOf(known: Known, next: Known | undefined, untilMs: number): Leadersh
   // Unless the successor has seen this leadership, one that recorded nothing may lie in between.
   const minMs = seen === undefined ? 0 : untilMs - latestMs;
   const cause = causeOf(known);
-  const { by, code, detail = '', exitCode } = cause;
+  const { by, code, detail = '', exitCode, privateDetail = '' } = cause;
+  const own = { ...cause, detail: withoutCredentials(privateDetail) };
   return {
     cause: code,
     summary: describeCause(cause),
@@ -77,6 +78,8 @@ function endOf(known: Known, next: Known | undefined, untilMs: number): Leadersh
     earliestMs,
     latestMs,
     gap: earliestMs === undefined ? undefined : { minMs, maxMs: untilMs - earliestMs },
+    ...(privateDetail !== '' &&
+      onlyForOperators({ detail: own.detail, summary: describeCause(own) })),
   };
 }
 

@@ -12,4 +12,9 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'entries.ts',
+    tests: ['packages/cli/src/secrets'],
+    edits: [['K12', "an earlier release's check is public", "rest['public'] !== true", 'false']],
+  },
 ];

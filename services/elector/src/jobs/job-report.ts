@@ -1,5 +1,5 @@
 /** What a job tells the log, the program, the metrics and `herald status`, on the leader and on a standby alike. */
-import type { JobInfo } from '@herald/wire';
+import { onlyForOperators, type JobInfo } from '@herald/wire';
 import { Trouble } from '../report/trouble.ts';
 import { toJobInfo } from './job-info.ts';
 import type { EndedRun } from './job-snapshot.ts';
@@ -41,9 +41,11 @@ export class JobReport {
     const info = toJobInfo(this.#record, state.snapshot.held.orders, isAlive, schedule);
     const [before, last] = [info.runs.at(-2), info.runs.at(-1)];
     const isBad = before?.result === 'failed' || before?.result === 'cut-off';
+    const isOwn = last?.result === 'failed' && last.begunMs === state.begun?.begunMs;
+    const own = isOwn && state.end?.message ? onlyForOperators({ detail: state.end.message }) : {};
     return {
       ...info,
-      runs: info.runs.slice(-1),
+      runs: last === undefined ? [] : [{ ...last, ...own }],
       ...(last?.result === 'running' && isBad && { followsFailure: true }),
     };
   }

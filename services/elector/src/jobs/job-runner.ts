@@ -11,11 +11,11 @@
 import { assertNever, Backoff, isInstance } from '@herald/core';
 import { untilAborted } from '@herald/wire/wait';
 import { pace } from '../config.ts';
-import { oneLineMessage } from '../errors.ts';
+import { oneLineMessage, publicFactsOf, restInLog } from '../errors.ts';
 import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import { runAs, type Work } from '../term/work.ts';
-import { RunRemark } from './command-outcome.ts';
+import { CommandFailed, RunRemark } from './command-outcome.ts';
 import { decideRun, futureRunError, type RunEnd, type JobLeader } from './decide-run.ts';
 import type { HeldJob, JobChange } from './etcd-job-store.ts';
 import type { JobReport } from './job-report.ts';
@@ -208,7 +208,13 @@ export class JobRunner {
     const dueRun = { ...term.open, signal: own.signal, due, attempt };
     const working = runAs(this.#hold(term, 'run'), () => work(dueRun)).then(
       (value): RunEnd => ({ result: 'ok', detail: isInstance(value, RunRemark) ? value.text : '' }),
-      (error: unknown): RunEnd => ({ result: 'failed', detail: oneLineMessage(error) }),
+      (error: unknown): RunEnd => {
+        const message = oneLineMessage(error);
+        const detail = isInstance(error, CommandFailed)
+          ? message
+          : `${publicFactsOf(error)} ${restInLog}`;
+        return { result: 'failed', detail, message };
+      },
     );
     // Stop waiting when the leadership ends. Other machines no longer wait for the run either.
     const end = await untilAborted(working, term.held.signal);

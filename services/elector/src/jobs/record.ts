@@ -30,8 +30,10 @@ export interface Run extends Extensible {
   readonly begunMs: number;
   /** Undefined while the run is in progress, and until an elector has recorded its end. */
   readonly result?: RunResult | undefined;
-  /** Human-readable text, such as `exit code 3`. */
+  /** Human-readable text, such as `exit code 3`. Anybody may read it. */
   readonly detail?: string | undefined;
+  /** An error's own text, as releases before 0.14 have stored it. Only operators may read it. */
+  readonly privateDetail?: string | undefined;
   /** Undefined if it is not known. */
   readonly endedMs?: number | undefined;
   /**
@@ -57,6 +59,8 @@ export interface JobRecord extends Extensible {
 }
 
 const detailBytesMax = 200;
+/** Any other detail is public only if its writer has marked it so. */
+const exitCodeOnly = /^(?:exit code \d+)?$/;
 /** Incremented when a field changes its meaning, but not when a field is added. */
 const valueFormat = 1;
 export const valueBytesMax = 64 * 1_024;
@@ -87,19 +91,31 @@ export function formatJob({ hasBegun, laterFields, runs, sinceMs, ...record }: J
 export function formatRuns(runs: readonly Run[]): readonly object[] {
   return runs
     .slice(-limits.jobRunsMax)
-    .map(({ attempt, begunMs, by, detail, dueMs, endedMs, ...run }) => ({
-      due: formatTime(dueMs),
-      attempt,
-      by,
-      epoch: String(run.epoch),
-      begun: formatTime(begunMs),
-      result: run.result,
-      detail: detail === undefined ? undefined : printableText(detail, detailBytesMax),
-      ended: endedMs === undefined ? undefined : formatTime(endedMs),
-      orderedBy: run.orderedBy,
-      origin: run.origin,
-      ...run.laterFields,
-    }));
+    .map(
+      ({
+        attempt,
+        begunMs,
+        by,
+        privateDetail,
+        detail = privateDetail,
+        dueMs,
+        endedMs,
+        ...run
+      }) => ({
+        due: formatTime(dueMs),
+        attempt,
+        by,
+        epoch: String(run.epoch),
+        begun: formatTime(begunMs),
+        result: run.result,
+        detail: detail === undefined ? undefined : printableText(detail, detailBytesMax),
+        public: detail === privateDetail || exitCodeOnly.test(detail ?? '') ? undefined : true,
+        ended: endedMs === undefined ? undefined : formatTime(endedMs),
+        orderedBy: run.orderedBy,
+        origin: run.origin,
+        ...run.laterFields,
+      }),
+    );
 }
 
 /** Undefined when the value is not a job's record, or has a later format; never throws. */
@@ -123,8 +139,10 @@ export function readJob(value: string): JobRecord | undefined {
 }
 
 export function readRun(run: Readonly<Record<string, unknown>>): Run {
-  const { attempt, begun, by, detail, due, ended, epoch, orderedBy, origin, result, ...others } =
-    run;
+  const { attempt, begun, by, detail, due, ended, epoch, orderedBy, origin, ...rest } = run;
+  const { public: isPublic, result, ...others } = rest;
+  const text = detail === undefined ? undefined : printableText(textIn(detail), detailBytesMax);
+  const isPrivate = isPublic !== true && !exitCodeOnly.test(text ?? '');
   if (result !== undefined && !results.includes(result)) throw new Error('must be a result');
   return {
     dueMs: timeIn(due),
@@ -133,7 +151,7 @@ export function readRun(run: Readonly<Record<string, unknown>>): Run {
     epoch: BigInt(textIn(epoch, /^[0-9]{1,19}$/)),
     begunMs: timeIn(begun),
     ...(result !== undefined && { result: result as RunResult }),
-    ...(detail !== undefined && { detail: printableText(textIn(detail), detailBytesMax) }),
+    ...(text !== undefined && { [isPrivate ? 'privateDetail' : 'detail']: text }),
     ...(ended !== undefined && { endedMs: timeIn(ended) }),
     ...(orderedBy !== undefined && {
       orderedBy: printableText(textIn(orderedBy), limits.nameBytesMax),

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { format } from 'node:util';
+import { format, inspect } from 'node:util';
 import { parseElectionName } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
+import { publicFactsOf } from '../errors.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { CommandFailed } from './command-outcome.ts';
 import type { DueRun } from './job-plan.ts';
@@ -57,4 +58,64 @@ test('a run that blocks the event loop is reported once, if that costs the lease
     leadership.abort();
   });
   assert.match(said, /^.*event loop was blocked.* for 5\.0 s.*retry runs it up to three times.*$/);
+});
+
+/** What a program's own logger gets of a thrown value. */
+async function loggedOf(thrown: unknown): Promise<unknown> {
+  let logged: unknown;
+  const logger = { error: ({ err }: { err: unknown }) => (logged = err) } as never;
+  const run = { signal: new AbortController().signal } as DueRun;
+  const work = (): never => {
+    throw thrown;
+  };
+  await withReports(work, { clock: new SetClock(1), logger, retry: false })(run).catch(
+    () => undefined,
+  );
+  return logged;
+}
+
+test('K7: a logger gets a small error as it is, and any other cut and cleaned', async () => {
+  const small = Object.assign(new TypeError('no', { cause: new Error('why') }), { at: new Date() });
+  assert.equal(await loggedOf(small), small);
+  const text = 'x'.repeat(1_000_000);
+  const cyclic = { self: {} };
+  cyclic.self = cyclic;
+  const secret = 'postgres://app:s3cret@db';
+  const rows = Array<unknown>(40).fill(Array<string>(40).fill(text.slice(0, 1_000)));
+  for (const data of [
+    text,
+    Buffer.from(text),
+    text.split(''),
+    rows,
+    cyclic,
+    secret,
+    new URL(secret),
+  ]) {
+    const logged = await loggedOf(
+      Object.assign(new RangeError('no upload'), { status: 500, config: { data } }),
+    );
+    const printed = inspect(logged, { depth: null, maxArrayLength: null, maxStringLength: null });
+    assert.ok(printed.length < 100_000 && !printed.includes('s3cret'), printed.slice(0, 500));
+    assert.match(printed, /RangeError]?: no upload\n +at [^]*status: 500/);
+  }
+});
+
+test('K12: only short identifiers and numbers of an error are public', () => {
+  const error = (fields: object): Error => Object.assign(new Error('secret'), fields);
+  for (const [thrown, facts] of [
+    [
+      error({ name: 'AxiosError', code: 'ERR_BAD_RESPONSE', response: { status: 500 } }),
+      'AxiosError ERR_BAD_RESPONSE answered 500',
+    ],
+    [
+      new TypeError('fetch failed', { cause: error({ code: 'ECONNREFUSED' }) }),
+      'TypeError ECONNREFUSED',
+    ],
+    [error({ code: 2, signal: null }), 'code 2'],
+    [error({ status: 3, signal: 'SIGTERM' }), 'SIGTERM exit code 3'],
+    [error({ name: 'my secret', code: 'a'.repeat(41), status: 'secret' }), 'an error'],
+    ['secret', 'an error'],
+    [undefined, 'an error'],
+  ] as const)
+    assert.equal(publicFactsOf(thrown), facts);
 });

@@ -10,7 +10,6 @@ import {
   tryRead,
   visibleLines,
   visibleText,
-  withoutCredentials,
   type ElectionName,
 } from '@herald/core';
 import { formatTime } from '@herald/core/wording';
@@ -24,6 +23,8 @@ import type { DueRun } from './job-plan.ts';
 const tickMs = 500;
 /** etcd grants no lease below 2 s, so a stall of less than half of that cannot cost the lease. */
 const stallMsMin = 1_000;
+const errorKeys = ['name', 'message', 'stack', 'cause', 'errors'];
+const keysMax = 50;
 
 interface Shown {
   readonly due?: Date;
@@ -51,11 +52,35 @@ function describeThrown(thrown: unknown): string {
   return visibleLines(messageOf(text ?? thrown));
 }
 
-/** The program's logger may print any part of an error, so one with credentials is replaced by its cleaned text. */
-function cleaned(thrown: unknown): unknown {
-  const text = tryRead(() => inspect(thrown, { depth: 5, maxStringLength: null })) ?? '';
-  if (withoutCredentials(text) === text) return thrown;
-  return Object.assign(new Error(messageOf(thrown)), { stack: messageOf(text) });
+/**
+ * Cleans and shortens a thrown value, because a logger may print all of it, and a request's body of 100 MB would cost
+ * the lease. Returns the value itself if it needs neither.
+ */
+function cut(value: unknown, budget = { left: 65_536 }, depth = 4): unknown {
+  if (typeof value !== 'string' && (typeof value !== 'object' || value === null)) return value;
+  if ((budget.left -= 16) < 0) return '…';
+  if (typeof value === 'string' || value instanceof URL) {
+    const text = messageOf(value);
+    budget.left -= text.length;
+    return text === String(value) ? value : text;
+  }
+  if (depth === 0 || ArrayBuffer.isView(value)) return '…';
+  const isError = 'stack' in value;
+  const own = Object.keys(Array.isArray(value) ? value.slice(0, keysMax + 1) : value);
+  const keys = [
+    ...(isError ? errorKeys.filter((key) => key in value) : []),
+    ...own.slice(0, keysMax),
+  ];
+  const parts = keys.map(
+    (key) => [key, tryRead(() => Reflect.get(value, key) as unknown)] as const,
+  );
+  const kept = parts.map(([key, part]) => [key, cut(part, budget, depth - 1)] as const);
+  if (own.length <= keysMax && kept.every(([, part], at) => Object.is(part, parts[at]?.[1])))
+    return value;
+  return Object.assign(
+    isError ? new Error() : Array.isArray(value) ? [] : {},
+    Object.fromEntries(kept),
+  );
 }
 
 interface Reporting {
@@ -76,7 +101,10 @@ export function withReports(
     } catch (err) {
       const { attempt, due } = run;
       if (isNews(err, run))
-        reporting.logger.error({ due, attempt, err: cleaned(err) }, 'run threw an error');
+        reporting.logger.error(
+          { due, attempt, err: tryRead(() => cut(err)) },
+          'run threw an error',
+        );
       throw err;
     } finally {
       endWatch();

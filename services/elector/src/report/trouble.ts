@@ -29,11 +29,13 @@ export class Trouble {
   ): void {
     const code = isElectorError(error) ? error.code : 'INTERNAL';
     const text = oneLineMessage(error);
+    const { fullText } = (isElectorError(error) ? error : {}) as Partial<Finding>;
     // etcd's errors name a key, but have the same cause in all elections.
     const topic = condition.startsWith('ETCD_') ? code : undefined;
     const isDue = this.#conditions.set(condition, {
       ...this.#about,
       text,
+      fullText,
       topic,
       remedy: condition === 'ETCD_REFUSED' ? remedyOfRefusal(error) : undefined,
       ...more,
@@ -41,7 +43,7 @@ export class Trouble {
     // Any other error is a bug in Herald, and only then is the stack useful.
     const isOurFault = code === 'INTERNAL';
     const level = !isDue ? 'debug' : isOurFault ? 'error' : 'warn';
-    const fields = { code, trouble: text, ...(isOurFault && { err: error }) };
+    const fields = { code, trouble: fullText ?? text, ...(isOurFault && { err: error }) };
     this.#logger[level](fields, `trouble while ${this.#about.activity}`);
   }
 

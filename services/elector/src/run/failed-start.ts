@@ -4,7 +4,7 @@
  *
  * Rule K14: An elector whose command failed at the start of its last leadership does not count as a standby.
  */
-import type { History } from '@herald/wire';
+import { forOperator, type History } from '@herald/wire';
 import { aborted } from '@herald/wire/wait';
 import type { Candidacy } from '../candidacy.ts';
 import { describeCause, timedOutExitCode } from '../term/cause.ts';
@@ -52,7 +52,8 @@ export async function watchStarts(
   const recall = async (): Promise<void> => {
     const { leaderships } = await history();
     const { beganMs = 0, end } = leaderships.findLast(({ leaderId }) => leaderId === id) ?? {};
-    if (end && !hasLed() && isFailedStart(end, end.latestMs - beganMs)) report(end.summary);
+    if (end && !hasLed() && isFailedStart(forOperator(end), end.latestMs - beganMs))
+      report(end.summary);
   };
   // Other conditions report an etcd that fails, and a history that cannot be read.
   const keepRecalling = (): Promise<void> =>

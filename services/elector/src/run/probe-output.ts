@@ -1,4 +1,4 @@
-/** The end of a probe's output, as a short line for the log, the status and the history. */
+/** The end of a probe's output, as a short line for the log and for operators. */
 import type { Readable } from 'node:stream';
 import { withoutCredentials } from '@herald/core';
 import { visibleText } from '@herald/program';
@@ -14,19 +14,13 @@ export const shellArguments = [
 
 /** More than is shown, so that the shell's messages are recognised by their beginning. */
 const keptBytesMax = 16 * 1_024;
-/** Leaves room for Herald's own words in the 256 bytes that the history stores. */
-const shownBytesMax = 180;
+const shownCharactersMax = 180;
 
 /** The messages of dash, BusyBox and bash. */
 const forkRefused = new RegExp(
   `^${shellName}: (?:(?:line )?\\d+: |eval: )*(?:cannot fork|can't fork|fork: )`,
   'im',
 );
-/** Bash quotes the command after a syntax error, and when a signal has ended a process of it. */
-const quotations = [
-  new RegExp(`^(${shellName}: .*?)\`.*`, 'gm'),
-  new RegExp(`^(${shellName}: line \\d+: +\\d+ \\w+).*(?:\\n +\\d+ .*)*`, 'gm'),
-];
 
 export class ProbeOutput {
   #kept = Buffer.alloc(0);
@@ -46,15 +40,9 @@ export class ProbeOutput {
 
   /** `words`, followed by the end of the output if there is any. */
   after(words: string): string {
-    const text = quotations.reduce(
-      (all, each) => all.replace(each, '$1…'),
-      withoutCredentials(this.#kept.toString()),
-    );
-    const line = Buffer.from(visibleText(text.trim().replace(/\s+/g, ' ')));
-    if (line.length === 0) return words;
-    if (line.length <= shownBytesMax) return `${words}: ${line.toString()}`;
-    // The cut may split a character.
-    const end = line.subarray(Buffer.byteLength('…') - shownBytesMax).toString();
-    return `${words}: …${end.replace(/^\uFFFD{1,3}/, '')}`;
+    const text = withoutCredentials(this.#kept.toString()).trim().replace(/\s+/g, ' ');
+    const line = visibleText(text);
+    const shown = line.length > shownCharactersMax ? `…${line.slice(-shownCharactersMax)}` : line;
+    return shown === '' ? words : `${words}: ${shown.toWellFormed()}`;
   }
 }

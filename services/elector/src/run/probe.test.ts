@@ -1,10 +1,8 @@
 /** Real shells as probes. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { eventually, needsLinux, patienceMs, processRuns, temporaryFolder } from '@herald/testbed';
@@ -13,7 +11,6 @@ import { allOf, failedCheck, healthOf, type Checker } from '../health/health.ts'
 import type { FailedCheck } from '../health/after-check.ts';
 import { ProcessSession } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';
-import { ProbeOutput, shellArguments } from './probe-output.ts';
 import { Probe } from './probe.ts';
 
 /** The command finds a file of its own in `$FILE`. */
@@ -65,7 +62,8 @@ for (const [command, kind, what] of [
   const skip = command.includes('/dev/std') && needsLinux('a pipe through /proc');
   test(`the finding of: ${command}`, { skip }, async (t) => {
     const found = await (await setUp(t, command)).ask();
-    assert.deepEqual([found?.kind, found?.what], [kind, what]);
+    assert.deepEqual([found?.kind, found?.full], [kind, what]);
+    assert.doesNotMatch(found?.what ?? '', /disk|redis/);
   });
 }
 
@@ -81,24 +79,9 @@ test('K12: the command is neither in the arguments of its shell nor in the varia
 
 test('only the end of a huge binary output is the reason', async (t) => {
   const { ask } = await setUp(t, 'head -c 5000000 /dev/urandom; echo the end; exit 1');
-  const { detail = '' } = (await ask()) ?? {};
-  assert.match(detail, /^exit code 1: …\P{Cc}*the end$/u);
-  assert.ok(Buffer.byteLength(detail) <= 220);
+  const { full = '' } = (await ask()) ?? {};
+  assert.match(full, /^failed: exit code 1: …\P{Cc}{1,180}the end$/u);
 });
-
-for (const command of ['true -a hunter2 (', `sh -c 'kill -9 $$' hunter2; exit 1`]) {
-  test(`the reason leaves out what bash quotes of: ${command}`, async () => {
-    const { stderr } = spawnSync('bash', shellArguments, {
-      env: { ...process.env, HERALD_CHECK_COMMAND: command },
-    });
-    assert.match(stderr.toString(), /hunter2/);
-    const [output, stream] = [new ProbeOutput(), Readable.from([stderr])];
-    output.readFrom(stream);
-    await once(stream, 'end');
-    assert.match(output.after('failed'), /syntax error|Killed/);
-    assert.doesNotMatch(output.after('failed'), /hunter2/);
-  });
-}
 
 for (const child of ['sleep 600', 'sleep 600 >&- 2>&-']) {
   test(`a child that is left behind does not delay the answer, and is killed: ${child}`, async (t) => {

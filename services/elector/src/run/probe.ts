@@ -1,8 +1,7 @@
 /**
  * `--check-command`: a shell command, such as `redis-cli ping`, that exits with 0 while the service is healthy.
  *
- * One probe runs at a time, however many elections there are. The command may hold a password, and findings travel to
- * other members and to etcd, so no finding quotes it.
+ * One probe runs at a time, however many elections there are.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -115,7 +114,9 @@ export class Probe implements Checker, AsyncDisposable {
     );
     const output = new ProbeOutput();
     const exit = await this.#untilEnded(shell, streams, output, signal);
-    if (exit === undefined) return failedCheck('timeout', output.after(tookLong));
+    const failed = (kind: FailedCheck['kind'], what: string) =>
+      failedCheck(kind, what, output.after(what));
+    if (exit === undefined) return failed('timeout', tookLong);
 
     const [code, killedBy] = exit;
     if (code === 0) {
@@ -125,10 +126,9 @@ export class Probe implements Checker, AsyncDisposable {
     if (output.isForkRefused) return notStarted('its shell cannot fork');
     // A probe that is killed, for example for lack of memory, has given no answer.
     if (code === null || code === killedCode)
-      return failedCheck('inconclusive', output.after(`died of ${killedBy ?? 'SIGKILL'}`));
-    const trouble = output.after(`exit code ${code}`);
-    if (notRunCodes.includes(code)) this.#warnOfMistake(trouble);
-    return failedCheck('failure', `failed: ${trouble}`, trouble);
+      return failed('inconclusive', `died of ${killedBy ?? 'SIGKILL'}`);
+    if (notRunCodes.includes(code)) this.#warnOfMistake(output.after(`exit code ${code}`));
+    return failed('failure', `failed: exit code ${code}`);
   }
 
   /** Kills what is left of the probe at its end. Undefined if it did not exit in time. */

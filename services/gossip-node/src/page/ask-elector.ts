@@ -1,8 +1,10 @@
 /** The calls that the page's node makes to electors. */
+import { Metadata } from '@grpc/grpc-js';
 import type { Address, ElectionName } from '@herald/core';
 import {
   ElectorClient,
   insecureChannel,
+  publishesKey,
   type History,
   type StatusResponse,
   type TlsKeeper,
@@ -18,6 +20,7 @@ export interface AskElector {
 /** With a second between two looks at the cluster, an elector that has frozen is reported within 3 s. */
 const timeoutMs = { status: 1_500, history: 2_000 } as const;
 const idleMs = 10_000;
+const publishing = () => Metadata.fromHttp2Headers({ [publishesKey]: '1' });
 
 type Call<Answer> = (
   options: { readonly deadline: number },
@@ -56,7 +59,7 @@ export function createAskElector(tls: TlsKeeper | undefined): AskElector {
     status: async (address) => {
       const client = take(address) ?? dial(address);
       const status = await ask<StatusResponse>(timeoutMs.status, (options, done) =>
-        client.status({ election: undefined }, options, done),
+        client.status({ election: undefined }, publishing(), options, done),
       ).catch((error: unknown) => {
         client.close();
         throw error;
@@ -71,7 +74,7 @@ export function createAskElector(tls: TlsKeeper | undefined): AskElector {
     history: (address, election) => {
       const client = dial(address);
       return ask<History>(timeoutMs.history, (options, done) =>
-        client.getHistory({ election }, options, done),
+        client.getHistory({ election }, publishing(), options, done),
       ).finally(() => client.close());
     },
   };
