@@ -246,7 +246,7 @@ export const lists = [
   },
   {
     file: 'guarded-call.ts',
-    tests: ['./promise'],
+    tests: ['./promise', 'integration-tests/src/hand-over/frameworks'],
     edits: [
       ['P12.12', 'a function ends before its promise', 'this.#isPending || ', ''],
       ['P12.12', 'a function loses its leadership in a hand-over', 'this.#term?.held ?? ', ''],
