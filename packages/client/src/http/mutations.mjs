@@ -139,4 +139,9 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'dispatch-watch.ts',
+    tests: ['./fetch'],
+    edits: [['P5.5', 'a POST is written again after GOAWAY', '++writes > 1', 'false']],
+  },
 ];
