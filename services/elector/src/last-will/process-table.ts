@@ -75,9 +75,9 @@ export function isShell(pid: number): boolean {
   return shell.test(attempt(() => readlinkSync(`/proc/${pid}/exe`)) ?? '');
 }
 
-/** Whether the process has no handler for SIGTERM, which is bit 14 of its mask. False if it is hidden. */
+/** Whether the process has no handler for SIGTERM, which is bit 14 of its mask. False if it is hidden, but true if it is gone. */
 export function lacksTermHandler(pid: number): boolean {
-  return /^SigCgt:\s\w*[0-389ab]\w{3}$/m.test(textOf(`${pid}/status`));
+  return /^SigCgt:\s\w*[0-389ab]\w{3}$/m.test(textOf(`${pid}/status`)) || !send(pid, 0);
 }
 
 /** `readFileSync` would allocate 64 KiB for each process. The fields that are used fit into this. */
