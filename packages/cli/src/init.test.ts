@@ -87,3 +87,20 @@ test(
     }
   },
 );
+
+test(
+  'with a check command, it hides its arguments, and changes nothing else',
+  { skip },
+  async () => {
+    await using folder = await temporaryFolder('herald-init');
+    const herald = join(folder.path, 'herald');
+    const script = `#!/bin/sh\ntr '\\0' '\\n' </proc/1/cmdline; printf '[%s]' "$@"; tr '\\0' ' ' </proc/$$/environ; cat`;
+    await writeFile(herald, script, { mode: 0o755 });
+    const given = ['PATH=/usr/bin:/bin', 'a.b=c'];
+    const words = ['elector', '', '--check-command', `pgrep -f 'worker' "$a"\n`];
+    const withInput = ['sh', '-c', 'echo input | "$@"', 'sh', 'env', '-i', ...given];
+    const { stdout } = await runProgram([...withInput, ...init, herald, ...words]);
+    const shown = words.map((word) => `[${word}]`).join('');
+    assert.equal(stdout, `/bin/sh\n${initPath}\n${shown}${given.join(' ')} input`);
+  },
+);

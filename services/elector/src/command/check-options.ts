@@ -79,6 +79,8 @@ export function openChecker(
   });
   if (command === undefined) return overNetwork && tolerant(overNetwork);
 
+  // Take the arguments out of the process list, where a check such as `pgrep -f worker` would find them.
+  process.title = `herald ${process.argv[2] ?? ''}`;
   // One probe answers for all elections, so it is told only what they have in common.
   const [first] = elections;
   const isShared = {

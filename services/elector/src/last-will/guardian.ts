@@ -13,6 +13,7 @@ import { atDeadline, overdueMs } from './deadline.ts';
 import type { LeasedGroup, Will } from './last-will.ts';
 import { removeNotice } from './notice.ts';
 import { ProcessSession, forbiddenStopSignals } from './process-session.ts';
+import { hasProc } from './process-table.ts';
 import { revokeLeases } from './revoke.ts';
 import { stopSession } from './stop-session.ts';
 
@@ -24,6 +25,9 @@ const pollMs = 2;
 // the leader, and cannot wait for its will to learn which signal that is.
 for (const signal of Object.keys(constants.signals))
   if (!forbiddenStopSignals.includes(signal)) process.on(signal, () => undefined);
+
+// The path of the installation may hold the name of a service that a check looks for with `pgrep -f`.
+if (hasProc) process.title = 'node last-will/guardian.js';
 
 try {
   // Tells the parent that this process has started up.

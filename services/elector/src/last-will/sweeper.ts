@@ -51,9 +51,10 @@ export class Sweeper implements AsyncDisposable {
     if (this.#input !== undefined || this.#isClosed) return this.#input;
     const ignore = (): void => undefined;
     try {
-      // Its arguments lack the words that `pkill -f` is given to end Herald or Node.
-      const shell = spawn('/bin/sh', ['-c', script, 'lease-sweeper'], {
+      // Its arguments lack the words that `pkill -f` is given to end Herald or Node, or `pgrep -f` to find a service.
+      const shell = spawn('/bin/sh', ['-c', 'eval "$SWEEP"', 'lease-sweeper'], {
         cwd: '/',
+        env: { ...process.env, SWEEP: script },
         detached: true, // out of the reach of Ctrl-C
         stdio: ['pipe', 'ignore', 'ignore'],
       }).on('error', ignore);
