@@ -44,7 +44,7 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
   });
   const [first, second, earlier] = hosts;
   const [page, earlierPage] = [await readSection(), await readSection(earlierCommit)];
-  const reload = page.phrase('systemctl reload');
+  const reload = 'systemctl reload herald-elector';
 
   let hasFailed = false;
   /** After a failure the fleet is in an unknown state, so later steps fail at once instead of timing out. */
@@ -203,24 +203,27 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
     }),
   );
 
-  await step('new certificates are used after a reload, without a restart', async () => {
-    await handTo(first);
-    const pid = await first.property('MainPID');
-    await rm(join(home, 'keys/elector-1/cert.pem'));
-    await makeKeys();
-    const { serialNumber } = new X509Certificate(
-      await readFile(join(home, 'keys/elector-1/cert.pem')),
-    );
-    const [install = ''] = page.block('elector.env').split('\n');
-    await withoutFailure('new certificates and a reload', async () => {
-      const notes = await notesOf(first, async () => {
-        await first.run(`${install}; ${reload}`);
-        const isNew = async () => (await serialAt(first, home)) === serialNumber;
-        await eventually('the new certificate', isNew);
+  await step(
+    'new certificates are used without a restart, and a reload sends no signal',
+    async () => {
+      await handTo(first);
+      const pid = await first.property('MainPID');
+      await rm(join(home, 'keys/elector-1/cert.pem'));
+      await makeKeys();
+      const { serialNumber } = new X509Certificate(
+        await readFile(join(home, 'keys/elector-1/cert.pem')),
+      );
+      const [install = ''] = page.block('elector.env').split('\n');
+      await withoutFailure('new certificates and a reload', async () => {
+        const notes = await notesOf(first, async () => {
+          await first.run(`${install}; ${reload}`);
+          const isNew = async () => (await serialAt(first, home)) === serialNumber;
+          await eventually('the new certificate', isNew);
+        });
+        assert.deepEqual([notes, await first.property('MainPID')], [[], pid]);
       });
-      assert.deepEqual([notes, await first.property('MainPID')], [[], pid]);
-    });
-  });
+    },
+  );
 
   await step('a lost machine fails only calls in flight, and joins again at its boot', async () => {
     await handTo(second);

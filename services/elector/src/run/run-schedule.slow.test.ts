@@ -26,6 +26,7 @@ const skip = process.platform === 'linux' ? false : 'the commands use flock of L
  * Prints "overlap" if another copy runs. Waits for the file `$0`, and exits with the code in it.
  */
 const command = `exec 9>"$0.lock"; flock -n 9 || { echo overlap; exit 1; }
+  trap 'exit 129' HUP
   echo "due $HERALD_DUE, attempt $HERALD_ATTEMPT, epoch $HERALD_EPOCH"
   while ! [ -s "$0" ]; do sleep 0.1; done
   exit "$(cat "$0")"`;
@@ -65,6 +66,16 @@ describe('P11: a command that is due', { skip, concurrency: 3 }, () => {
     eventually(`attempt ${attempt} of its command`, () =>
       process.lines.some(({ msg = '' }) => msg.startsWith(`due ${due}, attempt ${attempt}, `)),
     );
+
+  test('gets no SIGHUP, although it has a handler', async () => {
+    const { file, runs, start } = await newJob('hang-up');
+    await using only = start('a');
+    await begun(only);
+    only.signal('SIGHUP');
+    await only.logged('signal not passed on');
+    await writeFile(file, '0');
+    assert.equal(await eventually('its result', async () => (await runs())[0]?.result), 'ok');
+  });
 
   test('runs once, and its elector keeps leading, whatever its exit code', async () => {
     const { file, inLine, runs, start } = await newJob('once');

@@ -83,6 +83,7 @@ export class Runner {
   readonly #nextRun: NextRun;
   #group: CommandGroup | undefined;
   #exitCode: number | undefined;
+  #isJob = false;
 
   constructor(options: RunnerOptions) {
     this.#options = options;
@@ -91,15 +92,15 @@ export class Runner {
 
   /**
    * Forwards a signal to the command, if it runs. The `--standby` signal is not forwarded, because
-   * it would tell the command that it leads. SIGHUP is not forwarded if it would end the command,
-   * because operators also send it to make this process reload its certificates.
+   * it would tell the command that it leads. SIGHUP is not forwarded to a job's run, or to a command
+   * without a handler, because operators also send it to make this process reload its certificates.
    */
   passOn(signal: NodeJS.Signals): void {
     const { logger, standby } = this.#options;
     const group = this.#group;
     if (group === undefined) return;
     const isAnnouncement = standby?.kind === 'signal' && standby.signal === signal;
-    if (isAnnouncement || (signal === 'SIGHUP' && !hasHandler(group.id, signal))) {
+    if (isAnnouncement || (signal === 'SIGHUP' && (this.#isJob || !hasHandler(group.id, signal)))) {
       logger.info({ signal, pid: group.id }, 'signal not passed on');
       return;
     }
@@ -200,6 +201,7 @@ export class Runner {
    */
   async runDue(elector: RunningElector, run: DueRun): Promise<RunRemark | undefined> {
     const candidacy = candidacyOf(elector);
+    this.#isJob = true;
     // Wait for the command of an earlier leadership, which is already being ended.
     await this.#group?.ended;
     const variables = {

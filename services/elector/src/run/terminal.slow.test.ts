@@ -115,7 +115,7 @@ describe('a terminal that is closed', { concurrency: 3, skip }, () => {
     'nohup $ONCE &',
     'trap "sleep 2" EXIT; nohup $RUN',
   ]) {
-    test(`${line} keeps running, and passes only a later SIGHUP on`, async (t) => {
+    test(`${line} keeps running, and passes at most a later SIGHUP on`, async (t) => {
       const { close, isFree, noted, notes, pid } = await open(t, line);
       await close();
       await pause(noticeMs);
@@ -123,6 +123,7 @@ describe('a terminal that is closed', { concurrency: 3, skip }, () => {
       await noted('USR2');
       assert.deepEqual(notes(), ['runs', 'USR2']);
       assert.equal(await isFree(), false);
+      if (line.includes('$ONCE')) return;
       await eventually('a later SIGHUP', () => {
         process.kill(pid, 'SIGHUP');
         return notes().includes('HUP');
