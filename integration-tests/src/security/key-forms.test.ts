@@ -254,7 +254,7 @@ describe('P10: a file of keys', () => {
     rmSync(join(root, 'cert.pem'));
     assert.throws(
       () => openKeyFiles({ keys: root, insecure: false, trustedKeys: undefined, ...single }),
-      { code: 'BAD_CONFIGURATION', message: /has no cert\.pem; give a folder written by/ },
+      { code: 'DEPENDENCY_UNAVAILABLE', message: /has no cert\.pem; give a folder written by/ },
     );
     await keys.reload();
     assert.equal(keys.tls.material.cert, good.cert);

@@ -47,7 +47,8 @@ test('K12: no command prints a key or a password that is given in place of a pat
         for (const words of ways) {
           const { exit, stderr, stdout } = await herald([...command, ...words]);
           assertClean(stdout + stderr, `${listed.name} ${flag}`);
-          assert.ok(exit === 2 && stderr.includes(`${flag}: `), stderr);
+          // A path that does not exist gives 3, because it may still appear.
+          assert.ok((exit === 2 || (isPath && exit === 3)) && stderr.includes(`${flag}: `), stderr);
         }
         if (env === undefined) continue;
         const { stderr, stdout } = await herald(command, { [env]: secret });

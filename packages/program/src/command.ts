@@ -70,6 +70,8 @@ export interface OptionProblem {
   readonly field: string;
   /** What is wrong, what was given, and what would be right: `must be at least 1s, got 0s`. */
   readonly message: string;
+  /** Whether the cause is the state of the machine, such as a disk or an address that comes late at a boot. */
+  readonly mayPass?: boolean;
 }
 
 /**
@@ -87,7 +89,9 @@ export function problemsIn(
     return [];
   } catch (error) {
     if (!(error instanceof InvalidValueError)) throw error;
-    return [{ field: flagOf(error.field), message: error.rule }];
+    return [
+      { field: flagOf(error.field), message: error.rule, ...(error.mayPass && { mayPass: true }) },
+    ];
   }
 }
 

@@ -30,7 +30,8 @@ export function parsedBy<T>(parse: (text: string) => T): z.ZodType<T, string> {
     } catch (error) {
       // The rule lacks the name of the field, because the message begins with the option's name.
       const message = error instanceof InvalidValueError ? error.rule : messageOf(error);
-      context.addIssue({ code: 'custom', message });
+      const mayPass = error instanceof InvalidValueError && error.mayPass;
+      context.addIssue({ code: 'custom', message, params: { mayPass } });
       // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- zod's way to give no value
       return z.NEVER;
     }

@@ -46,6 +46,13 @@ test('IPv6 counts only without IPv4', () => {
   );
 });
 
+test('a local bridge does not outrank the IPv6 address of a machine', () => {
+  const [eth0, docker0] = [[ofVersion6('fd00::5')], [ofVersion4('172.17.0.1')]];
+  assert.match(read('own-address:1', { eth0, docker0 }), /fd00::5 \(eth0\), 172.17.0.1 \(docker0/);
+  assert.equal(read('own-address:1', { eth1: docker0, tunnel: eth0 }), '172.17.0.1:1');
+  assert.equal(read('own-address:1', { docker0: [...docker0, ...eth0] }), '172.17.0.1:1');
+});
+
 test('several addresses are an error that lists them', () => {
   const interfaces = { eth0: [ofVersion4('10.0.0.7')], eth1: [ofVersion4('192.168.0.7')] };
   const answer = read('own-address:7410', { lo: loopback, ...interfaces });

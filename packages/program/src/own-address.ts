@@ -27,10 +27,11 @@ const listedAddressesMax = 5;
 const checkEveryMs = 2_000;
 
 /**
- * The bridges of Docker, Podman and libvirt. They stay up while the machine's link is down, but no other machine reaches
+ * The bridges of Docker, Podman, nerdctl, libvirt and LXC. They stay up while the machine's link is down, but no other machine reaches
  * them. A member that moved there would never return, because the machine then has two addresses.
  */
-const localBridge = /^(?:(?:docker|(?:cni-)?podman|virbr)\d+|docker_gwbridge|br-[\da-f]{12})$/;
+const localBridge =
+  /^(?:(?:docker|(?:cni-)?podman|nerdctl|(?:vir|lxc|lxd|incus)br)\d+|docker_gwbridge|br-[\da-f]{12})$/;
 
 export interface MovableMember {
   readonly address: Address;
@@ -111,7 +112,7 @@ export function defaultHost(
 
 /**
  * The only address by which others can reach this machine, with brackets for IPv6, and the name of its interface. IPv6
- * addresses count only if there is no IPv4 address, because nearly every machine has both.
+ * addresses count only if there is no IPv4 address outside local bridges, because nearly every machine has both.
  *
  * @throws InvalidValueError that lists the addresses, and says what to do.
  */
@@ -124,11 +125,14 @@ function ownAddress(
     infos.filter(isReachable).map(({ address, family }) => ({ name, address, family })),
   );
   const ofVersion4 = all.filter(({ family }) => family === 'IPv4');
-  const candidates = ofVersion4.length > 0 ? ofVersion4 : all;
+  const isOutward = ({ name }: { name: string }): boolean => !localBridge.test(name);
+  const candidates = ofVersion4.some(isOutward)
+    ? ofVersion4
+    : all.filter((each) => each.family === 'IPv4' || isOutward(each) || ofVersion4.length === 0);
   const [only, ...others] = candidates;
   if (only === undefined) {
     const rule = `${subject}: this machine has no address but loopback; give host:port`;
-    throw new InvalidValueError(field, rule);
+    throw new InvalidValueError(field, rule, true);
   }
   if (others.length === 0) return { host: dialableHost(only.address), name: only.name };
   const listed = candidates
@@ -139,6 +143,8 @@ function ownAddress(
     field,
     `${subject}: this machine has ${candidates.length} addresses: ${listed.join(', ')}${rest}; ` +
       'give the one by which others reach it, as host:port',
+    // At a boot, several IPv6 addresses can arrive before the only IPv4 address.
+    true,
   );
 }
 

@@ -14,7 +14,7 @@ export const exitCodes = {
   /** The options are wrong, and nothing was done. Retrying will not help. */
   badConfiguration: 2,
   /**
-   * Something that the command needs cannot be reached: etcd, a port or a node. Retrying may help.
+   * Something that the command needs is not available: etcd, a port, a node, an address or valid keys. Retrying may help.
    */
   unavailable: 3,
   /** Nobody leads, or the elector that was asked does not lead. */
@@ -33,7 +33,7 @@ export const exitCodeHelp = [
   '  0  done, or a service was stopped',
   '  1  failed, or did not stop in time',
   '  2  bad options, nothing was done',
-  '  3  not reachable: etcd, a port, a node',
+  '  3  not available: etcd, a port, a node, an address, valid keys',
   '  4  nobody leads, or the elector that was asked does not; status gives 5',
   '  5  a problem was found and printed: status, doctor, runs, step-down --trial',
   '  75 another machine leads: run --no-wait',

@@ -147,8 +147,9 @@ export async function runCommandLine(program: ProgramDefinition, io: ProgramIo):
     return exitCodes.ok;
   }
   if (line.kind === 'refused') {
-    noteError(describeProblems(name, line.problems));
-    return exitCodes.badConfiguration;
+    const mayPass = line.problems.every((each) => each.mayPass === true);
+    noteError(describeProblems(name, mayPass ? 'cannot start' : 'bad options', line.problems));
+    return mayPass ? exitCodes.unavailable : exitCodes.badConfiguration;
   }
   return await runCommand(command, name, program.version, line, io);
 }
@@ -277,9 +278,13 @@ function findCommand(program: ProgramDefinition, argv: readonly string[]): Dispa
   return { kind: 'text', text, exitCode: exitCodes.badConfiguration };
 }
 
-function describeProblems(name: string, problems: readonly OptionProblem[]): string {
+function describeProblems(
+  name: string,
+  verdict: string,
+  problems: readonly OptionProblem[],
+): string {
   const lines = problems.map(({ field, message }) => `  ${field}: ${message}\n`);
-  return `${name}: bad options, nothing was done\n${lines.join('')}Run ${name} --help for every option.\n`;
+  return `${name}: ${verdict}, nothing was done\n${lines.join('')}Run ${name} --help for every option.\n`;
 }
 
 interface SecondSignal {

@@ -9,6 +9,7 @@ import {
   describeMissingKeys,
   KeyFiles,
   keyPathsIn,
+  otherContentOf,
   partyPathsIn,
   takeKeyPath,
   type EtcdPaths,
@@ -131,7 +132,7 @@ interface OpenKeyFiles {
 /**
  * Reads the files now, and again whenever they change.
  *
- * @throws ProcessError `BAD_CONFIGURATION` that names the file and the remedy.
+ * @throws ProcessError `DEPENDENCY_UNAVAILABLE` that names the file and the remedy.
  */
 export function openKeyFiles(
   options: KeyOptions & { readonly insecure: boolean },
@@ -143,7 +144,8 @@ export function openKeyFiles(
     const party = insecure ? undefined : partyPathsIn(keyPathsOf(options), keys, signs);
     return new KeyFiles({ party, etcd }, { report, warn });
   } catch (error) {
-    throw new ProcessError('BAD_CONFIGURATION', describeError(error));
+    // The files may still be arriving, or the clock may be wrong.
+    throw new ProcessError('DEPENDENCY_UNAVAILABLE', describeError(error));
   }
 }
 
@@ -173,8 +175,11 @@ export function securityProblems(
   const missing = needed.filter((file) => paths[file] === undefined);
   if (missing.length === 0) return [];
   if (keys !== undefined) {
-    if (!existsSync(keys)) return [{ field: '--keys', message: `there is no folder ${keys}` }];
-    return [{ field: '--keys', message: describeMissingKeys(keys, missing) }];
+    const message = existsSync(keys)
+      ? describeMissingKeys(keys, missing)
+      : `there is no folder ${keys}`;
+    const mayPass = otherContentOf(keys, missing.includes('signingKey')) === undefined;
+    return [{ field: '--keys', message, mayPass }];
   }
   const message =
     `is required: a folder that "herald certs" wrote (or ${missing.map((file) => flags[file]).join(', ')}). ` +

@@ -199,7 +199,7 @@ export interface Connection {
   readonly pinnedTo: (electorId: string) => Transport & OperatorTransport;
 }
 
-/** @throws ProcessError `BAD_CONFIGURATION`, whose message names the file and the remedy. */
+/** @throws ProcessError `DEPENDENCY_UNAVAILABLE`, whose message names the file and the remedy. */
 export function connect({ transport }: CommandIo, options: SecurityChoice): Connection {
   const { tls, trust: trustedKeys } = openKeyFiles(options);
   const { addressMap, insecure } = options;

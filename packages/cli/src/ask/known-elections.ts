@@ -54,13 +54,13 @@ export async function openElection(
   };
 }
 
-/** @throws ProcessError `BAD_CONFIGURATION` unless exactly one election is known. */
+/** @throws ProcessError unless exactly one election is known. */
 export function onlyElection(known: readonly string[]): ElectionName {
   const [name, ...others] = new Set(known);
   if (name !== undefined && others.length === 0) return parseElectionName(name);
   const why = name === undefined ? 'None was found in the cluster' : describeKnown(known);
   throw new ProcessError(
-    'BAD_CONFIGURATION',
+    name === undefined ? 'DEPENDENCY_UNAVAILABLE' : 'BAD_CONFIGURATION',
     `name an election, as the argument or with --election. ${why}`,
   );
 }

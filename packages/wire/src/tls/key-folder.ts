@@ -69,7 +69,7 @@ export function describeMissingKeys(folder: string, missing: readonly KeyFile[])
 }
 
 /** What `herald certs` has put into the folder, if that is not meant for this party. */
-function otherContentOf(folder: string, signs: boolean): string | undefined {
+export function otherContentOf(folder: string, signs: boolean): string | undefined {
   if (existsSync(join(folder, 'herald.key'))) return 'the keys of the CAs';
   const cert = tryRead(() => new X509Certificate(readAllSync(join(folder, keyFileNames.cert))));
   if (cert === undefined) {

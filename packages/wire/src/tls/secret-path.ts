@@ -34,5 +34,6 @@ function refuseUnlessPath(given: string, field: string): void {
     field,
     `must be a path, but begins with no file or folder in ${folder}${hint}. ` +
       'The value is not shown, because it may be the secret itself. If so, put it into a file',
+    true,
   );
 }

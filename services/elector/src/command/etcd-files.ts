@@ -25,7 +25,7 @@ export function etcdPathsOf(options: Omit<EtcdCommandOptions, 'prefix'>): EtcdPa
  * Opens the key files for a command that connects only to etcd. Such a command needs its Herald
  * certificate only for the name in it.
  *
- * @throws ProcessError `BAD_CONFIGURATION` with a message that names the file and the fix.
+ * @throws ProcessError `DEPENDENCY_UNAVAILABLE` with a message that names the file and the fix.
  */
 export function openEtcdKeys(options: EtcdCommandOptions): KeyFiles {
   const { insecure, keys, tlsCert } = options;
@@ -34,7 +34,7 @@ export function openEtcdKeys(options: EtcdCommandOptions): KeyFiles {
     const party = isNamed ? partyPathsIn(keyPathsOf(options), keys ?? 'the command') : undefined;
     return new KeyFiles({ party, etcd: etcdPathsOf(options) });
   } catch (error) {
-    throw new ProcessError('BAD_CONFIGURATION', describeError(error));
+    throw new ProcessError('DEPENDENCY_UNAVAILABLE', describeError(error));
   }
 }
 

@@ -66,8 +66,13 @@ export function etcdProblems(
   const { etcd: endpoints, etcdPasswordFile, etcdUsername, insecure } = options;
   const { etcdCert: cert, etcdKey: key } = keyPathsOf(options);
   const hasCertificates = options.etcdCa !== undefined || options.etcdCert !== undefined;
+  // The other file of the pair may still arrive in the folder of keys.
+  const isInFolder = ({ field }: OptionProblem): boolean =>
+    field !== flags.etcd && options.keys !== undefined && !(options.etcdCert ?? options.etcdKey);
   return [
     ...halfOfPair({ '--etcd-username': etcdUsername, '--etcd-password-file': etcdPasswordFile }),
-    ...protectionProblems({ cert, endpoints, hasCertificates, insecure, key }, flags),
+    ...protectionProblems({ cert, endpoints, hasCertificates, insecure, key }, flags).map((each) =>
+      isInFolder(each) ? { ...each, mayPass: true } : each,
+    ),
   ];
 }

@@ -1,5 +1,6 @@
 /** Runs a command only while an elector leads. */
 export { CommandCheck } from './command-check.ts';
+export { containerStart } from './container-start.ts';
 export { watchStarts } from './failed-start.ts';
 export { programProblem } from './find-program.ts';
 export { launcherProblem } from './launcher-problem.ts';

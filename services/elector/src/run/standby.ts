@@ -2,7 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import { whyNotOwn, whyNotWritable } from '@herald/program';
+import { whyNotOwn, whyNotWritable, type OptionProblem } from '@herald/program';
 import { draftOf, isNotice, removeNotices, type Notice } from '../last-will/index.ts';
 
 /** A signal, or the path of a file that is there while the command leads. */
@@ -34,14 +34,15 @@ function looksLikeSignal(given: string): boolean {
 }
 
 /** Why the file cannot be used; undefined if it can. */
-export function standbyProblem(standby: Standby | undefined): string | undefined {
+export function standbyProblem(
+  standby: Standby | undefined,
+): Omit<OptionProblem, 'field'> | undefined {
   if (standby?.kind !== 'file') return undefined;
   const { path } = standby;
-  return (
-    whyNotWritable(dirname(path), true) ??
-    whyNotOwn(path, isNotice) ??
-    whyNotOwn(draftOf(path), isNotice)
-  );
+  const unwritable = whyNotWritable(dirname(path), true);
+  const message = unwritable ?? whyNotOwn(path, isNotice) ?? whyNotOwn(draftOf(path), isNotice);
+  // The folder's disk may be mounted later.
+  return message === undefined ? undefined : { message, mayPass: unwritable !== undefined };
 }
 
 /** The file has a line `NAME=value` for each variable, so that a shell can read it with `.` */

@@ -14,7 +14,7 @@ interface MemberSecurity {
 
 /**
  * @param etcd Only for an elector, which also has a signing key.
- * @throws ProcessError `BAD_CONFIGURATION` that names the file and the remedy.
+ * @throws ProcessError that names the file and the remedy.
  */
 export function openSecurity(
   { logger, options, own }: CommandContext<typeof memberOptions>,
