@@ -4,6 +4,7 @@
  * are treated as response streams.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Stream } from 'node:stream';
 import { callerIn } from '@herald/wire';
 import { GuardedCall, type CallGuard } from './guarded-call.ts';
 import {
@@ -32,7 +33,8 @@ export function guardMiddleware(guard: CallGuard, settings: HttpSettings): Guard
     const call = new GuardedCall(guard);
     if (!admit(guard, call, request, response, settings)) return;
     // `response.end(await work())` looks up `end` before its caller can leave, so replacing it only then is too late.
-    onLateEnd(response, () => call.answerIfClosed());
+    // A test's mock keeps its own `end`, on which the test may assert.
+    if (response instanceof Stream) onLateEnd(response, () => call.answerIfClosed());
     next();
   };
 }

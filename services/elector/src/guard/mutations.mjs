@@ -349,12 +349,7 @@ export const lists = [
     file: 'middleware.ts',
     tests: ['./hand-over'],
     edits: [
-      [
-        'P12.3',
-        'an end that was looked up early is missed',
-        'onLateEnd(response, () => call.answerIfClosed());',
-        '',
-      ],
+      ['P12.3', 'an end that was looked up early is missed', 'response instanceof Stream', 'false'],
     ],
   },
 ];
