@@ -16,7 +16,7 @@ RUN npm ci --ignore-scripts --omit=dev --workspace herald \
  && rm -r node_modules/herald node_modules/@herald && mv node_modules / \
  && npm ci --ignore-scripts
 COPY . .
-RUN npm run generate --workspace @herald/wire && npm run compile -- packages/cli && npm run build --workspace @herald/page \
+RUN npm run generate --workspace @herald/wire && npm run build --workspace @herald/page \
  && node scripts/pack.mjs \
  && mkdir /package && tar -xzf dist-packages/herald-[0-9]*.tgz -C /package --strip-components=1
 

@@ -19,7 +19,7 @@ import { dirname } from 'node:path';
  */
 
 /** Names that are left out inside a folder. npm's record of the installation stands for `node_modules`. */
-const ignored = /^(node_modules|\.git)$|\.(map|tsbuildinfo)$/;
+const ignored = /^(node_modules|\.git)$|\.tsbuildinfo$/;
 const installation = 'node_modules/.package-lock.json';
 
 /** The step that assembles a package in `dist/`. Any file may be an input, because its manual follows links. */

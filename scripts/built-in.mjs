@@ -86,10 +86,10 @@ export const protoFiles = {
 export const guardianCode = {
   name: 'guardian',
   load: {
-    filter: { id: /\/last-will\/guardian-launch\.js$/ },
+    filter: { id: /\/last-will\/guardian-launch\.ts$/ },
     handler: async (id) => `export const guardianLaunch = {
       args: [process.versions.deno ? 'eval' : '--eval', 'eval(process.env.HERALD_GUARDIAN)', 'last-will/guardian.js'],
-      env: { HERALD_GUARDIAN: ${JSON.stringify(await asScript(join(dirname(id), 'guardian.js')))} },
+      env: { HERALD_GUARDIAN: ${JSON.stringify(await asScript(join(dirname(id), 'guardian.ts')))} },
     };`,
   },
 };

@@ -6,13 +6,13 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
 import { readableReason, tlsFailureOf } from '@herald/wire';
-import { explain } from '../packages/cli/dist/doctor/etcd.js';
-import { fromServiceError } from '../packages/client/dist/grpc/grpc-errors.js';
-import { silentLogger } from '../packages/member/dist/base/options.js';
-import { Acceptance } from '../packages/member/dist/links/acceptance.js';
-import { closeCauseOf } from '../packages/member/dist/links/dialer.js';
-import { JoinLog } from '../packages/member/dist/links/join-log.js';
-import { reasonOf } from '../services/elector/dist/etcd/etcd-errors.js';
+import { explain } from '../packages/cli/src/doctor/etcd.ts';
+import { fromServiceError } from '../packages/client/src/grpc/grpc-errors.ts';
+import { silentLogger } from '../packages/member/src/base/options.ts';
+import { Acceptance } from '../packages/member/src/links/acceptance.ts';
+import { closeCauseOf } from '../packages/member/src/links/dialer.ts';
+import { JoinLog } from '../packages/member/src/links/join-log.ts';
+import { reasonOf } from '../services/elector/src/etcd/etcd-errors.ts';
 
 /** The warning of a member whose seed fails in this way, and whether that keeps an elector out of elections. */
 function joining(text, isTls) {

@@ -6,7 +6,7 @@ import { readFirstFailure } from './first-failure.mjs';
 const program = `
   import assert from 'node:assert';
   import { test } from 'node:test';
-  import { eventually } from './packages/testbed/dist/eventually.js';
+  import { eventually } from './packages/testbed/src/eventually.ts';
   test('passes', () => {});
   test('has "timed out" in its title', () => assert.equal(1, 2));
   test('waits', () => eventually('nothing', () => false, { timeoutMs: 1 }));

@@ -8,9 +8,9 @@ import { pathToFileURL } from 'node:url';
 import { defaults } from '@herald/client';
 import protobuf from 'protobufjs';
 import { parse } from 'yaml';
-import { createProgram } from '../packages/cli/dist/program.js';
-import { operandsOf } from '../packages/program/dist/command.js';
-import { withLogOptions } from '../packages/program/dist/log/service-logger.js';
+import { createProgram } from '../packages/cli/src/program.ts';
+import { operandsOf } from '../packages/program/src/command.ts';
+import { withLogOptions } from '../packages/program/src/log/service-logger.ts';
 import { listDeclarations } from './reference-of-libraries.mjs';
 
 export const snapshotFile = 'scripts/interface.txt';

@@ -11,9 +11,9 @@ import { leaderChannel, registerHeraldResolver } from '@herald/client/grpc';
 import { openTelemetryHooks } from '@herald/client/opentelemetry';
 import { createTestTier, VirtualClock } from '@herald/client/testing';
 import ts from 'typescript';
-import { leaderGuard } from '../packages/cli/dist/index.js';
-import { createTestElector } from '../packages/cli/dist/testing.js';
-import { takeSettings } from '../services/elector/dist/options/settings.js';
+import { leaderGuard } from '../packages/cli/src/index.ts';
+import { createTestElector } from '../packages/cli/src/testing.ts';
+import { takeSettings } from '../services/elector/src/options/settings.ts';
 import { libraries } from './reference-of-libraries.mjs';
 
 const { Request, Response } = globalThis;

@@ -13,7 +13,7 @@ import {
   takeFreePorts,
   temporaryFolder,
 } from '@herald/testbed';
-import { buildCommit, programOf } from '../integration-tests/dist/deploy/earlier-build.js';
+import { buildCommit, programOf } from '../integration-tests/src/deploy/earlier-build.ts';
 
 const [commit] = process.argv.slice(2);
 const folders = [await temporaryFolder('herald-build'), await temporaryFolder('herald-stored')];

@@ -1,24 +1,38 @@
 /** Functions, types and error codes of the libraries, from their declarations and comments. */
+import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
+import { declarationsOf, writeDeclarations } from './declarations.mjs';
+
+await writeDeclarations();
 
 export const libraries = {
-  herald: 'packages/cli/dist/index.d.ts',
-  'herald/testing': 'packages/cli/dist/testing.d.ts',
-  '@herald/client': 'packages/client/dist/index.d.ts',
-  '@herald/client/grpc': 'packages/client/dist/grpc-native/index.d.ts',
-  '@herald/client/opentelemetry': 'packages/client/dist/opentelemetry.d.ts',
-  '@herald/client/testing': 'packages/client/dist/memory/index.d.ts',
+  herald: declarationsOf('packages/cli/src/index.ts'),
+  'herald/testing': declarationsOf('packages/cli/src/testing.ts'),
+  '@herald/client': declarationsOf('packages/client/src/index.ts'),
+  '@herald/client/grpc': declarationsOf('packages/client/src/grpc-native/index.ts'),
+  '@herald/client/opentelemetry': declarationsOf('packages/client/src/opentelemetry.ts'),
+  '@herald/client/testing': declarationsOf('packages/client/src/memory/index.ts'),
 };
 
 const options = { module: ts.ModuleKind.NodeNext, lib: ['lib.es5.d.ts'], types: [] };
 const host = ts.createCompilerHost(options);
 // Types of other packages are only named here, and take seconds to read.
 host.resolveModuleNameLiterals = (literals, from) =>
-  literals.map(({ text }) =>
-    /^(\.|@herald\/)/.test(text)
-      ? ts.resolveModuleName(text, from, options, host, undefined, undefined, ts.ModuleKind.ESNext)
-      : { resolvedModule: undefined },
-  );
+  literals.map(({ text }) => {
+    if (text.startsWith('.'))
+      return ts.resolveModuleName(
+        text,
+        from,
+        options,
+        host,
+        undefined,
+        undefined,
+        ts.ModuleKind.ESNext,
+      );
+    if (!text.startsWith('@herald/')) return { resolvedModule: undefined };
+    const resolvedFileName = declarationsOf(fileURLToPath(import.meta.resolve(text)));
+    return { resolvedModule: { resolvedFileName, extension: ts.Extension.Dts } };
+  });
 const program = ts.createProgram(Object.values(libraries), options, host);
 const checker = program.getTypeChecker();
 

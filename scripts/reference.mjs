@@ -16,15 +16,15 @@ import {
   trustedKeysMax,
   wireBounds,
 } from '@herald/wire';
-import { showCluster } from '../integration-tests/dist/test-support/shown-cluster.js';
-import { createProgram } from '../packages/cli/dist/program.js';
-import { withLogOptions } from '../packages/program/dist/log/service-logger.js';
-import { flagName, valueName } from '../packages/program/dist/command.js';
-import { nodeWatchesMax } from '../packages/member/dist/node-service.js';
-import { peerLimits } from '../packages/member/dist/server/admission.js';
-import { exitCodeHelp } from '../packages/program/dist/process-error.js';
-import { scheduleCharactersMax } from '../services/elector/dist/jobs/schedule.js';
-import { dnsLimits } from '../services/gossip-node/dist/dns/dns-server.js';
+import { showCluster } from '../integration-tests/src/test-support/shown-cluster.ts';
+import { createProgram } from '../packages/cli/src/program.ts';
+import { withLogOptions } from '../packages/program/src/log/service-logger.ts';
+import { flagName, valueName } from '../packages/program/src/command.ts';
+import { nodeWatchesMax } from '../packages/member/src/node-service.ts';
+import { peerLimits } from '../packages/member/src/server/admission.ts';
+import { exitCodeHelp } from '../packages/program/src/process-error.ts';
+import { scheduleCharactersMax } from '../services/elector/src/jobs/schedule.ts';
+import { dnsLimits } from '../services/gossip-node/src/dns/dns-server.ts';
 import { referencePages } from '../site/reference-pages.mjs';
 import { sectionsOf } from './library-sections.mjs';
 import { describeErrorCodes, describeLibraries } from './reference-of-libraries.mjs';

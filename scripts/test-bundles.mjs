@@ -9,16 +9,16 @@ import { protoFiles } from './built-in.mjs';
 import { failIfUnresolved, neverRequired, pure } from './bundle.mjs';
 
 const PROGRAMS = [
-  'integration-tests/dist/deploy/proxies/replica',
-  'integration-tests/dist/test-support/programs/client',
-  'integration-tests/dist/test-support/programs/elector',
-  'integration-tests/dist/test-support/programs/node',
-  'integration-tests/dist/wiring/at-rest-program',
-  'packages/program/dist/test-support/sample-process',
-  'services/elector/dist/index',
-  'services/elector/dist/memory/index',
-  'services/elector/dist/test-support/leading-program',
-  'services/elector/dist/test-support/signalled-program',
+  'integration-tests/src/deploy/proxies/replica',
+  'integration-tests/src/test-support/programs/client',
+  'integration-tests/src/test-support/programs/elector',
+  'integration-tests/src/test-support/programs/node',
+  'integration-tests/src/wiring/at-rest-program',
+  'packages/program/src/test-support/sample-process',
+  'services/elector/src/index',
+  'services/elector/src/memory/index',
+  'services/elector/src/test-support/leading-program',
+  'services/elector/src/test-support/signalled-program',
 ];
 
 /** Lets each module find the files beside its original. */
@@ -35,7 +35,7 @@ const originalPlaces = {
 
 export async function bundleTestPrograms(folder) {
   const bundle = await rolldown({
-    input: Object.fromEntries(PROGRAMS.map((name) => [name, resolve(`${name}.js`)])),
+    input: Object.fromEntries(PROGRAMS.map((name) => [name, resolve(`${name}.ts`)])),
     platform: 'node',
     onLog: failIfUnresolved,
     external: neverRequired,

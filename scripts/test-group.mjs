@@ -9,14 +9,13 @@ const EXIT_MS = 60_000;
 /** Ends a file that hangs. Each test has its own deadlines. */
 const FILE_MS = 15 * 60_000;
 
-/** @param files Maps the path of each test's source to the file to run. */
 export function testGroup(files) {
-  const folders = [...new Set(Object.keys(files).map(dirname))];
+  const folders = [...new Set(files.map(dirname))];
   const name = folders.length === 1 ? folders[0] : `${folders[0]} and others`;
   describe(name, () => {
     // A suite for each file keeps its hooks to itself.
-    for (const [source, path] of Object.entries(files)) {
-      describe(source, { timeout: FILE_MS }, () => import(pathToFileURL(path).href));
+    for (const path of files) {
+      describe(path, { timeout: FILE_MS }, () => import(pathToFileURL(path).href));
     }
     after(() => {
       setTimeout(() => {

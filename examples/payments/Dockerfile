@@ -3,9 +3,8 @@ ARG NODE_IMAGE=node:26-bookworm-slim
 FROM ${NODE_IMAGE}
 WORKDIR /app
 # Each file is named, so that the folder `keys` stays out of the image.
-COPY package.json package-lock.json herald.tgz tsconfig.json ./
-RUN npm ci --ignore-scripts
+COPY package.json package-lock.json herald.tgz ./
+RUN npm ci --omit=dev --ignore-scripts
 COPY src src
-RUN npm run build && npm prune --omit=dev --ignore-scripts
 USER 1000:1000
-ENTRYPOINT ["node_modules/.bin/herald-init", "node", "dist/main.js"]
+ENTRYPOINT ["node_modules/.bin/herald-init", "node", "src/main.ts"]

@@ -47,7 +47,7 @@ spec:
         - name: payments
           image: registry.example.com/payments:1.0
           # herald-init passes SIGTERM on. After a crash, it keeps the container until the last will has freed the lease.
-          command: [node_modules/.bin/herald-init, node, dist/main.js]
+          command: [node_modules/.bin/herald-init, node, src/main.ts]
           envFrom:
             - secretRef: { name: payments-env } # HERALD_ETCD, DATABASE_URL and BANK_URL
           env:

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
 import pg from 'pg';
 import { eventually, startEtcd, startProgram } from '@herald/testbed';
-import { findPostgres, postgresAdvice, withPostgres } from '../dist/payments/postgres.js';
+import { findPostgres, postgresAdvice, withPostgres } from '../src/payments/postgres.ts';
 
 const postgres = findPostgres();
 const skip = postgres === undefined && `NOT RUN, since PostgreSQL is missing: ${postgresAdvice}`;

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { eventually, startProgram } from '@herald/testbed';
-import { createElector, fence } from '../../packages/cli/dist/index.js';
-import { startTestEtcd } from '../../packages/cli/dist/testing.js';
+import { createElector, fence } from '../../packages/cli/src/index.ts';
+import { startTestEtcd } from '../../packages/cli/src/testing.ts';
 
 const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
-const library = new URL('../../packages/cli/dist/index.js', import.meta.url);
+const library = new URL('../../packages/cli/src/index.ts', import.meta.url);
 const options = { elections: ['a'], listen: '127.0.0.1:0', insecure: true, ttlSeconds: 60 };
 
 test("the README's handler cleans up after the work, and code after the loop is cut without it", async (t) => {

@@ -6,9 +6,9 @@ import { createGrpcTransport } from '@herald/client';
 import { createTestTier } from '@herald/client/testing';
 import { runCommandLine } from '@herald/program';
 import ts from 'typescript';
-import { showCluster } from '../dist/test-support/shown-cluster.js';
-import { overGrpc } from '../../packages/cli/dist/ask/command-io.js';
-import { createProgram } from '../../packages/cli/dist/program.js';
+import { showCluster } from '../src/test-support/shown-cluster.ts';
+import { overGrpc } from '../../packages/cli/src/ask/command-io.ts';
+import { createProgram } from '../../packages/cli/src/program.ts';
 import { describeLibraries } from '../../scripts/reference-of-libraries.mjs';
 import { generate, parseMetrics } from '../../scripts/reference.mjs';
 

@@ -5,8 +5,8 @@ import { after, before, describe, it } from 'node:test';
 import { createClient } from '@herald/client';
 import { howToGetBrowser, launchBrowser } from '@herald/lab/test-support';
 import { eventually, patienceMs, startEtcd, takeFreePorts } from '@herald/testbed';
-import { startHaproxy } from '../dist/deploy/haproxy.js';
-import { whyMissing } from '../dist/deploy/tools.js';
+import { startHaproxy } from '../src/deploy/haproxy.ts';
+import { whyMissing } from '../src/deploy/tools.ts';
 import { newFeed, writeSamples } from './streams-page.mjs';
 
 /** The replicas that hand over cannot lose their lease on a busy machine. The test waits for the others' leases. */

@@ -17,7 +17,7 @@ import {
   temporaryFolder,
 } from '@herald/testbed';
 import { linesOf, readDocument } from '../../scripts/documents.mjs';
-import { findPostgres, postgresAdvice, withPostgres } from '../dist/payments/postgres.js';
+import { findPostgres, postgresAdvice, withPostgres } from '../src/payments/postgres.ts';
 
 ownNetwork();
 
@@ -118,7 +118,7 @@ test('NODE-SERVICE.md: a replica with an empty etcd stops no other', async (t) =
   const postgres = findPostgres();
   assert.ok(postgres, `PostgreSQL is missing: ${postgresAdvice}`);
   const site = await openSite(t);
-  for (const name of ['dist', 'package.json', 'schema.sql']) {
+  for (const name of ['src', 'package.json', 'schema.sql']) {
     cpSync(join('examples/payments', name), join(site.cwd, name), { recursive: true });
   }
   symlinkSync(resolve('node_modules'), join(site.cwd, 'node_modules'));
@@ -127,7 +127,7 @@ test('NODE-SERVICE.md: a replica with an empty etcd stops no other', async (t) =
     await site.succeed(variables + sample('NODE-SERVICE', 'run', 'ON_ERROR_STOP=1 --file'));
     await tryMistakes(site, {
       variables,
-      lines: linesOf(sample('NODE-SERVICE', 'start', 'dist/main.js')),
+      lines: linesOf(sample('NODE-SERVICE', 'start', 'src/main.ts')),
       address: '127.0.0.11:7400',
     });
   });

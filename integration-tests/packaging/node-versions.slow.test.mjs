@@ -10,9 +10,9 @@ const { engines } = JSON.parse(readFileSync('package.json', 'utf8'));
 const versions = { oldest: `${engines.node.replace('>=', '')}.0`, newest: 'latest' };
 
 const files = ['core', 'wire', 'member', 'client', 'program']
-  .map((name) => `packages/${name}/dist`)
+  .map((name) => `packages/${name}/src`)
   .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
-  .filter((path) => path.endsWith('.test.js') && !/\.(slow|timing)\./.test(path));
+  .filter((path) => path.endsWith('.test.ts') && !/\.(slow|timing)\./.test(path));
 
 const [undici] = /(?<=npm install )undici@\d+/.exec(
   readFileSync('docs/reference/client-fetch.md', 'utf8'),

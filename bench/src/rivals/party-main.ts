@@ -12,7 +12,7 @@ const tickMs = 50;
 const workMs = 10;
 
 const { role, place, recipe: name, tuning } = JSON.parse(process.argv[2] ?? '') as PartyOptions;
-const recipe = (await import(`./recipes/${name}.js`)) as Recipe;
+const recipe = (await import(`./recipes/${name}.ts`)) as Recipe;
 const { host } = place;
 
 function record(message: PartyMessage): void {

@@ -260,7 +260,7 @@ export class DayFleet implements AsyncDisposable {
       turnMs: this.#setting.turnMs,
       ttlSeconds: this.#setting.ttlSeconds,
     };
-    return this.#startScript('copy.js', [JSON.stringify(options)], place);
+    return this.#startScript('copy.ts', [JSON.stringify(options)], place);
   }
 
   #startNode(place: Place): Program {
@@ -293,7 +293,7 @@ export class DayFleet implements AsyncDisposable {
       grpcAddresses: grpcAddresses(this.#network),
       turnMs: slow?.kind === 'turns' ? slow.ms : 0,
     };
-    return this.#startScript('callers.js', [JSON.stringify(options)], place);
+    return this.#startScript('callers.ts', [JSON.stringify(options)], place);
   }
 
   async #startCrontab(id: string): Promise<void> {
@@ -303,7 +303,7 @@ export class DayFleet implements AsyncDisposable {
       id,
       variables: { HERALD_ETCD: endpoints.join(), HERALD_PREFIX: prefix, HERALD_KEYS: place.keys },
     };
-    this.#crontabs.push(this.#startScript('crontab.js', [JSON.stringify(options)], place));
+    this.#crontabs.push(this.#startScript('crontab.ts', [JSON.stringify(options)], place));
   }
 
   async #asOperator(...words: readonly string[]): Promise<Program> {

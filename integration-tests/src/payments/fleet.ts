@@ -48,7 +48,7 @@ export class Copy {
   /** Resolves when `/readyz` answers 200, which is when a rolling deployment continues. */
   async start(): Promise<void> {
     const options = { name: this.address, env: this.#env };
-    this.programs.push(startProgram([process.execPath, join(example, 'dist/main.js')], options));
+    this.programs.push(startProgram([process.execPath, join(example, 'src/main.ts')], options));
     await eventually(`${this.address} to be ready`, async (note) => {
       if (!this.program.isRunning) throw new Error(this.program.describeEnd());
       const response = await fetch(`http://${this.address}/readyz`).catch(note);

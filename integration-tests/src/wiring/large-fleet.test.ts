@@ -20,7 +20,7 @@ interface Table {
   set: (record: MemberRecord) => void;
 }
 
-const tableUrl = new URL('state/member-table.js', import.meta.resolve('@herald/core'));
+const tableUrl = new URL('state/member-table.ts', import.meta.resolve('@herald/core'));
 const { MemberTable } = (await import(tableUrl.href)) as { MemberTable: { prototype: Table } };
 
 /** They all have the address of a running elector, so that nobody dials them. */

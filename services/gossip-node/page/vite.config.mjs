@@ -7,7 +7,7 @@ import { defineConfig } from 'vite';
 
 import { serveMadeUpFleet } from './src/test-support/serve-made-up-fleet.ts';
 
-const outDir = join(import.meta.dirname, '../dist/page/static');
+const outDir = join(import.meta.dirname, '../generated/page');
 
 export default defineConfig({
   root: import.meta.dirname,

@@ -20,8 +20,8 @@ const limits = { timeoutMs: rolloutLimits.timeoutMs };
 export async function commandOf(
   program: 'caller' | 'payer' | 'service',
 ): Promise<readonly string[]> {
-  const source = await readFile(new URL(`pods/${program}.js`, import.meta.url), 'utf8');
-  return ['node', '--input-type=module', '--eval', source];
+  const source = await readFile(new URL(`pods/${program}.ts`, import.meta.url), 'utf8');
+  return ['node', '--input-type=module-typescript', '--eval', source];
 }
 
 export class Traffic implements AsyncDisposable {

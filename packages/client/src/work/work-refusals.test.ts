@@ -96,7 +96,7 @@ test('P5.3: non-idempotent work is retried after a 421 only if the leader itself
 });
 
 test('P5.3: the error of a nested call is rethrown with mayHaveRun set, whatever its cause', async () => {
-  const copy = await copyOf<{ HeraldClientError: typeof HeraldClientError }>('../errors.js');
+  const copy = await copyOf<{ HeraldClientError: typeof HeraldClientError }>('../errors.ts');
   for (const kind of [HeraldClientError, copy.HeraldClientError]) {
     for (const cause of [new NotLeaderError(), refusedAt('10.0.0.7', 80)]) {
       const inner = new kind('NOT_LEADER', 'of another election', { cause });
@@ -125,7 +125,7 @@ test('errors of another realm, and of another copy of Herald or grpc-js, are rec
   const cause = refusedAt('10.0.0.7', 80, foreign);
   assert.ok(await isRepeated('10.0.0.7:80', errorWith('fetch failed', { cause }, foreign)));
 
-  const copy = await copyOf<{ NotLeaderError: typeof NotLeaderError }>('../call/work-failure.js');
+  const copy = await copyOf<{ NotLeaderError: typeof NotLeaderError }>('../call/work-failure.ts');
   assert.notEqual(copy.NotLeaderError, NotLeaderError);
   assert.ok(await isRepeated('10.0.0.7:80', new copy.NotLeaderError()));
   assert.ok(!(await isRepeated('10.0.0.7:80', errorWith('of Raft', { name: 'NotLeaderError' }))));

@@ -1,5 +1,5 @@
 /**
- * The last step of the set-up. `node ensure-main.js` makes sure that an etcd is available, and with
+ * The last step of the set-up. `node ensure-main.ts` makes sure that an etcd is available, and with
  * `--etcd-programs` that the programs for the tests are. It prints nothing if they already are.
  * Exit codes are those of `herald`.
  */

@@ -11,7 +11,7 @@ export function bundled(program: URL): URL {
   const checkout = process.env['TEST_BUNDLES_OF'];
   if (checkout === undefined) return program;
   const path = relative(checkout, fileURLToPath(program));
-  const bundle = join(checkout, 'dist/test-bundles', path);
+  const bundle = join(checkout, 'dist/test-bundles', path.replace(/\.ts$/, '.js'));
   if (existsSync(bundle)) return pathToFileURL(bundle);
   throw new TestbedError('bad-input', `scripts/test-bundles.mjs does not list ${path}`);
 }

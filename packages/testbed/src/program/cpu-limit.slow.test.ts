@@ -61,8 +61,8 @@ describe('a cgroup', () => {
     it(`is removed when its owner ends with ${signal}`, async (test) => {
       const url = (path: string) => JSON.stringify(new URL(path, import.meta.url).href);
       const script = `
-        const { startProgram } = await import(${url('./program.js')});
-        const { confine } = await import(${url('./cgroup.js')});
+        const { startProgram } = await import(${url('./program.ts')});
+        const { confine } = await import(${url('./cgroup.ts')});
         const cgroup = await confine(startProgram(['sleep', '1000']).pid, ${JSON.stringify(quota)});
         console.log(JSON.stringify({ msg: 'confined', path: cgroup?.path }));`;
       await using owner = startProgram([process.execPath, '--input-type=module', '-e', script]);

@@ -16,8 +16,8 @@ import { watchOver } from './watchdog.ts';
  * group. It prints what it started, and prints it again whenever its watchdog is replaced.
  */
 const OWNER = `
-  const { startProgram } = await import(${moduleUrl('./program.js')});
-  const { watchdogPid, watchOver } = await import(${moduleUrl('./watchdog.js')});
+  const { startProgram } = await import(${moduleUrl('./program.ts')});
+  const { watchdogPid, watchOver } = await import(${moduleUrl('./watchdog.ts')});
   const { mkdirSync, writeFileSync } = await import('node:fs');
   const folder = process.argv[1];
   watchOver({ kind: 'directory', path: folder });

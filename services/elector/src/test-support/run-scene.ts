@@ -126,7 +126,8 @@ export function runs(program: Program): Promise<unknown> {
 }
 
 export async function guardianOf({ pid }: Program): Promise<number | undefined> {
-  return (await childrenOf(pid)).find(({ command }) => command.includes('guardian.js'))?.pid;
+  return (await childrenOf(pid)).find(({ command }) => command.includes('last-will/guardian.'))
+    ?.pid;
 }
 
 export function noneOverlapped(...programs: readonly Program[]): void {

@@ -29,7 +29,7 @@ export function polarOf(position: RingPosition, rings: number, radius: number): 
 }
 
 export function addLink(
-  path: Pick<Path2D, 'moveTo' | 'lineTo'>,
+  path: Readonly<Record<'moveTo' | 'lineTo', (x: number, y: number) => void>>,
   centre: Point,
   from: Polar,
   to: Polar,

@@ -6,7 +6,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { addApiRoute, sendProblem, type HttpReply, type HttpRoutes } from '@herald/program/http';
 import { z } from 'zod';
 
-const folder = new URL('static/', import.meta.url);
+const folder = new URL('../../generated/page/', import.meta.url);
 const index = 'index.html';
 
 const contentTypes: Readonly<Record<string, string>> = {
