@@ -115,7 +115,7 @@ function hashOf(integrity) {
 }
 
 /** Adds the Node of an archive, as `archive-node.json` pins it. */
-export function withNode(bill, { integrity, version }, arch) {
+export function withNode(bill, { integrity, libatomic, version }, arch) {
   const ref = refOf({ name: 'node', version });
   const node = {
     'bom-ref': ref,
@@ -128,10 +128,20 @@ export function withNode(bill, { integrity, version }, arch) {
     hashes: [hashOf(integrity[arch])],
     licenses: [{ license: { id: 'MIT' } }],
   };
+  const library = {
+    'bom-ref': refOf({ name: 'libatomic', version: libatomic.version }),
+    type: 'library',
+    name: 'libatomic',
+    version: libatomic.version,
+    purl: `pkg:conda/libgcc@${libatomic.version}?channel=conda-forge`,
+    hashes: [{ alg: 'SHA-256', content: libatomic[arch].sha256 }],
+    licenses: [{ expression: 'GPL-3.0-only WITH GCC-exception-3.1' }],
+  };
   const [own, ...others] = bill.dependencies;
+  const dependsOn = [...own.dependsOn, ref, library['bom-ref']];
   return {
     ...bill,
-    components: [...bill.components, node],
-    dependencies: [{ ...own, dependsOn: [...own.dependsOn, ref] }, ...others],
+    components: [...bill.components, node, library],
+    dependencies: [{ ...own, dependsOn }, ...others],
   };
 }

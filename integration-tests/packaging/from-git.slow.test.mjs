@@ -45,15 +45,10 @@ describe('this repository, as npm installs it from git', () => {
   });
 
   it('installs globally with npm 12', async () => {
-    const node = `node-${process.platform}-${process.arch}`;
-    const home = await project('npm-12', `${node}@24`, 'npm@12');
-    const [bin, npm] = [`${node}/bin`, 'npm/bin/npm-cli.js'].map((path) => {
-      return join(home, 'node_modules', path);
-    });
+    const npm = join(await project('npm-12', 'npm@12'), 'node_modules/npm/bin/npm-cli.js');
     const prefix = join(scratch, 'global-from-git');
     const options = ['--global', '--allow-git=root', '--prefix', prefix];
-    const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
-    await execute('node', [npm, 'install', ...options, `git+file://${repository}`], { env });
+    await execute('node', [npm, 'install', ...options, `git+file://${repository}`]);
     await runsJob(join(prefix, 'bin/herald'));
   });
 });

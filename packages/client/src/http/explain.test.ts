@@ -8,9 +8,9 @@ import { closedPort, startServer } from '../test-support/http-leaders.ts';
 import type { LeaderFetch } from './request.ts';
 
 // Make Node create its default dispatcher before undici is imported. Otherwise undici would install its own for all
-// tests in this process. Version 7 also fits the `fetch` of the archive's Node 24.
+// tests in this process.
 new Headers();
-const { Agent, ProxyAgent } = await import('undici');
+const { Agent, ProxyAgent } = await import('undici-8');
 
 type Failure = Error & { readonly code?: string };
 

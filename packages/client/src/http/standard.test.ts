@@ -77,8 +77,7 @@ const bodies: Record<string, (text: string) => NonNullable<RequestInit['body']>>
     return form;
   },
   'a web stream': streamOf,
-  // The standard `fetch` of Node 20 stalls at an empty chunk.
-  'a stream of Node': (text) => Readable.from(text === '' ? [] : [Buffer.from(text)]),
+  'a stream of Node': (text) => Readable.from([Buffer.from(text)]),
   'another object': (text) => [text] as never,
 };
 
@@ -100,9 +99,8 @@ for (const [name, bodyOf] of Object.entries(bodies)) {
 test('client.fetch sends the same methods, URLs and headers as the global fetch', async () => {
   const headers = { 'X-Own': 'a', Accept: 'text/csv', 'Content-Type': 'text/csv' };
   const options = { headers, cache: 'no-store', referrer: 'http://shop.test/a' } as const;
-  // The referrer is empty, because Node 24 drops the referrer of a `Request`.
   const put = () =>
-    new Request(at('/'), { ...options, referrer: '', method: 'PUT', body: 'order' });
+    new Request(at('/'), { ...options, method: 'PUT', body: 'order' });
   const table: Record<string, () => Arguments> = {
     'no options': () => [at('/ä b?c=ä#d')],
     'an empty query': () => [new URL(at('/a?'))],

@@ -291,8 +291,7 @@ describe('P12.9: a cut event stream', { timeout: patienceMs }, () => {
       for (const wait of [
         (stream) => event(stream.end(), 'finish'),
         (stream) => event(stream.end('bye'), 'finish'),
-        // Node 24 itself gives this callback an error.
-        (stream) => called((done) => stream.end('bye', done)).catch(ignore),
+        (stream) => called((done) => stream.end('bye', done)),
       ] satisfies Wait[]) {
         await using opened = await open(protocol, { hasBegun: false });
         assert.equal(

@@ -25,9 +25,7 @@ export async function startRefusingMember(code: number, message: string): Promis
     endpoint: `http://127.0.0.1:${portOf(server)}`,
     refused,
     [Symbol.asyncDispose]: async () => {
-      // On Node 24, `close` of an HTTP/2 server does not return the server.
-      server.close();
-      await once(server, 'close');
+      await server[Symbol.asyncDispose]();
     },
   };
 }
