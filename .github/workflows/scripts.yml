@@ -29,11 +29,11 @@ jobs:
         with:
           node-version: 26
       # The Go of the machine may be too old to build etcd.
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
           cache: false
-      - uses: actions/setup-java@v5
+      - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: 25

@@ -155,15 +155,18 @@ describe('Herald leads in Node', () => {
 });
 
 describe("under Node's permission model", () => {
-  const isStable = process.allowedNodeEnvironmentFlags.has('--permission');
-  const node = (...words) => [
-    ...['node', isStable ? '--permission' : '--experimental-permission'],
-    ...(process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : []),
-    ...[`--allow-fs-read=${realpathSync(shared)}`, ...words],
-  ];
+  const withoutNet = () => ['node', '--permission', `--allow-fs-read=${realpathSync(shared)}`];
+  const node = (...words) => [...withoutNet(), '--allow-net', ...words];
   const crashed = { signal: 'SIGKILL', killed: false };
 
   it('Herald leads', () => leads(shared, node('import.mjs')));
+
+  it('createElector rejects without `--allow-net`, and names that flag', async () => {
+    const code = `require('herald').createElector({ elections: ['a'], insecure: true })
+      .catch((error) => console.log(error.code, error.message))`;
+    const { stdout } = await run(shared, [...withoutNet(), '--eval', code]);
+    assert.match(stdout, /^LISTEN_FAILED .*--allow-net/);
+  });
 
   it('the client can be imported alone', () =>
     run(shared, node('--eval', "require('@herald/client')")));

@@ -10,10 +10,10 @@ const screenOf = (columns: number): Screen => ({
   tone: (text) => text,
 });
 
-test('a table fits any terminal that has at least 40 columns', () => {
+test('a table fits any terminal that has at least 40 columns', async () => {
   const cell = fc.string({ unit: fc.constantFrom('a', 'b', '-'), maxLength: 60 });
   const row = fc.tuple(cell, cell, cell, cell, cell, cell);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(row, { minLength: 1 }),
       fc.integer({ min: 40, max: 200 }),

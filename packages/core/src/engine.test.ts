@@ -13,8 +13,8 @@ import { contact, member, membersFrame } from './test-support/fixtures.ts';
 const wakesPerSecondMax = 50;
 
 describe('the engine, with arbitrary inputs', () => {
-  it('P2: never throws, never goes back to an older version and never exceeds a bound', () => {
-    fc.assert(
+  it('P2: never throws, never goes back to an older version and never exceeds a bound', async () => {
+    await fc.assert(
       fc.property(arbitraryRun, (run) => {
         shellAfter(run);
       }),
@@ -23,8 +23,8 @@ describe('the engine, with arbitrary inputs', () => {
   });
 
   for (const answer of ['nobody answers', 'all refuse'] as const) {
-    it(`P6: an idle engine does not busy-loop (outcome of its dials: ${answer})`, () => {
-      fc.assert(
+    it(`P6: an idle engine does not busy-loop (outcome of its dials: ${answer})`, async () => {
+      await fc.assert(
         fc.property(arbitraryRun, (run) => {
           const shell = shellAfter(run);
           const refuseDials = (): void => {

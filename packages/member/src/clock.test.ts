@@ -69,8 +69,8 @@ test('a clock created from a snapshot of clock offsets counts all suspended time
   assert.ok(Math.abs(clock.nowMs() - startMs - 91_000) <= 20);
 });
 
-test('setting the wall clock does not affect the lease clock', () => {
-  fc.assert(
+test('setting the wall clock does not affect the lease clock', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: -1e10, max: 1e10 })), (steps) => {
       const { clock, run, setWallClock } = newMachine();
       let lastMs = clock.nowMs();
@@ -85,13 +85,13 @@ test('setting the wall clock does not affect the lease clock', () => {
   );
 });
 
-test('the clock is monotonic and counts every suspension longer than 300 ms', () => {
+test('the clock is monotonic and counts every suspension longer than 300 ms', async () => {
   const event = fc.oneof(
     fc.record({ kind: fc.constant('run' as const), ms: fc.nat(10_000) }),
     fc.record({ kind: fc.constant('suspend' as const), ms: fc.nat(100_000) }),
     fc.record({ kind: fc.constant('set' as const), ms: fc.integer({ min: -1e7, max: 1e7 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 30 }), (events) => {
       const { clock, run, suspend, setWallClock } = newMachine();
       let lastMs = clock.nowMs();

@@ -23,12 +23,12 @@ const nasty = fc.string({
   ),
 });
 
-test('untrusted text becomes one line without control characters', () => {
+test('untrusted text becomes one line without control characters', async () => {
   assert.equal(visibleText('one\n\x1b[2J\x9b31m\u202egp'), 'one\\n\\u001b[2J\\u009b31m\\u202egp');
   assert.equal(visibleText('a\u200db\u200b\u{e0041}'), 'a\\u200db\\u200b\\udb40\\udc41');
   assert.equal(visibleText('👩\u200d💻'), '👩\u200d💻');
   assert.equal(visibleText('C:\\näh 😀'), 'C:\\näh 😀');
-  fc.assert(
+  await fc.assert(
     fc.property(nasty, (text) => {
       assert.doesNotMatch(visibleText(text), obeyed);
       assert.doesNotMatch(describeError(new Error(text, { cause: text })), obeyed);
@@ -36,8 +36,8 @@ test('untrusted text becomes one line without control characters', () => {
   );
 });
 
-test('JSON and log lines have their invisible characters escaped, and lose nothing', () => {
-  fc.assert(
+test('JSON and log lines have their invisible characters escaped, and lose nothing', async () => {
+  await fc.assert(
     fc.property(nasty, (text) => {
       const json = visibleJson(JSON.stringify({ text }));
       assert.doesNotMatch(json, obeyed);

@@ -7,9 +7,9 @@ import { fc } from '@herald/testbed/properties';
 import { EventQueue } from './event-queue.ts';
 
 describe('event queue', () => {
-  it('returns events in order of time, then of insertion, while others are added', () => {
+  it('returns events in order of time, then of insertion, while others are added', async () => {
     const arbitraryTimes = fc.array(fc.option(fc.nat({ max: 20 }), { nil: undefined }));
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryTimes, (times) => {
         const queue = new EventQueue<number>();
         const model: { atMs: number; event: number }[] = [];

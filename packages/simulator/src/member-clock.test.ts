@@ -13,8 +13,8 @@ const arbitraryClock = fc
 const arbitraryMs = fc.double({ min: 0, max: 1e9, noNaN: true });
 
 describe('a member’s clock', () => {
-  it('never runs backwards, whatever it is asked', () => {
-    fc.assert(
+  it('never runs backwards, whatever it is asked', async () => {
+    await fc.assert(
       fc.property(arbitraryClock, fc.array(arbitraryMs), ({ clock }, times) => {
         let shownMs = -Infinity;
         for (const ms of times) {
@@ -41,8 +41,8 @@ describe('a member’s clock', () => {
     assert.equal(rates.size, 20);
   });
 
-  it('computes when it will reach a reading, which it has not reached a millisecond earlier', () => {
-    fc.assert(
+  it('computes when it will reach a reading, which it has not reached a millisecond earlier', async () => {
+    await fc.assert(
       fc.property(arbitraryClock, arbitraryMs, ({ clock }, aheadMs) => {
         const readingMs = clock.readMs(0) + aheadMs + 2;
         const dueMs = clock.virtualMs(readingMs);

@@ -70,10 +70,10 @@ describe('the corpus of the wire', () => {
     });
   }
 
-  it('any combination of two cases decodes to a frame or is rejected', () => {
+  it('any combination of two cases decodes to a frame or is rejected', async () => {
     const sample = fc.constantFrom(...corpus).map(({ bytes }) => bytes);
     const share = fc.double({ min: 0, max: 1, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(sample, sample, share, share, (a, b, cutA, cutB) => {
         const head = a.subarray(0, Math.floor(a.length * cutA));
         decodesOrRefuses(Buffer.concat([head, b.subarray(Math.floor(b.length * cutB))]));

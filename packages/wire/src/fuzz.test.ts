@@ -153,8 +153,8 @@ function decodesOrRefuses(codec: Codec<unknown>, bytes: Buffer): 'value' | 'refu
 
 for (const { name, values, codec, numRuns } of subjects) {
   describe(`a ${name}`, () => {
-    it('decodes to a valid value or a WireError from any bytes', () => {
-      fc.assert(
+    it('decodes to a valid value or a WireError from any bytes', async () => {
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
           decodesOrRefuses(codec, Buffer.from(bytes));
         }),
@@ -162,9 +162,9 @@ for (const { name, values, codec, numRuns } of subjects) {
       );
     });
 
-    it('survives a round trip, and decodes to a valid value or a WireError after tampering', () => {
+    it('survives a round trip, and decodes to a valid value or a WireError after tampering', async () => {
       const seen = { value: 0, refused: 0 };
-      fc.assert(
+      await fc.assert(
         fc.property(values, fc.array(edit, { minLength: 1, maxLength: 3 }), (value, edits) => {
           const bytes = codec.encode(value);
           assert.deepStrictEqual(codec.decode(bytes), value);

@@ -229,7 +229,9 @@ describe('a link', () => {
   it('delivers one outcome for each message, whatever the bytes', async () => {
     const address = await serve(echoing);
     const stream = rawClient(rawGossipService, address).link();
-    const samples = fc.sample(fc.uint8Array({ minLength: 1, maxLength: 100 }), 200);
+    const samples = await fc.sample(fc.uint8Array({ minLength: 1, maxLength: 100 }), {
+      numRuns: 200,
+    });
     for (const bytes of samples) stream.write(Buffer.from(bytes));
     stream.end();
     let replies = 0;

@@ -13,8 +13,8 @@ const tries = fc.array(
   }),
 );
 
-test('P5: a retry skips the back-off only if a newer leader is known and the redirect limit allows it', () => {
-  fc.assert(
+test('P5: a retry skips the back-off only if a newer leader is known and the redirect limit allows it', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.nat(clientLimits.redirectsMax), tries, (seed, hints, script) => {
       const log = { redirects: hints };
       const policy = new RetryPolicy(defaults, seededRandom(seed), log);

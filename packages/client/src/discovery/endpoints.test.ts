@@ -14,8 +14,8 @@ function addresses(count: number, host = 'n'): Address[] {
 
 const nodes = (all: Address[]) => all.map((each) => ({ address: each, role: 'node' as const }));
 
-test('bestMember returns an endpoint even if all have failed, unless all are excluded', () => {
-  fc.assert(
+test('bestMember returns an endpoint even if all have failed, unless all are excluded', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),
       fc.array(fc.tuple(fc.nat(9), fc.constantFrom('failed', 'answered', 'moveTo'), fc.nat(5_000))),

@@ -44,8 +44,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constant('attach' as const) },
 );
 
-test('after any number of retries, the last attempt receives all messages in order and then the half-close', () => {
-  fc.assert(
+test('after any number of retries, the last attempt receives all messages in order and then the half-close', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const buffer = new ReplayBuffer();
       let call = new SlowCall();

@@ -35,8 +35,8 @@ function observation(record: LeaderRecord, ageMs: number, receivedAtMs: number):
   return { carried: { sealed, ageMs, hops: 1 }, receivedAtMs, transitMs: 1, source };
 }
 
-test('P2: the cache always holds the newest record, in whatever order records arrive', () => {
-  fc.assert(
+test('P2: the cache always holds the newest record, in whatever order records arrive', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(records, fc.nat(5_000)), { minLength: 1 }), (sequence) => {
       const cache = newCache();
       let newest: Version | undefined;
@@ -96,7 +96,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
 
 test('P2, P5: under random faults, calls meet their deadlines and returned versions never decrease', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.integer(), fc.boolean(), fc.array(steps, { maxLength: 30 }), run),
+    fc.property(fc.integer(), fc.boolean(), fc.array(steps, { maxLength: 30 }), run),
     { numRuns: 150 },
   );
 });

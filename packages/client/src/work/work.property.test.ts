@@ -90,7 +90,7 @@ function perform(behaviour: Behaviour, address: string, { signal }: WorkContext)
 
 test('P2, P5: under random faults, withLeader meets its deadline, never uses an older leader and retries only when safe', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(behaviours, { maxLength: 12 }),
       changes,
       fc.boolean(),

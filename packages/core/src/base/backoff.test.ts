@@ -4,8 +4,8 @@ import { fc } from '@herald/testbed/properties';
 import { Backoff } from './backoff.ts';
 import { seededRandom } from './random.ts';
 
-test('each delay is below a ceiling that doubles with every failure, up to capMs', () => {
-  fc.assert(
+test('each delay is below a ceiling that doubles with every failure, up to capMs', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 1, max: 100 }), (seed, failures) => {
       const random = seededRandom(seed);
       const backoff = new Backoff({ baseMs: 50, capMs: 2_000, random });

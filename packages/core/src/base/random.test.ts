@@ -24,8 +24,8 @@ describe('randomness', () => {
     for (const count of buckets) assert.ok(count > 9500 && count < 10_500, `${count}`);
   });
 
-  it('pickSome returns up to count distinct elements without modifying the list', () => {
-    fc.assert(
+  it('pickSome returns up to count distinct elements without modifying the list', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.nat({ max: 20 }), fc.nat({ max: 25 }), (seed, length, count) => {
         const items = Array.from({ length }, (_, n) => n);
         const picked = pickSome(items, count, seededRandom(seed));

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { TokenBucket } from './token-bucket.ts';
 
-test('a token bucket never admits more than its burst and rate allow', () => {
+test('a token bucket never admits more than its burst and rate allow', async () => {
   const waits = fc.array(fc.double({ min: 0, max: 400, noNaN: true }), { maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 50 }),
       fc.integer({ min: 1, max: 20 }),

@@ -5,9 +5,9 @@ import { parseToken, type TokenLike, printableToken } from './token.ts';
 
 const epochMax = 2n ** 63n - 1n;
 
-test('a token parses the same from numbers, bigints and decimal strings', () => {
+test('a token parses the same from numbers, bigints and decimal strings', async () => {
   const lineages = fc.nat(2 ** 32 - 1);
-  fc.assert(
+  await fc.assert(
     fc.property(lineages, fc.bigInt({ min: 0n, max: epochMax }), (lineage, epoch) => {
       const token = { lineage, epoch };
       const texts = { lineage: String(lineage), epoch: String(epoch) };

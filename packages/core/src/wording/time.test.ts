@@ -32,9 +32,9 @@ test('formatSpan chooses readable units, from milliseconds to days', () => {
   for (const [ms, text] of Object.entries(texts)) assert.equal(formatSpan(Number(ms)), text);
 });
 
-test('formatSpan is accurate to 5 % and respects the rounding direction', () => {
+test('formatSpan is accurate to 5 % and respects the rounding direction', async () => {
   const anyScale = fc.nat(11_000).map((power) => Math.round(10 ** (power / 1_000)));
-  fc.assert(
+  await fc.assert(
     fc.property(anyScale, (ms) => {
       assert.ok(Math.abs(parse(formatSpan(ms)) - ms) <= ms / 20);
       assert.ok(parse(formatSpan(ms, 'down')) <= ms && ms <= parse(formatSpan(ms, 'up')));

@@ -44,7 +44,7 @@ function tryConnect(admission: Admission, address: string): FakeSocket | undefin
   return isAdmitted ? socket : undefined;
 }
 
-test('P6: a connection is refused only when the per-address limit or the total limit is reached', () => {
+test('P6: a connection is refused only when the per-address limit or the total limit is reached', async () => {
   const steps = fc.array(
     fc.record({ address: fc.constantFrom('a', 'b', 'c'), closes: fc.boolean() }),
     { maxLength: 100, size: 'max' },
@@ -53,7 +53,7 @@ test('P6: a connection is refused only when the per-address limit or the total l
     perAddressMax: fc.integer({ min: 1, max: 8 }),
     max: fc.integer({ min: 1, max: 12 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(bounds, steps, ({ perAddressMax, max }, all) => {
       const admission = new Admission({ perAddressMax, max }, silentLogger, () => 0);
       const held: FakeSocket[] = [];

@@ -50,8 +50,8 @@ const known: fc.Arbitrary<KnownLeader & { readonly record: LeaderClaim }> = fc
   });
 
 describe('P9: a leader record over HTTP', () => {
-  test('has ages rounded up, validities rounded down, and exact versions', () => {
-    fc.assert(
+  test('has ages rounded up, validities rounded down, and exact versions', async () => {
+    await fc.assert(
       fc.property(known, (each) => {
         const facts = leaderReply(each);
         const read = leaderReplySchema.parse(JSON.parse(toVisibleJson(facts)));
@@ -86,8 +86,8 @@ describe('P9: a leader record over HTTP', () => {
     assert.equal(textOf({ ...record, leader }), expected('"electorAddress":"a:7400",'));
   });
 
-  test('has a tag that names its version, and matches it in a list of tags', () => {
-    fc.assert(
+  test('has a tag that names its version, and matches it in a list of tags', async () => {
+    await fc.assert(
       fc.property(known, version, (each, other) => {
         const tag = cacheHeaders(each)['etag']!;
         const otherTag = `"${formatVersion(other)}"`;
@@ -99,8 +99,8 @@ describe('P9: a leader record over HTTP', () => {
     );
   });
 
-  test('has a version that survives formatting and parsing, and no other form is accepted', () => {
-    fc.assert(
+  test('has a version that survives formatting and parsing, and no other form is accepted', async () => {
+    await fc.assert(
       fc.property(version, (each) => {
         assert.deepEqual(parseVersion(formatVersion(each)), each);
       }),

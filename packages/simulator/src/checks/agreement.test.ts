@@ -165,8 +165,8 @@ const arbitraryStep = fc.oneof(
 );
 
 describe('agreement', () => {
-  it('keeps running counts of wrong beliefs and of listings that equal a full recount', () => {
-    fc.assert(
+  it('keeps running counts of wrong beliefs and of listings that equal a full recount', async () => {
+    await fc.assert(
       fc.property(fc.array(arbitraryStep, { size: 'medium' }), (steps) => {
         const company = new Company();
         for (const step of steps) {

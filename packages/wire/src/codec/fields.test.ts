@@ -4,8 +4,8 @@ import { fc } from '@herald/testbed/properties';
 import { checkLine, printableText } from './fields.ts';
 
 describe('untrusted text', () => {
-  it('is always made printable and short enough', () => {
-    fc.assert(
+  it('is always made printable and short enough', async () => {
+    await fc.assert(
       fc.property(
         fc.string({
           unit: fc.integer({ min: 0, max: 0xffff }).map((unit) => String.fromCharCode(unit)),

@@ -192,7 +192,7 @@ describe('the pushes that wait for a link', () => {
     ]);
   });
 
-  it('are each sent once, in messages that fit the limit and have valid signatures', () => {
+  it('are each sent once, in messages that fit the limit and have valid signatures', async () => {
     const records = Array.from({ length: 60 }, (_, index) => record(index, { padding: 3 }));
     const step = fc.record({ isSent: fc.nat(30), isLast: fc.nat(30) });
     const steps = fc.array(step, { minLength: records.length, maxLength: records.length });
@@ -215,7 +215,7 @@ describe('the pushes that wait for a link', () => {
       });
       assert.deepEqual(received, sent.map(push));
     });
-    fc.assert(property, { numRuns: 20 });
+    await fc.assert(property, { numRuns: 20 });
   });
 
   it('are sent without the signature if their batch is too large for one message', () => {

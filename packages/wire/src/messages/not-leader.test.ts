@@ -56,8 +56,8 @@ function headerListBytes(lines: Record<string, unknown>): number {
 }
 
 describe('P8: a NOT_LEADER refusal', () => {
-  it('survives a round trip', () => {
-    fc.assert(
+  it('survives a round trip', async () => {
+    await fc.assert(
       fc.property(arbitrary.notLeader, (given) => {
         assert.deepStrictEqual(readNotLeader(notLeaderStatus(given)), given);
       }),
@@ -99,8 +99,8 @@ describe('P8: a NOT_LEADER refusal', () => {
     ]);
   });
 
-  it('is read from the rich status, without the record, if the plain metadata was lost', () => {
-    fc.assert(
+  it('is read from the rich status, without the record, if the plain metadata was lost', async () => {
+    await fc.assert(
       fc.property(arbitrary.notLeader, (given) => {
         const read = changed((metadata) => {
           for (const key of ['reason', 'election', 'leader-bin', 'retry-after-ms']) {
@@ -203,7 +203,7 @@ describe('P8: a NOT_LEADER refusal', () => {
     assert.equal(readNotLeader({}), undefined);
   });
 
-  it('never throws, whatever the trailers hold', () => {
+  it('never throws, whatever the trailers hold', async () => {
     const { metadata: valid } = notLeaderStatus({ ...refusal, retryAfterMs: 5 });
     const text = fc.oneof(
       fc.constantFrom('NOT_LEADER', 'payments', '17', ''),
@@ -232,7 +232,7 @@ describe('P8: a NOT_LEADER refusal', () => {
       { requiredKeys: [] },
     );
     const seen = { read: 0, refused: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(edits, fc.boolean(), (changes, isPlain) => {
         const metadata = valid.clone();
         if (!isPlain) metadata.remove('herald-reason');
@@ -304,8 +304,8 @@ describe('a rich status', () => {
 });
 
 describe("the caller's election and token", () => {
-  it('survive a round trip', () => {
-    fc.assert(
+  it('survive a round trip', async () => {
+    await fc.assert(
       fc.property(arbitrary.caller, (caller) => {
         assert.deepStrictEqual(readCaller(callerMetadata(caller)), caller);
       }),
@@ -364,9 +364,9 @@ describe("the caller's election and token", () => {
     }
   });
 
-  it('are read without throwing, whatever the metadata holds', () => {
+  it('are read without throwing, whatever the metadata holds', async () => {
     const text = fc.stringMatching(/^[ -~]{0,40}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, text, (named, lineage, epoch) => {
         const metadata = new Metadata();
         metadata.set('herald-election', named);

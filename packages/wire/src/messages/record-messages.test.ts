@@ -48,8 +48,8 @@ function decodeRaw(change: object): LeaderRecord {
 }
 
 describe('a leader record', () => {
-  it('survives a round trip', () => {
-    fc.assert(
+  it('survives a round trip', async () => {
+    await fc.assert(
       fc.property(arbitrary.leaderRecord, (record) => {
         const sealed = encodeRecord(record);
         assert.deepStrictEqual(sealed.record, record);

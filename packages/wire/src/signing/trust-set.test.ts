@@ -33,10 +33,10 @@ function arrived(
 }
 
 describe('P7: a trust set', () => {
-  it('accepts what a trusted key has signed, and rejects it if a single bit differs', () => {
+  it('accepts what a trusted key has signed, and rejects it if a single bit differs', async () => {
     const trust = trusting(mine, theirs);
     const whole = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrary.leaderRecord, whole, fc.nat(7), (record, place, bit) => {
         const { bytes, keyId, signature } = encodeRecord(record, signer);
         const sealed = decodeRecord(bytes, keyId, signature);
@@ -57,9 +57,9 @@ describe('P7: a trust set', () => {
     );
   });
 
-  it('reports why it rejects a record', () => {
+  it('reports why it rejects a record', async () => {
     const trust = trusting(mine);
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrary.leaderRecord, (record) => {
         const { bytes, keyId, signature } = encodeRecord(record, signer);
         const objection = (key: string, signed: Uint8Array) =>
@@ -76,13 +76,13 @@ describe('P7: a trust set', () => {
     );
   });
 
-  it('rejects a record of another cluster, and any other use of the key', () => {
+  it('rejects a record of another cluster, and any other use of the key', async () => {
     const elsewhere = createRecordSigner({
       cluster: parseClusterName('signing-tests-2'),
       signingKey: mine.signingKey,
     });
     const trust = trusting(mine);
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrary.leaderRecord, (record) => {
         assert.equal(trust.objectionTo(encodeRecord(record, elsewhere)), 'bad-signature');
         // PROTOCOL.md describes the signed content, so that it can be verified without this
@@ -97,9 +97,9 @@ describe('P7: a trust set', () => {
     );
   });
 
-  it('verifies a record once, and recognises further copies', () => {
+  it('verifies a record once, and recognises further copies', async () => {
     const trust = trusting(mine);
-    const [record] = fc.sample(arbitrary.leaderRecord, 1);
+    const [record] = await fc.sample(arbitrary.leaderRecord, { numRuns: 1 });
     assert.ok(record !== undefined);
     const { bytes, keyId, signature } = encodeRecord(record, signer);
     const intact = Buffer.from(signature);
@@ -115,12 +115,12 @@ describe('P7: a trust set', () => {
     first.signature.set(intact);
   });
 
-  it('rejects no record during a rotation in which old and new keys overlap', () => {
+  it('rejects no record during a rotation in which old and new keys overlap', async () => {
     const rotating = createRecordSigner({ cluster, signingKey: mine.signingKey });
     const trust = trusting(mine);
     let told = 0;
     const stopTelling = trust.onReplaced(() => told++);
-    const [first, second] = fc.sample(arbitrary.leaderRecord, 2);
+    const [first, second] = await fc.sample(arbitrary.leaderRecord, { numRuns: 2 });
     assert.ok(first !== undefined && second !== undefined);
     const old = encodeRecord(first, rotating);
     assert.equal(trust.objectionTo(old), undefined);

@@ -28,14 +28,14 @@ const identity: fc.Arbitrary<PeerIdentity> = fc
   .map((made) => ({ ...made }) as PeerIdentity);
 
 describe('P10: the identity in a certificate', () => {
-  it('every identity is read back from its URI, whatever other names surround it', () => {
+  it('every identity is read back from its URI, whatever other names surround it', async () => {
     const other = fc.constantFrom(
       'DNS:node-1',
       'IP Address:127.0.0.1',
       'URI:spiffe://x/y',
       'DNS:"a\\u002c b"',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(identity, fc.array(other), fc.array(other), (made, before, behind) => {
         const names = [...before, `URI:${formatPeerIdentity(made)}`, ...behind].join(', ');
         assert.deepEqual(readIdentity(names), { kind: 'identity', identity: made });
@@ -43,13 +43,13 @@ describe('P10: the identity in a certificate', () => {
     );
   });
 
-  it('any text is read without throwing, and as an identity only if it holds its URI once', () => {
+  it('any text is read without throwing, and as an identity only if it holds its URI once', async () => {
     const part = fc.oneof(
       fc.string(),
       identity.map((made) => `URI:${formatPeerIdentity(made)}`),
       fc.constantFrom(', ', 'URI:', 'herald://', 'DNS:x', '"', '\\', 'URI:"herald://a/node"'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part), (parts) => {
         const text = parts.join('');
         const reading = readIdentity(text);

@@ -462,13 +462,13 @@ function snapshotsOf(
   return snapshots;
 }
 
-test("P2: published records converge monotonically on etcd's leader, in whatever order reads complete", () => {
+test("P2: published records converge monotonically on etcd's leader, in whatever order reads complete", async () => {
   const step = fc.record({
     kind: fc.constantFrom('join' as const, 'leave' as const, 'change' as const),
     at: fc.nat(10),
   });
   const reads = fc.array(fc.record({ skip: fc.nat(3), delay: fc.nat(3) }), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), reads, (steps, schedule) => {
       const snapshots = snapshotsOf(steps);
       let gossip: HeldRecord | undefined;

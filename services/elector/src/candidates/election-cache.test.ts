@@ -70,7 +70,7 @@ function syncCache(cache: ElectionCache, store: Store): readonly string[] {
 }
 
 describe('the cached candidates of all elections', () => {
-  test('the cache matches etcd after each read, even if the watch missed events or delivered them late', () => {
+  test('the cache matches etcd after each read, even if the watch missed events or delivered them late', async () => {
     const name = fc.constantFrom('p/a/1', 'p/a/2', 'p/a/3', 'p/b/1', 'p/b/x/1', 'p/.paused/e');
     const step = fc.record({
       key: name,
@@ -78,7 +78,7 @@ describe('the cached candidates of all elections', () => {
       isSynced: fc.boolean(),
       delivery: fc.constantFrom('now', 'late', 'never'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const [cache, store] = [newCache(), new Store()];
         const late: Parameters<ElectionCache['applyChange']>[0][] = [];

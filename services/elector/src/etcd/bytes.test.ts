@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { anyCharacter, fc } from '@herald/testbed/properties';
 import { fromBytes, readable, toBytes } from './bytes.ts';
 
-test('any bytes survive a round trip through a string', () => {
-  fc.assert(
+test('any bytes survive a round trip through a string', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.string({ unit: anyCharacter }), (some, text) => {
       const bytes = Buffer.concat([Buffer.from(text), some]);
       assert.deepEqual(toBytes(fromBytes(bytes)), bytes);

@@ -10,8 +10,8 @@ const token: fc.Arbitrary<FencingToken> = fc.record(
 );
 
 describe('a fence', () => {
-  it('P8: admits a leadership exactly when it has admitted no later one', () => {
-    fc.assert(
+  it('P8: admits a leadership exactly when it has admitted no later one', async () => {
+    await fc.assert(
       fc.property(fc.array(token, { maxLength: 30 }), (tokens) => {
         const store = fence();
         let latest: FencingToken | undefined;
@@ -32,8 +32,8 @@ describe('a fence', () => {
     );
   });
 
-  it('orders leaderships by lineage first, because an epoch counts within one history of etcd', () => {
-    fc.assert(
+  it('orders leaderships by lineage first, because an epoch counts within one history of etcd', async () => {
+    await fc.assert(
       fc.property(token, token, token, (a, b, c) => {
         assert.equal(Math.sign(compareTokens(a, b)) + Math.sign(compareTokens(b, a)), 0);
         assert.equal(compareTokens(a, b) === 0, a.lineage === b.lineage && a.epoch === b.epoch);

@@ -32,7 +32,7 @@ function keyOf(id: string, priority: number, createRevision: bigint): CandidateK
   return { ...key, createRevision, modRevision: createRevision, proposal };
 }
 
-test('prefer() picks the highest-priority candidate that has been a standby for the whole delay', () => {
+test('prefer() picks the highest-priority candidate that has been a standby for the whole delay', async () => {
   const delayMs = 1_000;
   const ids = ['a', 'b', 'c'];
   const change = fc.constantFrom('stays', 'stays', 'stays', 'leaves', 'is started again');
@@ -42,7 +42,7 @@ test('prefer() picks the highest-priority candidate that has been a standby for 
   });
   const priority = fc.integer({ min: 0, max: 3 });
   const someSteps = fc.array(step, { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       priority,
       fc.tuple(priority, priority, priority),

@@ -24,8 +24,8 @@ const start = fc.array(fc.constantFrom<Kind>(...kinds, 'extra-pass'));
 const failures = fc.array(fc.constantFrom(...kinds), { maxLength: 6 });
 const limit = fc.integer({ min: 1, max: 5 });
 
-test('K1: a passing extra check during startup gives a leader the normal failure tolerance', () => {
-  fc.assert(
+test('K1: a passing extra check during startup gives a leader the normal failure tolerance', async () => {
+  await fc.assert(
     fc.property(start, failures, limit, (before, after, max) => {
       for (const pass of ['pass', 'extra-pass'] as const) {
         const health = healthAfter([...before, pass, ...after], max);
@@ -36,8 +36,8 @@ test('K1: a passing extra check during startup gives a leader the normal failure
   );
 });
 
-test('K1: a command that never passes a health check fails at the start timeout', () => {
-  fc.assert(
+test('K1: a command that never passes a health check fails at the start timeout', async () => {
+  await fc.assert(
     fc.property(failures, limit, (checks, max) => {
       const health = healthAfter(checks, max);
       assert.deepEqual([health.isHealthy, commandState(health, true)], [false, 'failed']);
@@ -45,8 +45,8 @@ test('K1: a command that never passes a health check fails at the start timeout'
   );
 });
 
-test('during startup, a failed health check puts a command back to starting instead of failed', () => {
-  fc.assert(
+test('during startup, a failed health check puts a command back to starting instead of failed', async () => {
+  await fc.assert(
     fc.property(start, limit, (checks, max) => {
       const health = healthAfter(checks, max);
       const isReady = checks.findLast((kind) => kind !== 'not-started') === 'extra-pass';
@@ -56,8 +56,8 @@ test('during startup, a failed health check puts a command back to starting inst
   );
 });
 
-test('after startup, a command fails only when too many health checks fail', () => {
-  fc.assert(
+test('after startup, a command fails only when too many health checks fail', async () => {
+  await fc.assert(
     fc.property(start, failures, limit, (before, after, max) => {
       const state = commandState(healthAfter([...before, 'pass', ...after], max), false);
       assert.equal(state, isTolerated(after, max) ? 'ready' : 'failed');

@@ -152,7 +152,7 @@ test('a malformed value in the lineage key is never accepted', () => {
   assert.equal(readMark(`{"herald":1,"lineage":${lineageMax + 1},"clusterId":"7"}`), undefined);
 });
 
-test('P2: the accepted (lineage, revision) never decreases, for any sequence of reads', () => {
+test('P2: the accepted (lineage, revision) never decreases, for any sequence of reads', async () => {
   const value = fc.oneof(
     fc.constant(undefined),
     fc.constant('garbage'),
@@ -161,7 +161,7 @@ test('P2: the accepted (lineage, revision) never decreases, for any sequence of 
   const reads = fc.array(
     fc.tuple(fc.bigInt({ min: 1n, max: 9n }), value, fc.constantFrom('7', '8')),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(reads, fc.option(fc.nat(3), { nil: undefined }), (sequence, tierLineage) => {
       const gossip = tierLineage === undefined ? undefined : gossipAt(tierLineage, 5n);
       let last: AcceptedLineage | undefined;

@@ -153,12 +153,12 @@ test('the signal aborts at the deadline even if isLeader() is not called', async
   assert.equal(ticket.ending, 'deadline');
 });
 
-test("P1.2: the local deadline is never later than the lease's expiry in etcd, with up to 10 % clock drift", () => {
+test("P1.2: the local deadline is never later than the lease's expiry in etcd, with up to 10 % clock drift", async () => {
   // etcd starts the TTL no earlier than the holder sent the renewal, on a clock that runs up to 10 % faster. Every
   // renewal that reaches etcd before the lease expires succeeds, whatever its delay.
   const renewal = fc.record({ afterMs: fc.nat(900), delayMs: fc.nat(200) });
   const rate = fc.double({ min: 0.9, max: 1.1, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(renewal, { maxLength: 20 }), rate, (renewals, etcdRate) => {
       const ttlMs = 3_000;
       const { lease, clock } = newLease(undefined, ttlMs);

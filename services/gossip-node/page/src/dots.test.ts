@@ -14,8 +14,8 @@ const entry: fc.Arbitrary<CensusEntry> = fc.record(
 );
 
 describe('the picture of the tree', () => {
-  it('shows every member once, never closer to the centre than its parent', () => {
-    fc.assert(
+  it('shows every member once, never closer to the centre than its parent', async () => {
+    await fc.assert(
       fc.property(fc.array(entry), id, (entries, leaderId) => {
         const positions = treePositions(entries, leaderId);
         const names = positions.map((position) => position.entry.nodeId);
