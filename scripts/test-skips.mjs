@@ -27,6 +27,8 @@ const ALLOWED = [
   },
   // A package has no manual of its own once the site is hosted.
   { file: '/documents.test.', reason: 'the links lead to the homepage' },
+  // The same files on the same Node would prove nothing new.
+  { file: '/node-versions.', reason: 'npm test has run on this Node' },
   // The jobs on Linux run these.
   { file: '', reason: 'it needs Linux', applies: platform === 'darwin' },
 ];

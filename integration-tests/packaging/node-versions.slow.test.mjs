@@ -42,8 +42,11 @@ describe('tests of what is published', async () => {
       assert.equal((await execute(node, ['-e', dispatch], { cwd: home })).stdout, 'ok');
     });
 
-    it(`pass on the ${name} Node, ${version}`, async () => {
+    it(`pass on the ${name} Node, ${version}`, async (t) => {
       const node = join(home, 'node_modules', name, 'bin/node');
+      const { stdout: found } = await execute(node, ['--version']);
+      // `npm test` runs these files on the Node that runs this test.
+      if (found.trim() === process.version) return t.skip('npm test has run on this Node');
       // With this variable set, the nested runner would report to the outer one.
       const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
       const options = { env, maxBuffer: 2 ** 28 };

@@ -4,9 +4,10 @@ import { TestbedError } from './testbed-error.ts';
 
 /**
  * The default timeout. It is long, because a machine that is busy with builds can need more than
- * ten seconds to start three processes. A passing test never waits for it.
+ * ten seconds to start three processes. A passing test never waits for it. The mutation
+ * test shortens it for a test that it expects to fail.
  */
-export const patienceMs = 60_000;
+export const patienceMs = Number(process.env['TESTBED_PATIENCE_MS'] ?? 60_000);
 const firstPollMs = 10;
 const lastPollMs = 100;
 const errorsShownMax = 10;
