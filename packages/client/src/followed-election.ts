@@ -37,6 +37,7 @@ import {
   type WatchLeaderOptions,
   type WithLeaderOptions,
 } from './options/client-options.ts';
+import { Backlog } from './base/backlog.ts';
 import { quotas } from './base/quota.ts';
 import type { CancelTimer } from './base/clock.ts';
 import { checked, HeraldClientError, refuseMore } from './errors.ts';
@@ -105,6 +106,8 @@ export class FollowedElection implements Election {
   readonly fetch: LeaderFetch;
   readonly #followed: ElectionContext;
   readonly #parts: ClientParts;
+  /** Undefined over a transport in memory, which has no turns and no connections. */
+  readonly #backlog: Backlog | undefined;
   readonly #warnIfNoRecord: () => CancelTimer;
   #watches = 0;
   /** A copy of `closing.aborted`. That getter is slower than all the rest of a cached `getLeader` call. */
@@ -121,7 +124,10 @@ export class FollowedElection implements Election {
       (work, options, limit) => this.#work(work, options, limit),
       this.#followed,
     );
-    cache.onChange(changeReporter(cache, parts));
+    const endOfTurn = parts.transport.endOfTurn?.bind(parts.transport);
+    const width = clientLimits.backlogWidth;
+    this.#backlog = endOfTurn && new Backlog({ clock: parts.clock, endOfTurn, width });
+    cache.onChange(changeReporter(cache, parts, this.#backlog));
     onAbort(parts.closing, () => {
       this.#isClosed = true;
     });
@@ -329,9 +335,11 @@ export class FollowedElection implements Election {
       );
       const cachedRecord = this.#freshRecord(call.requirement, call.startedAtMs);
       return await call.observe(() =>
-        atLeader(this.#followed, call, verify, cachedRecord, (leader, known) =>
-          act(call, leader, known),
-        ),
+        atLeader(this.#followed, call, cachedRecord, {
+          isVerifying: verify,
+          backlog: what === 'withLeader' ? this.#backlog : undefined,
+          act: (leader, known) => act(call, leader, known),
+        }),
       );
     } catch (error) {
       this.#parts.counters.failures++;
@@ -381,8 +389,12 @@ export class FollowedElection implements Election {
   }
 }
 
-/** Counts adopted records, and calls the `onChange` hook for those that are not renewals. */
-function changeReporter(cache: LeaderCache, { clock, counters, hooks }: ClientParts): () => void {
+/** Counts adopted records. For those that are not renewals, it restarts the backlog and calls the `onChange` hook. */
+function changeReporter(
+  cache: LeaderCache,
+  { clock, counters, hooks }: ClientParts,
+  backlog: Backlog | undefined,
+): () => void {
   let reported: Version | undefined;
   return () => {
     const { known } = cache;
@@ -391,6 +403,7 @@ function changeReporter(cache: LeaderCache, { clock, counters, hooks }: ClientPa
     const { version } = known.sealed.record;
     if (reported !== undefined && isSameChange(reported, version)) return;
     reported = version;
+    backlog?.restart();
     hooks.onChange?.(leaderUpdate(known, clock.nowMs()));
   };
 }

@@ -38,6 +38,8 @@ interface WorkProgress {
    * asks nodes for the record of this epoch.
    */
   hintedEpoch: bigint;
+  /** Set if the call ended while it waited for its turn at a known leader. */
+  hasEndedInBacklog?: true;
 }
 
 export class PendingCall implements Disposable {

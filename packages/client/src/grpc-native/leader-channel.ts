@@ -52,6 +52,11 @@ export interface LeaderChannelOptions {
    */
   readonly waitForReady?: boolean;
   /**
+   * Has the leader's elector confirm its leadership before each call is sent, so that no call goes to a frozen leader. It
+   * costs a round trip. Default: false.
+   */
+  readonly verify?: boolean;
+  /**
    * The port to call, if it is not that of the leader's address. `{ metadata: 'grpcPort' }` takes it from that entry of
    * the leader's metadata.
    */
@@ -81,6 +86,7 @@ const checkResolverNames = creationCheck<HeraldResolverOptions>('registerHeraldR
 const checkChannelNames = creationCheck<LeaderChannelOptions>('leaderChannel', {
   allowExpired: true,
   waitForReady: true,
+  verify: true,
   port: true,
   serviceConfig: true,
 });
@@ -142,7 +148,9 @@ export function leaderChannelOptions(
   register();
   const given = checked(() => checkChannelNames(options));
   const { serviceConfig } = given;
-  const allowExpired = parseBoolean(given.allowExpired, 'allowExpired');
+  const verify = parseBoolean(given.verify, 'verify');
+  // With `verify` an expired record is good enough, because the leader's elector is asked anyway.
+  const allowExpired = parseBoolean(given.allowExpired, 'allowExpired') || verify;
   const waitForReady = parseChoice(given.waitForReady, 'waitForReady');
   const port = checked(() => ifGiven(given.port, 'port', takePort));
   const followed =
@@ -157,7 +165,7 @@ export function leaderChannelOptions(
     // With a proxy in the environment, grpc-js would replace the target and dial the proxy instead of the leader.
     'grpc.enable_http_proxy': 0,
     [settingsKey]: settings,
-    interceptors: [stubInterceptor({ source: followed, allowExpired, waitForReady })],
+    interceptors: [stubInterceptor({ source: followed, allowExpired, verify, waitForReady })],
   };
 }
 

@@ -5,32 +5,59 @@
  * Rule P5.14: Unless `waitForReady` is set, a call that cannot be sent waits until the client's time limit has passed
  * since its start. Only that attempt then fails, with the channel's last error, so the limit neither ends a call that was
  * sent, nor defeats a `retryPolicy`.
+ *
+ * Once the channel has a connection, a call that has waited takes its turn in the backlog (P5.15). With `verify`, every
+ * call then has the leader confirmed (P5.13).
  */
+import { scheduler } from 'node:timers/promises';
 import {
   experimental,
   type connectivityState,
   type Metadata,
   type StatusObject,
 } from '@grpc/grpc-js';
+import { abort } from '@herald/wire/wait';
+import { Backlog, type Place } from '../base/backlog.ts';
 import { systemClock, type CancelTimer } from '../base/clock.ts';
 import { quotas } from '../base/quota.ts';
+import { clientLimits } from '../base/tuning.ts';
+import { gated } from './send-gate.ts';
 
 /** The key of the wait among the options of a call's metadata, which grpc-js passes to the picker and does not send. */
 const waitKey = Symbol('wait');
 const failed = experimental.PickResultType.TRANSIENT_FAILURE;
+const dropped = { pickResultType: experimental.PickResultType.DROP, subchannel: null } as const;
 const queued = { pickResultType: experimental.PickResultType.QUEUE, status: null } as const;
 
 /** Each retry of the held calls costs as much as there are calls, so those that end close together share one. */
 const retryAfterMs = (heldCount: number): number => 100 + heldCount / 20;
 
+/** Has the leader confirmed. Resolves to the call's status if that fails. */
+export type Verifier = (signal: AbortSignal) => Promise<StatusObject | undefined>;
+
 export class LeaderWait {
   /** Why the call is held. `undefined` unless it is. */
   obstacle: StatusObject | undefined;
+  /** Why its leader was not confirmed. */
+  failure: StatusObject | undefined;
+  /** Whether the call could not be sent at its last pick. */
+  hasWaited = false;
+  readonly beganMs = systemClock.nowMs();
   readonly untilMs: number;
-  #releasePlace: (() => void) | undefined;
+  readonly #verifier: Verifier | undefined;
+  #releaseQuota: (() => void) | undefined;
+  #place: Place | undefined;
+  #ending: AbortController | undefined;
+  #isOver = false;
 
-  constructor(limitMs: number) {
-    this.untilMs = systemClock.nowMs() + limitMs;
+  /** @param limitMs 0 if gRPC's own rules decide whether the call waits. */
+  constructor(limitMs: number, verifier?: Verifier) {
+    this.untilMs = this.beganMs + limitMs;
+    this.#verifier = verifier;
+  }
+
+  get needsGate(): boolean {
+    return this.hasWaited || this.#verifier !== undefined;
   }
 
   attachTo(metadata: Metadata): void {
@@ -40,21 +67,55 @@ export class LeaderWait {
   /** @returns whether the call may still wait. */
   hold(obstacle: StatusObject): boolean {
     if (systemClock.nowMs() >= this.untilMs) return false;
-    this.#releasePlace ??= quotas.calls.take();
-    if (this.#releasePlace === undefined) return false;
+    this.#releaseQuota ??= quotas.calls.take();
+    if (this.#releaseQuota === undefined) return false;
     this.obstacle = obstacle;
     return true;
   }
 
+  /** Waits for the call's turn, and then for the confirmation, which is thus never older than that turn. */
+  async pass(backlog: Backlog, isCurrent: () => boolean): Promise<void> {
+    if (this.hasWaited) {
+      this.leaveBacklog();
+      this.#place = backlog.enter(this.beganMs);
+      await this.#place.turn;
+    }
+    if (this.#verifier !== undefined && isCurrent() && !this.#isOver)
+      this.failure = await this.#verifier((this.#ending ??= new AbortController()).signal);
+    this.hasWaited = !isCurrent();
+    if (this.hasWaited) this.leaveBacklog();
+    else this.release();
+  }
+
+  leaveBacklog(): void {
+    this.#place?.[Symbol.dispose]();
+    this.#place = undefined;
+  }
+
+  /** Ends the hold. */
   release(): void {
-    this.#releasePlace?.();
-    this.#releasePlace = this.obstacle = undefined;
+    this.#releaseQuota?.();
+    this.#releaseQuota = this.obstacle = undefined;
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.release();
+    this.leaveBacklog();
+    if (this.#ending !== undefined) abort(this.#ending);
   }
 }
 
 /** Publishes a channel's pickers, and publishes one again when the time of a call that it holds is up. */
 export class HeldCalls {
   readonly #helper: experimental.ChannelControlHelper;
+  readonly #backlog = new Backlog({
+    clock: systemClock,
+    endOfTurn: () => scheduler.yield(),
+    width: clientLimits.channelBacklogWidth,
+  });
+  /** The picker whose choices still hold. */
+  #picker: experimental.Picker | undefined;
   /** How many calls the last picker has held. */
   #heldCount = 0;
   #retry: { readonly atMs: number; readonly cancel: CancelTimer } | undefined;
@@ -71,10 +132,19 @@ export class HeldCalls {
     holds: boolean,
   ): void {
     this.stop();
+    this.#picker = picker;
     let heldCount = 0;
     const pick: experimental.Picker['pick'] = (args) => {
       const picked = picker.pick(args);
       const wait = (args.metadata.getOptions() as { [waitKey]?: LeaderWait })[waitKey];
+      if (wait?.failure) return { ...picked, ...dropped, status: wait.failure };
+      if (wait?.needsGate && picked.subchannel !== null) {
+        const isCurrent = (): boolean => this.#picker === picker;
+        const open = (): Promise<void> => wait.pass(this.#backlog, isCurrent);
+        const maySend = (): boolean => isCurrent() && wait.failure === undefined;
+        return { ...picked, subchannel: gated(picked.subchannel, open, maySend) };
+      }
+      if (wait) wait.hasWaited = picked.subchannel === null;
       // A call that has been held keeps its limit while the channel connects.
       const status = picked.subchannel === null ? (picked.status ?? wait?.obstacle) : undefined;
       if (wait && status && holds && wait.hold(status)) {
@@ -91,14 +161,17 @@ export class HeldCalls {
     this.#helper.updateState(state, { pick }, message);
   }
 
+  /** Withdraws the last picker, so that no call is sent on a connection that it has chosen. */
   stop(): void {
+    this.#picker = undefined;
+    this.#backlog.restart();
     this.#retry?.cancel();
     this.#retry = undefined;
   }
 
   #retryAt(atMs: number, retry: () => void): void {
     if (atMs >= (this.#retry?.atMs ?? Infinity)) return;
-    this.stop();
+    this.#retry?.cancel();
     const delayMs = Math.max(retryAfterMs(this.#heldCount), atMs - systemClock.nowMs());
     this.#retry = { atMs, cancel: systemClock.startTimer(delayMs, retry) };
   }

@@ -3,7 +3,13 @@
  * otherwise UNAVAILABLE with the reason. It reports when grpc-js asks, and whenever the record changes.
  * `leader-balancer.ts` manages the connections.
  */
-import { experimental, Metadata, status, type ChannelOptions } from '@grpc/grpc-js';
+import {
+  experimental,
+  Metadata,
+  status,
+  type ChannelOptions,
+  type StatusObject,
+} from '@grpc/grpc-js';
 import { formatVersion, hostOf, type AllowUndefined } from '@herald/core';
 import { abort, onAbort } from '@herald/wire/wait';
 import type { Election } from '../election.ts';
@@ -191,11 +197,9 @@ class LeaderResolver implements experimental.Resolver {
     this.#notifyListener({ ok: true, value: [{ addresses: [{ host, port }] }] }, attributes);
   }
 
-  #reportNoLeader({ code: reason, message: details }: HeraldClientError, isWaiting = false): void {
-    const metadata = new Metadata();
-    metadata.set(reasonKey, reason);
-    const error = { code: status.UNAVAILABLE, details, metadata };
-    const waiting = finalReasons.includes(reason) ? 'none' : isWaiting ? 'all' : 'limited';
+  #reportNoLeader(cause: HeraldClientError, isWaiting = false): void {
+    const error = unavailable(cause);
+    const waiting = finalReasons.includes(cause.code) ? 'none' : isWaiting ? 'all' : 'limited';
     this.#notifyListener({ ok: false, error }, { [waitAttribute]: waiting });
   }
 
@@ -209,6 +213,13 @@ class LeaderResolver implements experimental.Resolver {
       : { ok: true as const, value: { loadBalancingConfig, methodConfig: [] } };
     this.#listener(endpoints, attributes, config, `the leader of ${this.#target.election}`);
   }
+}
+
+/** The status of a call that was not sent because of this error. */
+export function unavailable({ code, message: details }: HeraldClientError): StatusObject {
+  const metadata = new Metadata();
+  metadata.set(reasonKey, code);
+  return { code: status.UNAVAILABLE, details, metadata };
 }
 
 function portIn(text: string | undefined): number | undefined {

@@ -34,11 +34,13 @@ import { LeaderWait } from './leader-wait.ts';
 import { ReplayBuffer, type LowerCall, type MessageContext } from './replay-buffer.ts';
 import { explainUnresolved, isOfAnotherCopy } from './second-copy.ts';
 import type { ElectionSource } from './sources.ts';
+import { verifierOf } from './verifier.ts';
 
 export interface StubCallSettings {
   readonly source: ElectionSource;
   readonly allowExpired: boolean;
   readonly waitForReady: boolean | undefined;
+  readonly verify: boolean;
 }
 
 type State = 'new' | 'running' | 'accepted' | 'refused' | 'ended';
@@ -99,11 +101,12 @@ export class StubCall implements LowerCall {
     this.#metadata = metadata.clone();
     this.#metadata.setOptions({ ...metadata.getOptions() });
     this.#listener = listener;
-    const { source, waitForReady } = this.#settings;
-    if (waitForReady === undefined && metadata.getOptions().waitForReady === undefined) {
-      this.#wait = new LeaderWait(source.timeoutMs);
-      this.#wait.attachTo(this.#metadata);
-    }
+    const { source, verify, waitForReady } = this.#settings;
+    const waits = [waitForReady, metadata.getOptions().waitForReady];
+    const limitMs = waits.every((each) => each === undefined) ? source.timeoutMs : 0;
+    const verifier = verify ? verifierOf(source, waits.includes(true)) : undefined;
+    this.#wait = new LeaderWait(limitMs, verifier);
+    this.#wait.attachTo(this.#metadata);
     this.#run(this.#attempt);
   }
 
@@ -202,6 +205,7 @@ export class StubCall implements LowerCall {
   #accept(): void {
     this.#state = 'accepted';
     this.#messages.stopKeeping();
+    this.#wait?.leaveBacklog();
     this.#attempt.report?.();
   }
 
@@ -230,6 +234,7 @@ export class StubCall implements LowerCall {
         : null;
     const error = new NotLeaderError(ended.details, { retryAfterMs, epoch });
     this.#state = 'refused';
+    this.#wait?.leaveBacklog();
     this.#messages.detach();
     const retryLoop = (this.#retryLoop ??= {
       controller: new AbortController(),
@@ -301,7 +306,7 @@ export class StubCall implements LowerCall {
     this.#messages.detach();
     this.#attempt.report?.();
     const explained = explainUnresolved(this.#withDeadlineDetails(ended));
-    this.#wait?.release();
+    this.#wait?.end();
     if (this.#attempt.lacksAnswer) this.#listener.onReceiveMessage?.(null);
     this.#listener.onReceiveStatus?.(explained);
   }

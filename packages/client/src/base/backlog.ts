@@ -1,0 +1,120 @@
+/**
+ * Paces the calls that have waited for a leader. Sent in one turn, thousands would each open a connection, or flood
+ * one HTTP/2 session until Node closes it.
+ *
+ * Rule P5.15: Calls that have waited leave in the order in which they began, as fast as the leader answers. Only a few
+ * are out at a time, unless calls turn out to be slow. A call that has not waited does not come here.
+ */
+import type { CancelTimer, Clock } from './clock.ts';
+
+/** If no call ends for this long, the calls are slow, so half as many again may be out. 2,000 are out after 0.2 s. */
+const silenceMs = 20;
+/** A call that is out for longer no longer counts, so that slow calls and streams do not hold back quick ones. */
+const slowMs = 250;
+
+/** A call's place in the backlog. Dispose of it when the call has been answered, or has ended. */
+export interface Place extends Disposable {
+  /** Resolves when the call may be sent, or the place has been given up. */
+  readonly turn: Promise<void>;
+}
+
+interface Entry {
+  readonly beganMs: number;
+  readonly number: number;
+  readonly admit: () => void;
+  isGone: boolean;
+}
+
+export interface BacklogOptions {
+  readonly clock: Clock;
+  /** Resolves after all that is due in this turn of the event loop. */
+  readonly endOfTurn: () => Promise<void>;
+  /** How many quick calls are out at a time. */
+  readonly width: number;
+}
+
+export class Backlog {
+  readonly #options: BacklogOptions;
+  /** The next call is the last. */
+  readonly #waiting: Entry[] = [];
+  /** When each call was sent, in that order. */
+  readonly #out = new Map<Entry, number>();
+  #width: number;
+  #entered = 0;
+  #isSorted = true;
+  #isAdmitting = false;
+  #hasAnswer = false;
+  #cancelCheck: CancelTimer | undefined;
+
+  constructor(options: BacklogOptions) {
+    this.#options = options;
+    this.#width = options.width;
+  }
+
+  /** @param beganMs When the call began, by the backlog's clock. */
+  enter(beganMs: number): Place {
+    // eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- the promise has no value
+    const { promise: turn, resolve: admit } = Promise.withResolvers<void>();
+    const entry: Entry = { beganMs, number: this.#entered++, admit, isGone: false };
+    this.#waiting.push(entry);
+    this.#isSorted = false;
+    void this.#admitAtEndOfTurn();
+    return { turn, [Symbol.dispose]: () => this.#leave(entry) };
+  }
+
+  /** Starts narrow again, because the silence of a former leader says nothing about its successor. */
+  restart(): void {
+    this.#width = this.#options.width;
+    this.#out.clear();
+  }
+
+  #leave(entry: Entry): void {
+    entry.isGone = true;
+    entry.admit();
+    if (!this.#out.delete(entry)) return;
+    this.#hasAnswer = true;
+    void this.#admitAtEndOfTurn();
+  }
+
+  /** By the end of the turn, all calls that the news has woken have entered, and answered connections are free. */
+  async #admitAtEndOfTurn(): Promise<void> {
+    if (this.#isAdmitting) return;
+    this.#isAdmitting = true;
+    await this.#options.endOfTurn();
+    this.#isAdmitting = false;
+
+    const { clock } = this.#options;
+    const waiting = this.#waiting;
+    if (!this.#isSorted) waiting.sort((a, b) => b.beganMs - a.beganMs || b.number - a.number);
+    this.#isSorted = true;
+    const nowMs = clock.nowMs();
+    while (this.#out.size < this.#width) {
+      const next = waiting.pop();
+      if (next === undefined) break;
+      if (!next.isGone) this.#out.set(next, nowMs);
+      next.admit();
+    }
+    if (waiting.length > 0) this.#cancelCheck ??= clock.startTimer(silenceMs, () => this.#check());
+    else this.#finish();
+  }
+
+  /** Makes room if the calls that are out are slow. */
+  #check(): void {
+    this.#cancelCheck = undefined;
+    if (!this.#hasAnswer) this.#width = Math.ceil(1.5 * this.#width);
+    this.#hasAnswer = false;
+    const slowSinceMs = this.#options.clock.nowMs() - slowMs;
+    for (const [entry, sentMs] of this.#out) {
+      if (sentMs > slowSinceMs) break;
+      this.#out.delete(entry);
+    }
+    void this.#admitAtEndOfTurn();
+  }
+
+  #finish(): void {
+    this.#cancelCheck?.();
+    this.#cancelCheck = undefined;
+    this.#hasAnswer = false;
+    this.restart();
+  }
+}
