@@ -129,11 +129,11 @@ leaderService:
 nodes:
   enabled: true
   env: []
-  # A node on Node 20 needs about 130 MiB while 5,000 members come and go. The limit also has room for its 4,096
-  # watches, each from a caller of its own. With a lower limit, it refuses callers sooner.
+  # The limit has room for a node's 4,096 watches, each from a caller of its own, beside 1,000 elections. With a lower
+  # limit, it refuses callers sooner (docs/PRODUCTION.md, "Sizing").
   resources:
     requests: { cpu: 50m, memory: 192Mi }
-    limits: { memory: 512Mi }
+    limits: { memory: 640Mi }
   volumes: []
   volumeMounts: []
   nodeSelector: {}

@@ -60,6 +60,8 @@ export interface OperatorOptions {
 export interface StatusOptions extends CallOptions {
   /** Default: all elections of the elector. */
   readonly election?: string;
+  /** @internal Asks only who answers. */
+  readonly idOnly?: boolean;
 }
 
 export interface StepDownOptions extends CallOptions {
@@ -124,7 +126,7 @@ export interface Operator extends AsyncDisposable {
 }
 
 const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
-  status: optionCheck<StatusOptions>('status', { ...callNames, election: true }),
+  status: optionCheck<StatusOptions>('status', { ...callNames, election: true, idOnly: true }),
   'step-down': optionCheck<StepDownOptions>('stepDown', {
     ...callNames,
     election: true,
@@ -230,7 +232,9 @@ export function createOperatorOver(options: AllowUndefined<OperatorOptions>): Op
     status: async (call = {}) => {
       const election = ifGiven(takeCall(call).election, 'election', parseElection);
       return askOnce(target, 'status', call, async (sent) =>
-        checkedStatus(await transport.status(elector, { election }, sent)),
+        checkedStatus(
+          await transport.status(elector, { election, ...(call.idOnly && { idOnly: true }) }, sent),
+        ),
       );
     },
     stepDown: async (call) => {

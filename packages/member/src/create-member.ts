@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { ServerCredentials, type Server } from '@grpc/grpc-js';
 import { ownHost, parseAddress } from '@herald/core';
 import { channelOptions, safeLogger } from '@herald/wire';
-import { Admission } from './server/admission.ts';
+import { Admission, connectionsWithin } from './server/admission.ts';
 import { ResponseLimitingServer } from './server/response-limiting-server.ts';
 import { nowMs } from './clock.ts';
 import { listenOn } from './server/listen.ts';
@@ -29,12 +29,13 @@ export interface MemberOptions extends MemberSettings {
  *   cluster, role or node id.
  */
 export async function createMember(options: MemberOptions): Promise<Member> {
-  const { connectionsPerAddressMax: perAddressMax, connectionsMax: max, listen, tls } = options;
+  const { connectionsPerAddressMax: perAddressMax, listen, memoryLimitBytes, tls } = options;
   requireNodeSignals();
   const logger = options.logger ? safeLogger(options.logger) : silentLogger;
   if (tls !== undefined) checkOwnIdentity(tls, options);
   const listener = await listenOn(listen);
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);
+  const max = (): number => connectionsWithin(memoryLimitBytes, member.elections().length);
   const admission = new Admission({ perAddressMax, max }, logger, nowMs);
   // Without TLS, callers have no role, so all of them count as clients.
   const requestQueue = new RequestQueue(
@@ -57,7 +58,7 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const address = options.advertise ?? parseAddress(`${ownHost(listen.host)}:${boundAddress.port}`);
   const seeds = options.seeds.filter((seed) => !hasHostName(seed));
   const parts = { server, listener, admission, gatekeeper };
-  const member = new Member({ ...options, logger, seeds }, parts, address);
+  const member: Member = new Member({ ...options, logger, seeds }, parts, address);
   warnOfSlowLookUps(logger, member.closing);
   const seedResolver = new SeedNames(member, boundAddress, seeds);
   for (const seed of options.seeds) if (hasHostName(seed)) void seedResolver.keepResolving(seed);

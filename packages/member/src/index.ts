@@ -11,6 +11,5 @@ export { MemberError } from './base/errors.ts';
 export { listenOn } from './server/listen.ts';
 export { drain } from './server/response-limiting-server.ts';
 export { stoppingError, tooManyError } from './base/refusals.ts';
-export { connectionsWithin } from './server/admission.ts';
 export { nodeServiceHandlers, nodeWatchesMax } from './node-service.ts';
 export type { AnsweringMember, NodeServiceOptions } from './node-service.ts';

@@ -2,8 +2,8 @@
  * Paces the calls that have waited for a leader. Sent in one turn, thousands would each open a connection, or flood
  * one HTTP/2 session until Node closes it.
  *
- * Rule P5.15: Calls that have waited leave in the order in which they began, as fast as the leader answers. Only a few
- * are out at a time, unless calls turn out to be slow. A call that has not waited does not come here.
+ * So they leave in the order in which they began, and only a few are out at a time, unless calls turn out to be slow
+ * (P5.15). A call that has not waited does not come here.
  */
 import type { CancelTimer, Clock } from './clock.ts';
 

@@ -26,7 +26,7 @@ import {
   registerHeraldResolver,
   type LeaderChannelOptions,
 } from './leader-channel.ts';
-import { claim, vacancy } from '../test-support/fixture.ts';
+import { claim, electorOf, vacancy } from '../test-support/fixture.ts';
 
 type ServerSurfaceCall = NonNullable<CallOptions['parent']>;
 
@@ -103,6 +103,39 @@ test('P5: calls of an ordinary stub go to the leader', async () => {
       Array<string>(2).fill(['a', 'b', 'c'][epoch % 3]!),
     );
   }
+});
+
+/** Elects a server, and lets its elector confirm that. */
+function electConfirmed(world: World, epoch: number, { address }: TicketServer) {
+  const elector = world.network.at(electorOf(epoch));
+  elector.hold(leaderAt(epoch, address));
+  elector.leadsUntilMs = systemClock.nowMs() + 10 * patienceMs;
+  world.elect(epoch, address);
+  return elector;
+}
+
+test('P5.13: with verify, calls wait at a frozen leader, and go to its successor', async () => {
+  await using setup = await startSetup({ verify: true });
+  const { a, b, stub, world } = setup;
+  const elector = electConfirmed(world, 1, a);
+  assert.equal((await draw(stub)).by, 'a');
+
+  elector.behaviour = 'hangs';
+  const { confirms } = world.client.stats();
+  const calls = Array.from({ length: 20 }, () => draw(stub));
+  await eventually('a confirmation', () => world.client.stats().confirms > confirms);
+  electConfirmed(world, 2, b);
+  assert.deepEqual(new Set((await Promise.all(calls)).map(({ by }) => by)), new Set(['b']));
+});
+
+test('P5.13: with verify, a call fails unsent if its leader is not confirmed in time', async () => {
+  await using setup = await startSetup({ verify: true, timeoutMs: 100 });
+  const { a, stub, world } = setup;
+  const elector = electConfirmed(world, 1, a);
+  await eventually('a connection', (note) => draw(stub).catch(note));
+  elector.leadsUntilMs = 0;
+  const error = await refused(draw(stub));
+  assert.deepEqual([error.code, reasonOf(error)], [status.UNAVAILABLE, 'NOT_LEADER']);
 });
 
 test('P5: calls follow a leader change, whether it is reported by a node or by a NOT_LEADER response', async () => {

@@ -6,6 +6,29 @@ export const lists = [
     edits: [['P5.14', 'a call waits for ever', 'systemClock.nowMs() >= this.untilMs', 'false']],
   },
   {
+    file: 'leader-wait.ts',
+    tests: ['./leader-channel'],
+    edits: [
+      [
+        'P5.13',
+        'a call goes to a leader that was replaced while it waited',
+        'isCurrent() && wait.failure ===',
+        'wait.failure ===',
+      ],
+      [
+        'P5.13',
+        'a call is sent without its confirmation',
+        'this.hasWaited || this.#verifier !== undefined',
+        'this.hasWaited',
+      ],
+    ],
+  },
+  {
+    file: 'leader-wait.ts',
+    tests: ['../work/backlog'],
+    edits: [['P5.15', 'held calls are sent in one turn', 'if (this.hasWaited) {', 'if (false) {']],
+  },
+  {
     file: 'resolver.ts',
     tests: ['./resolver'],
     edits: [

@@ -13,7 +13,9 @@ import { onAbort } from '@herald/wire/wait';
 import type { WithLeaderOptions } from '../options/client-options.ts';
 import { HeraldClientError } from '../errors.ts';
 import { withMayHaveRun } from '../call/may-have-run.ts';
+import { quotas } from '../base/quota.ts';
 import { fieldsOf } from '../base/thrown.ts';
+import { clientLimits } from '../base/tuning.ts';
 import type { ClientParts, ElectionContext } from '../work/followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
 import {
@@ -178,6 +180,7 @@ async function attemptAtLeader(
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
   context.cancelIfUnsent = () => watch.cancelIfUnsent();
   const headers = Object.assign({}, context.headers, dialledHeader(address));
+  const release = takePlacesOfRequest();
   const lookupTimer = named && lookUpIfLate(address, watch);
   let response: Response;
   try {
@@ -194,6 +197,7 @@ async function attemptAtLeader(
     throw new RequestFailure(notSent, reason);
   } finally {
     clearTimeout(lookupTimer);
+    release();
   }
   try {
     NotLeaderError.throwIfRefused(response);
@@ -202,6 +206,16 @@ async function attemptAtLeader(
     throw refusal;
   }
   return response;
+}
+
+/** Counts a request's connection among the pending calls. The reserve lets a backlog drain that has filled the quota. */
+function takePlacesOfRequest(): () => void {
+  const { backlogWidth, callsPerRequest } = clientLimits;
+  const count = callsPerRequest - 1;
+  const release = quotas.calls.take(count, 4 * backlogWidth * count);
+  if (release !== undefined) return release;
+  const message = `too many pending calls (limit ${quotas.calls.max}, where a request that was sent counts as ${callsPerRequest})`;
+  throw new RequestFailure({ ...notSent, final: new HeraldClientError('REJECTED', message) });
 }
 
 const startsWithIP = /^(?:\[|[\d.]+:)/;

@@ -27,6 +27,7 @@ import { channelOptions, encodeRecord, notLeaderStatus, type NotLeader } from '@
 import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
 import { systemClock } from '../base/clock.ts';
 import { MemoryNetwork } from '../memory/index.ts';
+import type { Transport } from '../transport.ts';
 import { claim, election, electorOf, vacancy } from './fixture.ts';
 import { serve } from './test-node.ts';
 
@@ -196,14 +197,17 @@ export interface World extends AsyncDisposable {
 }
 
 /** Creates a client and a single in-memory node. They use the real clock by default. */
-export function startWorld(options: Partial<ClientOverOptions> = {}): World {
+export function startWorld(
+  options: Partial<ClientOverOptions> = {},
+  more: Partial<Transport> = {},
+): World {
   const network = new MemoryNetwork(options.clock ?? systemClock);
   // The electors of all leaders in these tests are members, even if only a refusal names the leader.
   network.electors = Array.from({ length: 100 }, (_, epoch) => parseAddress(electorOf(epoch)));
   const client = createClientOver({
     seeds: ['node:1'],
     election,
-    transport: network.transport(),
+    transport: Object.assign(network.transport(), more),
     ...options,
   });
   return {

@@ -1,6 +1,33 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'at-leader.ts',
+    tests: ['./backlog'],
+    edits: [
+      [
+        'P5.15',
+        'work that has waited is not paced',
+        '(hasWaited ? tryInTurn',
+        '(false ? tryInTurn',
+      ],
+    ],
+  },
+  {
+    file: '../base/backlog.ts',
+    tests: ['../base/backlog'],
+    edits: [
+      [
+        'P5.15',
+        'calls leave out of order',
+        'if (!this.#isSorted) waiting',
+        'if (this.#isSorted) waiting',
+      ],
+      ['P5.15', 'slow calls hold back all others', 'if (!this.#hasAnswer)', 'if (false)'],
+      ['P5.15', 'a busy leader gets ever more calls', 'if (!this.#hasAnswer)', 'if (true)'],
+      ['P5.15', 'streams hold back quick calls', 'if (sentMs > slowSinceMs) break;', 'break;'],
+    ],
+  },
+  {
     file: '../followed-election.ts',
     tests: ['../http/last-answer'],
     edits: [

@@ -76,8 +76,8 @@ export interface MemberSettings {
    * than a thousand members and clients are behind one router.
    */
   readonly connectionsPerAddressMax?: number | undefined;
-  /** @internal TCP connections allowed from all addresses. Default: `limits.connectionsMax`. */
-  readonly connectionsMax?: number | undefined;
+  /** @internal The memory limit of a process that is only a member, which bounds its connections. Default: none. */
+  readonly memoryLimitBytes?: number | undefined;
   /**
    * The member's own certificate and the authorities that it trusts. Without this option, the
    * member uses plain text.

@@ -55,7 +55,7 @@ test('P6: a connection is refused only when the per-address limit or the total l
   });
   await fc.assert(
     fc.property(bounds, steps, ({ perAddressMax, max }, all) => {
-      const admission = new Admission({ perAddressMax, max }, silentLogger, () => 0);
+      const admission = new Admission({ perAddressMax, max: () => max }, silentLogger, () => 0);
       const held: FakeSocket[] = [];
       let refused = 0;
       for (const { address, closes } of all) {
@@ -239,6 +239,9 @@ test('a flood of unfinished handshakes from one address does not block links fro
 });
 
 test('P6.4: a memory limit lowers the number of connections, and a large or missing one does not', () => {
-  const within = [32, 192, 512, 1_024, 2 ** 44, 0].map((mib) => connectionsWithin(mib * 2 ** 20));
-  assert.deepEqual(within, [256, 1_474, 4_751, 8_192, 8_192, 8_192]);
+  const within = [32, 192, 512, 1_024, 2 ** 44, 0].map((mib) =>
+    connectionsWithin(mib * 2 ** 20, 0),
+  );
+  assert.deepEqual(within, [128, 896, 3_456, 7_552, 8_192, 8_192]);
+  assert.equal(connectionsWithin(256 * 2 ** 20, 1_000), 1_033, 'elections take memory too');
 });

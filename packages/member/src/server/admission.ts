@@ -38,20 +38,33 @@ export const peerLimits = {
 export interface ConnectionBounds {
   /** The maximum number of connections from one address. */
   readonly perAddressMax?: number | undefined;
-  /** The maximum number of connections from all addresses together. */
-  readonly max?: number | undefined;
+  /** The maximum number of connections from all addresses together, at this moment. */
+  readonly max?: (() => number) | undefined;
 }
 
 /**
- * The connections that fit into the memory limit of a process that is only a member. A caller with TLS and a watch takes
- * about 90 KiB, and the rest of the process about 40 MiB.
+ * What a process that is only a member is charged in its cgroup, with a margin of a quarter. On Node 26, a caller with TLS
+ * and a watch takes 103 KiB, an election 35 KiB, and the rest of the process 60 MiB.
+ */
+export const memoryBudget = {
+  baseBytes: 80 * 2 ** 20,
+  callerBytes: 128 * 2 ** 10,
+  electionBytes: 48 * 2 ** 10,
+} as const;
+
+/** The fewest connections that a member accepts under any limit, so that its peers and an operator reach it. */
+const connectionsMin = 128;
+
+/**
+ * The connections that fit into the memory limit of a process that is only a member.
  *
  * @param limitBytes 0 or undefined if there is no limit.
  */
-export function connectionsWithin(limitBytes: number | undefined): number {
+export function connectionsWithin(limitBytes: number | undefined, elections: number): number {
   if (!limitBytes) return limits.connectionsMax;
-  const fitting = Math.floor((limitBytes - 48 * 2 ** 20) / (100 * 2 ** 10));
-  return Math.min(limits.connectionsMax, Math.max(limits.greetingLinksMax, fitting));
+  const { baseBytes, callerBytes, electionBytes } = memoryBudget;
+  const fitting = Math.floor((limitBytes - baseBytes - elections * electionBytes) / callerBytes);
+  return Math.min(limits.connectionsMax, Math.max(connectionsMin, fitting));
 }
 
 interface AddressUsage {
@@ -62,7 +75,7 @@ interface AddressUsage {
 }
 
 export class Admission {
-  readonly #connectionLimits: Readonly<Record<'per-address' | 'in-all', number>>;
+  readonly #connectionLimits: Readonly<Record<'per-address' | 'in-all', () => number>>;
   readonly #logger: MemberLogger;
   readonly #nowMs: () => number;
   readonly #throttle: LogThrottle;
@@ -72,8 +85,9 @@ export class Admission {
   #refusedCount = 0;
 
   constructor(bounds: ConnectionBounds, logger: MemberLogger, nowMs: () => number) {
-    const { perAddressMax = limits.connectionsPerAddressMax, max = limits.connectionsMax } = bounds;
-    this.#connectionLimits = { 'per-address': perAddressMax, 'in-all': max };
+    const { perAddressMax = limits.connectionsPerAddressMax, max = () => limits.connectionsMax } =
+      bounds;
+    this.#connectionLimits = { 'per-address': () => perAddressMax, 'in-all': max };
     this.#logger = logger;
     this.#nowMs = nowMs;
     this.#throttle = new LogThrottle(nowMs);
@@ -133,8 +147,8 @@ export class Admission {
   }
 
   #refuseIfOverLimit(peer: string, { connections }: AddressUsage): boolean {
-    const bound = connections >= this.#connectionLimits['per-address'] ? 'per-address' : 'in-all';
-    const max = this.#connectionLimits[bound];
+    const bound = connections >= this.#connectionLimits['per-address']() ? 'per-address' : 'in-all';
+    const max = this.#connectionLimits[bound]();
     if (bound === 'in-all' && this.#sockets.size < max) return false;
     this.#refusedCount++;
     // The log is throttled for each limit, not for each address, so that a flood of connections

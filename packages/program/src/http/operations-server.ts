@@ -15,6 +15,7 @@ import { limitConnections } from '../limit-connections.ts';
 import { processLimits } from '../limits.ts';
 import { endLostConnections } from './lost-connections.ts';
 import { listenError } from '../process-error.ts';
+import { measureEventLoopLag } from './event-loop-lag.ts';
 import type { ListenAddress } from '../listen-address.ts';
 
 /**
@@ -214,9 +215,15 @@ async function addMetrics(
   { registry }: OperationsServerOptions,
 ): Promise<void> {
   if (registry === undefined) return;
-  const { collectDefaultMetrics } = await import('@prometheus-io/client');
-  // The utilization, which is removed below, would be sampled ten times a second.
-  collectDefaultMetrics({ register: registry, eventLoopUtilizationTimeout: 3_600_000 });
+  const { collectDefaultMetrics, Gauge } = await import('@prometheus-io/client');
+  // Switch off the samplers of the utilization, which is removed below, and of the lag, which is replaced.
+  const hourMs = 3_600_000;
+  collectDefaultMetrics({
+    register: registry,
+    eventLoopUtilizationTimeout: hourMs,
+    eventLoopMonitoringPrecision: hourMs,
+  });
+  measureEventLoopLag(registry, Gauge);
   // Remove some default metrics. Prometheus objects to some of their names, and they are of no use
   // here.
   const unwanted = /^nodejs_(active|heap_space|eventloop_utilization)_/;

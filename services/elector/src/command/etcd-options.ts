@@ -11,6 +11,7 @@ import {
   type OptionProblem,
   type ParsedOptions,
 } from '@herald/program';
+import { electorLimits } from '../config.ts';
 import { commonOptionsHeading } from '@herald/gossip-node/command';
 import { takePasswordPath } from '@herald/wire';
 import { parsePrefix } from '../candidates/candidate.ts';
@@ -22,7 +23,7 @@ export const etcdOptions = defineOptions({
     flag: '--etcd <url>',
     env: 'HERALD_ETCD',
     repeatable: true,
-    schema: listOf(httpEndpoint(), { min: 1 }),
+    schema: listOf(httpEndpoint(), { min: 1, max: electorLimits.etcdEndpointsMax }),
     default: ['http://127.0.0.1:2379'],
     description: 'Client endpoint of an etcd member',
     group: commonOptionsHeading,

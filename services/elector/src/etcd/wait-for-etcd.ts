@@ -47,7 +47,7 @@ export async function waitForEtcd<Found>(
     );
   });
   try {
-    while (!stopSignal.aborted) {
+    for (let tries = 1; !stopSignal.aborted; tries++) {
       try {
         const opening = open().then((found) => ({ found }));
         const opened = await untilAborted(opening, stopSignal);
@@ -59,7 +59,8 @@ export async function waitForEtcd<Found>(
         const reason = reasonOf(cause, endpoints[0] ?? '');
         const isMissing = where === defaults.etcd && connectionFailureOf(error) === 'refused';
         last = { error, reason: isMissing ? `${reason}; ${trialHint}` : reason };
-        await clock.sleep(backoff.nextMs(), stopSignal);
+        // Pause only after all endpoints have had their try, because each failure leads to the next one.
+        if (tries >= endpoints.length) await clock.sleep(backoff.nextMs(), stopSignal);
       }
     }
   } finally {

@@ -118,15 +118,15 @@ test('a listening address means this machine, with a warning, if all members are
   );
 });
 
-test('join and etcd take 1,024 addresses, and an endless list is refused at once', () => {
+test('join takes 1,024 addresses and etcd 16, and an endless list is refused at once', () => {
   const many = Array.from({ length: 1_024 }, (_, index) => `127.0.0.1:${index + 1}`);
   assert.equal(takeSettings({ ...plain, join: many }).join.length, 1_024);
   function* endless(): Generator<string> {
     for (;;) yield 'http://127.0.0.1:2379';
   }
-  for (const field of ['join', 'etcd']) {
+  for (const [field, max] of Object.entries({ join: 1_024, etcd: 16 })) {
     assert.throws(() => takeSettings({ ...plain, [field]: endless() }), {
-      message: new RegExp(`^${field}: must have .* 1024 entries, got more$`),
+      message: new RegExp(`^${field}: must have .* ${max} entries, got more$`),
     });
   }
 });

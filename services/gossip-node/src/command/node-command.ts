@@ -1,6 +1,6 @@
 /** `herald node`: a gossip node as a process. */
 import { checkLabels, InvalidValueError, limits, type MemberLabels } from '@herald/core';
-import { connectionsWithin, nodeWatchesMax } from '@herald/member';
+import { nodeWatchesMax } from '@herald/member';
 import { exposeKeys, exposeMember, LeaderMeter, Metrics, register } from '@herald/member/metrics';
 import {
   defineCommand,
@@ -115,7 +115,7 @@ export const nodeCommand = defineCommand({
       logger,
       watchesMax,
       connectionsPerAddressMax,
-      connectionsMax: connectionsWithin(process.constrainedMemory()),
+      memoryLimitBytes: process.constrainedMemory(),
       seeds: join,
       tls,
       nodeId: identityOf(options, tls?.identity, listen.port).id,

@@ -1,0 +1,66 @@
+/** The pace of calls that have waited, in virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../memory/index.ts';
+import { Backlog } from './backlog.ts';
+
+const width = 32;
+
+/** Lets calls enter in one turn, the newest first. `answerMs` is how long the leader takes for a call. */
+function release(count: number, answerMs: (call: number, out: number) => number) {
+  const clock = new VirtualClock();
+  const backlog = new Backlog({ clock, endOfTurn: () => Promise.resolve(), width });
+  const seen = { order: [] as number[], out: 0, outMax: 0, lastSentMs: 0 };
+  const places = Array.from({ length: count }, (_, index) => {
+    const call = count - 1 - index;
+    const place = backlog.enter(call - count);
+    void place.turn.then(() => {
+      seen.order.push(call);
+      seen.lastSentMs = clock.nowMs();
+      seen.outMax = Math.max(seen.outMax, ++seen.out);
+      clock.startTimer(answerMs(call, seen.out), () => {
+        seen.out--;
+        place[Symbol.dispose]();
+      });
+    });
+    return place;
+  });
+  return { backlog, clock, places, seen };
+}
+
+test('P5.15: quick calls leave in the order in which they began, a few at a time', async () => {
+  const { clock, seen } = release(500, () => 5);
+  await clock.advance(100);
+  assert.deepEqual(seen.order, [...Array(500).keys()]);
+  assert.deepEqual([seen.outMax, clock.pendingTimers], [width, 0]);
+});
+
+test('P5.15: a leader that answers one call after the other gets no more at a time', async () => {
+  const { clock, seen } = release(300, (_, out) => 4 * out);
+  await clock.advance(2_000);
+  assert.deepEqual([seen.order.length, seen.outMax], [300, width]);
+});
+
+test('P5.15: 2,000 calls that take 5 s each are all sent within a quarter of a second', async () => {
+  const { clock, seen } = release(2_000, () => 5_000);
+  await clock.advance(250);
+  assert.equal(seen.order.length, 2_000);
+});
+
+test('P5.15: streams that never end do not hold back the quick calls behind them', async () => {
+  const { clock, seen } = release(400, (call) => (call < width - 1 ? 60_000 : 10));
+  await clock.advance(500);
+  assert.equal(seen.order.length, 400);
+});
+
+test('P5.15: a successor gets few calls, although a silent leader has got many', async () => {
+  let isSilent = true;
+  const { backlog, clock, seen } = release(1_000, () => (isSilent ? 60_000 : 5));
+  await clock.advance(90);
+  const atSilent = seen.out;
+  isSilent = false;
+  backlog.restart();
+  await clock.advance(300);
+  assert.equal(seen.order.length, 1_000);
+  assert.ok(atSilent > 4 * width && seen.outMax <= atSilent + 1.5 * width, String(seen.outMax));
+});

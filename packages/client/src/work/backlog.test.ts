@@ -1,0 +1,46 @@
+/** `withLeader` and stubs after a gap without a leader, over real connections. */
+import assert from 'node:assert/strict';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { test } from 'node:test';
+import { eventually, patienceMs } from '@herald/testbed';
+import { Backlog } from '../base/backlog.ts';
+import { clientLimits } from '../base/tuning.ts';
+import { leaderChannel } from '../grpc-native/leader-channel.ts';
+import { VirtualClock } from '../memory/index.ts';
+import { draw, newStub, startTicketServer, startWorld } from '../test-support/tickets.ts';
+
+test('P5.15: work that has waited is paced, and work that has not is never held', async () => {
+  // The clock stands still, so the backlog never takes the calls for slow ones.
+  const clock = new VirtualClock();
+  await using world = startWorld({ clock, timeoutMs: 1_000 }, { endOfTurn: () => nextTurn() });
+  const begun: number[] = [];
+  const work = (call: number) => () => new Promise(() => begun.push(call));
+  const calls = Array.from({ length: 100 }, (_, call) =>
+    world.client.withLeader(work(call), { timeoutMs: call === 99 ? 15 : 1_000 }).catch(String),
+  );
+  world.elect(1, 'a:1');
+  await clock.advance(10);
+  const { backlogWidth } = clientLimits;
+  await eventually('the first calls', () => begun.length >= backlogWidth);
+  assert.equal(await world.client.withLeader(() => 'at once'), 'at once');
+  assert.deepEqual(begun, [...Array(backlogWidth).keys()]);
+
+  await clock.advance(6);
+  assert.match(String(await calls[99]), /was not called .*: calls that had waited longer/);
+  assert.ok(!begun.includes(99));
+});
+
+test("P5.15: a stub's held calls are not sent in one turn, and all are answered", async (t) => {
+  await using server = await startTicketServer('a');
+  await using world = startWorld({ timeoutMs: patienceMs });
+  const { target, options } = leaderChannel(world.client);
+  const stub = newStub(target, options);
+  t.after(() => stub.close());
+  const count = 2 * clientLimits.channelBacklogWidth;
+  const { mock } = t.mock.method(Backlog.prototype, 'enter');
+  const calls = Array.from({ length: count }, () => draw(stub));
+  world.elect(1, server.address);
+  assert.equal((await Promise.all(calls)).length, count);
+  await draw(stub);
+  assert.equal(mock.callCount(), count, 'each held call took its turn, and the later one none');
+});
