@@ -15,10 +15,20 @@ interface LaneEvent {
 export const events = {
   sigterm: {
     title: 'SIGTERM',
-    async inject(lane, { program }) {
-      program.signal('SIGTERM');
-      await callsSucceedFor(lane, 1_000);
-      await eventually('the former leader to exit', () => !program.isRunning, limits);
+    inject: terminate,
+  },
+  // Each system waits for that call, so each has a gap of the same length.
+  'slow-sigterm': {
+    title: 'SIGTERM during a call of 2.5 s',
+    async inject(lane, leader) {
+      const { services, traffic } = lane;
+      const { slowCalls } = traffic;
+      for (const { program } of services.caller) program.send({ order: 'slow' });
+      await eventually('the slow call', () => traffic.slowCalls > slowCalls, {
+        ...limits,
+        pollMs: 10,
+      });
+      await terminate(lane, leader);
     },
   },
   kill: {
@@ -72,6 +82,12 @@ export const events = {
 export type EventName = keyof typeof events;
 
 export const eventNames = Object.keys(events) as EventName[];
+
+async function terminate(lane: Lane, { program }: Service): Promise<void> {
+  program.signal('SIGTERM');
+  await callsSucceedFor(lane, 1_000);
+  await eventually('the former leader to exit', () => !program.isRunning, limits);
+}
 
 export async function callsSucceedFor({ traffic }: Lane, durationMs: number): Promise<void> {
   const fromMs = monotonicNowMs();

@@ -1,4 +1,5 @@
 /** Computes the cost of one event from the history of the replicas and the caller. */
+import { backlogOf, type BacklogCost } from '../busy-caller.ts';
 import { sum } from '../figures.ts';
 import { findOverlaps } from '../overlaps.ts';
 
@@ -10,6 +11,7 @@ export type Entry = { readonly atMs: number } & (
   | { readonly is: 'ran'; readonly id: string; readonly host: string }
   | { readonly is: 'accepts'; readonly host: string }
   | { readonly is: 'store-back' }
+  | { readonly is: 'connections'; readonly count: number }
 );
 
 export interface Trial {
@@ -33,6 +35,8 @@ export interface Outcome {
   readonly returnMs: number | undefined;
   /** The longest time between the starts of two calls. It shows whether the machine was too busy. */
   readonly callerPauseMs: number;
+  /** Only for a busy caller, and if a successor has started. */
+  readonly backlog?: BacklogCost;
 }
 
 interface Span {
@@ -58,16 +62,21 @@ export function judge(history: readonly Entry[], { beginMs, endMs, leader }: Tri
   const [backMs] = timesOf('store-back');
 
   // A call of this trial may fail after its end.
-  const sentLater = only(since, 'sent').filter(({ atMs }) => atMs > endMs);
-  const failed = only(since, 'failed').filter(
-    ({ id }) => !sentLater.some((call) => call.id === id),
-  );
+  const sentAt = new Map(only(since, 'sent').map(({ atMs, id }) => [id, atMs]));
+  const failed = only(since, 'failed').filter(({ id }) => (sentAt.get(id) ?? 0) <= endMs);
 
   const ran = only(during, 'ran');
   const terms = termsOf(during);
   const otherLeadsAt = (atMs: number): boolean =>
     terms.some((term) => term.host !== leader && term.startMs < atMs && atMs < term.endMs);
+  const successor = terms.find(({ host }) => host !== leader);
+  const peaks = only(during, 'connections').map(({ count }) => count);
+  const answered = only(since, 'succeeded').map(({ atMs, id }) => {
+    return { sentMs: sentAt.get(id) ?? beginMs, endMs: atMs, hasFailed: false };
+  });
   return {
+    ...(successor &&
+      peaks.length > 0 && { backlog: backlogOf(answered, successor.startMs, Math.max(...peaks)) }),
     outageMs: Math.max(...gaps.map(lengthOf), sum(interruptions.map(lengthOf))),
     failed: failed.length,
     reasons: [...new Set(failed.map(({ reason }) => reason))],

@@ -3,6 +3,7 @@ import { loadavg } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, ownNetwork, TestbedError } from '@herald/testbed';
+import type { CallerName } from './callers.ts';
 import { callsSucceedFor, events, killAll, type EventName } from './events.ts';
 import { footprintOf } from './footprint.ts';
 import { judge } from './judge.ts';
@@ -12,6 +13,7 @@ import { systems, type SystemName } from './systems.ts';
 
 export interface LaneOptions {
   readonly system: SystemName;
+  readonly caller: CallerName;
   readonly steps: readonly Result['event'][];
   readonly restSeconds: number;
   readonly keys: string;
@@ -19,12 +21,17 @@ export interface LaneOptions {
   readonly file: string;
 }
 
-const { system, steps, restSeconds, keys, file } = JSON.parse(process.argv[2] ?? '') as LaneOptions;
-const lane = new Lane(ownNetwork(), systems[system]);
+const { system, caller, steps, restSeconds, keys, file } = JSON.parse(
+  process.argv[2] ?? '',
+) as LaneOptions;
+const lane = new Lane(ownNetwork(), systems[system], caller);
 const { services, traffic } = lane;
 
+/** A busy caller's idle connections close after 4 s, and must not count towards the next event's peak. */
+const settleMs = caller === 'light' ? 1_000 : 5_000;
+
 /** Restarted replicas join during this pause. It is random, so that events do not keep step with renewals. */
-const settle = () => callsSucceedFor(lane, 1_000 + 2_000 * Math.random());
+const settle = () => callsSucceedFor(lane, settleMs + 2_000 * Math.random());
 
 async function measureRest(): Promise<void> {
   // Compilers and garbage collectors are still busy after a start.
@@ -55,7 +62,10 @@ async function measureEvent(event: EventName): Promise<void> {
   await eventually('the last calls to end', () => !traffic.hasCallsFromBefore(endMs), limits);
   const outcome = judge(traffic.takeHistory(), { beginMs, endMs, leader });
   appendResult(file, { system, event, failure, load: loadavg()[0] ?? 0, ...outcome });
-  console.log(`${event}: out for ${Math.round(outcome.outageMs)} ms, ${outcome.failed} failed`);
+  console.log(
+    `${event}: out for ${Math.round(outcome.outageMs)} ms, ${outcome.failed} failed`,
+    ...outcome.reasons,
+  );
   if (failure !== undefined) throw new TestbedError('timeout', failure);
 }
 

@@ -1,48 +1,67 @@
 /** A replica or the caller, the same for each recipe. It rests until its lane sends a message. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
+import { callAtRate, watchConnections } from '../busy-caller.ts';
+import { callers, slowCallMs, type CallerName } from './callers.ts';
 import type { Entry } from './judge.ts';
 import type { Handler, Place, Recipe, Send } from './recipes/recipe.ts';
 import type { Usage } from './systems.ts';
 
-export type PartyOptions = Usage & { readonly role: 'replica' | 'caller'; readonly place: Place };
-export type PartyMessage = Entry | { readonly is: 'ready' };
+export type PartyOptions = Usage & {
+  readonly role: 'replica' | 'caller';
+  readonly caller: CallerName;
+  readonly place: Place;
+};
+export type PartyMessage = readonly Entry[] | 'ready';
+/** `slow` makes the caller send one slow call. */
+export type PartyOrder = 'begin' | 'slow';
 
-const tickMs = 50;
 const workMs = 10;
 
-const { role, place, recipe: name, tuning } = JSON.parse(process.argv[2] ?? '') as PartyOptions;
-const recipe = (await import(`./recipes/${name}.ts`)) as Recipe;
+const options = JSON.parse(process.argv[2] ?? '') as PartyOptions;
+const { caller, role, place, recipe: name, tuning } = options;
+const file = name === 'herald' && caller === 'grpc' ? 'herald-grpc' : name;
+const recipe = (await import(`./recipes/${file}.ts`)) as Recipe;
 const { host } = place;
+const isBusy = caller !== 'light';
+/** The precision of a successor's start. */
+const tickMs = isBusy ? 10 : 50;
+/** A busy party reports in batches, because a message would cost as much as its call. */
+const batchMs = 200;
+const batch: Entry[] = [];
 
-function record(message: PartyMessage): void {
-  process.send?.(message);
+function record(entry: Entry): void {
+  if (isBusy) batch.push(entry);
+  else process.send?.([entry]);
 }
 
-const handle: Handler = async (request, response) => {
-  record({ is: 'ran', atMs: monotonicNowMs(), host, id: request.url ?? '' });
-  await delay(workMs);
+const handle: Handler = async ({ url: id = '' }, response) => {
+  record({ is: 'ran', atMs: monotonicNowMs(), host, id });
+  await delay(id.startsWith('/slow') ? slowCallMs : workMs);
   response.end('done');
 };
 
 /** A former leader may get no calls from the one caller, so each tick asks whether it would accept one. */
-async function startReplica(): Promise<() => void> {
+async function startReplica(): Promise<(order: PartyOrder) => void> {
   const accepts = await recipe.serve(place, handle, tuning);
-  return () => {
-    const atMs = monotonicNowMs();
-    if (accepts()) record({ is: 'accepts', atMs, host });
-  };
+  return () =>
+    setInterval(() => {
+      const atMs = monotonicNowMs();
+      if (accepts()) record({ is: 'accepts', atMs, host });
+    }, tickMs);
 }
 
-async function startCaller(): Promise<() => void> {
+async function startCaller(): Promise<(order: PartyOrder) => void> {
+  const peak = watchConnections();
   const send = await recipe.connect(place, tuning);
   let count = 0;
-  let firstMs: number | undefined;
-  // A late tick catches up, because a caller that is busy with retries would otherwise fail fewer calls.
-  return () => {
-    firstMs ??= monotonicNowMs();
-    const due = Math.round((monotonicNowMs() - firstMs) / tickMs);
-    while (count <= due) void call(send, `/${process.pid}-${count++}`);
+  const next = (kind = ''): void => void call(send, `/${kind}${process.pid}-${count++}`);
+  const reportPeak = (): void =>
+    record({ is: 'connections', atMs: monotonicNowMs(), count: peak() });
+  return (order) => {
+    if (order === 'slow') next('slow-');
+    else callAtRate(callers[caller].perSecond, next);
+    if (order === 'begin' && isBusy) setInterval(reportPeak, batchMs);
   };
 }
 
@@ -59,6 +78,7 @@ async function call(send: Send, id: string): Promise<void> {
   }
 }
 
-const tick = await (role === 'replica' ? startReplica() : startCaller());
-process.once('message', () => setInterval(tick, tickMs));
-record({ is: 'ready' });
+const obey = await (role === 'replica' ? startReplica() : startCaller());
+process.on('message', (message) => obey((message as { readonly order: PartyOrder }).order));
+if (isBusy) setInterval(() => process.send?.(batch.splice(0)), batchMs);
+process.send?.('ready');

@@ -1,7 +1,9 @@
 /** Turns the raw results into the table, and into the sentences below it. */
 import { readFileSync } from 'node:fs';
+import { backlogCells, backlogTitles } from '../busy-caller.ts';
 import { grouped, median, percent, stacked, sum, unknown, type Table } from '../figures.ts';
-import { eventNames, events } from './events.ts';
+import { callers, type CallerName } from './callers.ts';
+import { events } from './events.ts';
 import type { Footprint } from './footprint.ts';
 import type { EventResult, Result } from './results.ts';
 import { systems, type RecipeName, type SystemName } from './systems.ts';
@@ -14,6 +16,7 @@ export function rivalsTable(
   results: readonly Result[],
   repeats: number,
 ): Table {
+  const eventNames = callers.light.events;
   const outages = [['outage, failed calls', ...eventNames.map((event) => events[event].title)]];
   const others = [
     [
@@ -44,6 +47,25 @@ export function rivalsTable(
     ]);
   }
   return stacked([outages, others]);
+}
+
+/** One row for each event and system, so that the systems of an event stand together. */
+export function busyTable(
+  caller: CallerName,
+  names: readonly SystemName[],
+  results: readonly Result[],
+): Table {
+  const rows = callers[caller].events.flatMap((event) =>
+    names.flatMap((name) => {
+      const trials = trialsOf(results).filter(
+        (each) => each.system === name && each.event === event,
+      );
+      return trials.length === 0
+        ? []
+        : [[events[event].title, systems[name].title, ...backlogCells(trials)]];
+    }),
+  );
+  return [[callers[caller].title, 'system', ...backlogTitles], ...rows];
 }
 
 export function describeLoad(results: readonly Result[]): string {
@@ -108,7 +130,7 @@ function footprintCell(footprint: Footprint | undefined): string {
 /** Blank lines, comments, imports and the type of the settings do not count. */
 function linesOf(recipe: RecipeName): number {
   return (recipe === 'herald' ? [recipe] : [recipe, 'by-hand'])
-    .map((name) => new URL(`../../src/rivals/recipes/${name}.ts`, import.meta.url))
+    .map((name) => new URL(`recipes/${name}.ts`, import.meta.url))
     .map((file) => readFileSync(file, 'utf8').replace(/^export interface Tuning [^]*?^}/m, ''))
     .flatMap((source) => source.split('\n'))
     .filter((line) => !/^\s*($|\/\/|\/?\*|import )/.test(line)).length;

@@ -5,6 +5,8 @@ import { interruptionMs, type Entry } from './judge.ts';
 export class Traffic {
   /** The replica that ran the latest call. */
   leader = '';
+  /** How many slow calls have begun at a replica. */
+  slowCalls = 0;
   readonly #history: Entry[] = [];
   /** When each call in flight was sent. */
   readonly #inFlight = new Map<string, number>();
@@ -14,6 +16,7 @@ export class Traffic {
   record(entry: Entry): void {
     this.#history.push(entry);
     if (entry.is === 'ran') this.leader = entry.host;
+    if (entry.is === 'ran' && entry.id.startsWith('/slow')) this.slowCalls++;
     if (entry.is === 'sent') this.#inFlight.set(entry.id, entry.atMs);
     if (entry.is === 'failed' || entry.is === 'succeeded') this.#inFlight.delete(entry.id);
     if (entry.is === 'succeeded') {

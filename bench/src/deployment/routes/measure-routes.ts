@@ -12,6 +12,14 @@ import {
   temporaryFolder,
 } from '@herald/testbed';
 import type { BenchContext } from '../../benchmark.ts';
+import {
+  backlogCells,
+  backlogOf,
+  backlogTitles,
+  callAtRate,
+  watchConnections,
+  type BacklogCost,
+} from '../../busy-caller.ts';
 import { grouped, median, sum, unknown, type Table } from '../../figures.ts';
 import { keyVariables, makeKeys } from '../../keys.ts';
 import { brokenOnRoute } from '../../promises.ts';
@@ -34,7 +42,7 @@ interface Caller {
   readonly front: Front;
   /** Those that had not ended when the previous event was over. */
   calls: Call[];
-  readonly costs: Record<EventName, Cost[]>;
+  readonly costs: Record<EventName, (Cost & { readonly backlog: BacklogCost })[]>;
 }
 
 export async function measureRoutes(
@@ -42,6 +50,49 @@ export async function measureRoutes(
   names: readonly EventName[],
   repeats: number,
 ): Promise<Table> {
+  const callers = await callThroughEvents(bench, names, repeats, routes, 1_000 / callEveryMs);
+  return [
+    ['route', ...names.flatMap((name) => [events[name].title, 'failed'])],
+    ...callers.map(({ route, costs }) => [
+      route.name,
+      ...names.flatMap((name) => cellsOf(route, costs[name])),
+    ]),
+  ];
+}
+
+/** Measures one route after the other, because a busy caller needs a core. */
+export async function measureBusyRoutes(
+  bench: BenchContext,
+  names: readonly EventName[],
+  repeats: number,
+): Promise<Table> {
+  const rows = [['busy caller', 'event', ...backlogTitles]];
+  const peak = watchConnections();
+  for (const route of routes) {
+    if (route.busyRate === undefined) continue;
+    const title = `${route.name}, ${grouped(route.busyRate)} a second`;
+    for (const { costs } of await callThroughEvents(
+      bench,
+      names,
+      repeats,
+      [route],
+      route.busyRate,
+      peak,
+    ))
+      rows.push(...names.map((name) => [title, events[name].title, ...backlogCells(costs[name])]));
+  }
+  return rows;
+}
+
+/** @param peak See `watchConnections`. */
+async function callThroughEvents(
+  bench: BenchContext,
+  names: readonly EventName[],
+  repeats: number,
+  chosen: readonly Route[],
+  perSecond: number,
+  peak = (): number => 0,
+): Promise<readonly Caller[]> {
   await using etcd = await startEtcd();
   await foundCluster(etcd, 'bench');
   await using folder = await temporaryFolder('herald-routes');
@@ -58,21 +109,21 @@ export async function measureRoutes(
   const callers: Caller[] = [];
   const loads: NodeJS.Timeout[] = [];
   try {
-    for (const route of routes) {
+    for (const route of chosen) {
       const front = await route.open(stage, proxies);
       callers.push({ route, front, calls: [], costs: { planned: [], crash: [], freeze: [] } });
       await firstCall(front, route.name, bench.limits);
     }
     // The routes take turns, so that none always waits behind the others.
     for (const caller of callers) {
-      loads.push(setInterval(call, callEveryMs, caller));
+      loads.push(callAtRate(perSecond, () => call(caller)));
       await delay(callEveryMs / callers.length);
     }
     // The repeats of one event follow each other, so that it hits every position in a proxy's list of servers.
     let former: number | undefined;
     for (const name of names.flatMap((each) => Array<EventName>(repeats).fill(each))) {
       if (former !== undefined) await copies.start(await copies.kill(former), bench.limits);
-      former = await changeLeader(bench, name, copies, callers);
+      former = await changeLeader(bench, name, copies, callers, peak);
     }
   } finally {
     loads.forEach(clearInterval);
@@ -85,13 +136,7 @@ export async function measureRoutes(
     for (const name of names)
       bench.noteBroken(brokenOnRoute(costs[name], route.goals?.[name]), `${route.name}, ${name}`);
   }
-  return [
-    ['route', ...names.flatMap((name) => [events[name].title, 'failed'])],
-    ...callers.map(({ route, costs }) => [
-      route.name,
-      ...names.flatMap((name) => cellsOf(route, costs[name])),
-    ]),
-  ];
+  return callers;
 }
 
 async function planStage(etcd: string, keys: string, folder: string): Promise<Stage> {
@@ -119,10 +164,12 @@ async function changeLeader(
   name: EventName,
   copies: Copies,
   callers: readonly Caller[],
+  peak: () => number,
 ): Promise<number> {
   const former = await eventually('all routes to reach one copy', () => leaderOf(callers), limits);
   await delay(Math.random() * longestPeriodMs, undefined, limits);
   const { program, options } = copies.find(former);
+  peak();
   const change = { former, atMs: monotonicNowMs() };
   await events[name].befall(program);
   const isOver = (): boolean => {
@@ -137,7 +184,14 @@ async function changeLeader(
   for (const caller of callers) {
     const { route, calls, costs } = caller;
     const cost = costOf(calls, change);
-    costs[name].push(cost);
+    // This process does not see the successor's start, so its first answer stands for that.
+    const startMs = calls.reduce(
+      (first, { answeredBy = former, endMs }) =>
+        answeredBy === former || endMs < change.atMs ? first : Math.min(first, endMs),
+      Infinity,
+    );
+    const timed = calls.map((each) => ({ ...each, hasFailed: each.answeredBy === undefined }));
+    costs[name].push({ ...cost, backlog: backlogOf(timed, startMs, peak()) });
     const last = calls.findLast(({ failure }) => failure !== undefined)?.failure;
     const failures = last === undefined ? '' : `, ${cost.failed} failed, the last with: ${last}`;
     log(`  ${route.name}: ${seconds(cost.outageMs)} s${failures}`);

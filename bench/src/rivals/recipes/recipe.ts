@@ -1,6 +1,4 @@
 /** A recipe is the code that a user of one system writes. The benchmark counts its lines. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
-
 export const election = 'payments';
 export const port = 8080;
 export const timeoutMs = 5_000;
@@ -16,10 +14,14 @@ export interface Place {
   readonly keys: string;
 }
 
-export type Handler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
+export type Handler = (
+  request: { readonly url?: string | undefined },
+  response: { end(text: string): void },
+) => Promise<void>;
+export type Answer = Pick<Response, 'status' | 'text'>;
 /** Whether the replica would run a call that arrived now. */
 export type Accepts = () => boolean;
-export type Send = (path: string) => Promise<Response>;
+export type Send = (path: string) => Promise<Answer>;
 
 export interface Recipe {
   serve(place: Place, handle: Handler, tuning: object): Accepts | Promise<Accepts>;
