@@ -8,7 +8,7 @@ let copies = 0;
 
 /** A copy of the module with a state of its own, a clock that stands still, and queries that the test answers. */
 async function start(t: TestContext) {
-  const { lookUpOf } = (await import(`./name-queries.js?${++copies}`)) as typeof LookUps;
+  const { lookUpOf } = (await import(`./name-queries.ts?${++copies}`)) as typeof LookUps;
   const time = { nowMs: 0 };
   t.mock.method(performance, 'now', () => time.nowMs);
   const queries: ((address: string) => void)[] = [];

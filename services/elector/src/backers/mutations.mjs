@@ -46,8 +46,8 @@ export const lists = [
       [
         'P1.17',
         'a round is judged by the backers at its start',
-        '[...list.needed.keys()].find(',
-        '[...answers.keys()].find(',
+        'list.needed.keys().find(',
+        'answers.keys().find(',
       ],
       [
         'P1.17',

@@ -291,7 +291,8 @@ describe('P12.9: a cut event stream', { timeout: patienceMs }, () => {
       for (const wait of [
         (stream) => event(stream.end(), 'finish'),
         (stream) => event(stream.end('bye'), 'finish'),
-        (stream) => called((done) => stream.end('bye', done)),
+        // Node itself gives this callback an error.
+        (stream) => called((done) => stream.end('bye', done)).catch(ignore),
       ] satisfies Wait[]) {
         await using opened = await open(protocol, { hasBegun: false });
         assert.equal(

@@ -13,9 +13,8 @@ import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { LineageTracker } from '../lineage/index.ts';
-import { isSameRun } from './decide-run.ts';
 import { formatOrders, noOrders, ordersIn, ordersKey, readOrders, type Orders } from './orders.ts';
-import { formatJob, jobKey, readJob, type JobRecord } from './record.ts';
+import { formatJob, isSameRun, jobKey, readJob, type JobRecord } from './record.ts';
 
 export interface JobRef {
   /** The prefix of all of the cluster's keys in etcd. */

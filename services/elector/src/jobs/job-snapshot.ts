@@ -1,11 +1,10 @@
 /** What etcd holds about a job, as this process last read or wrote it. There is no other copy. */
 import { ElectorError } from '../errors.ts';
 import type { Leadership } from '../term/leadership.ts';
-import { isSameRun } from './decide-run.ts';
 import { EtcdJobStore, type HeldJob, type JobChange } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
 import { noOrders } from './orders.ts';
-import type { Run, RunResult } from './record.ts';
+import { isSameRun, type Run, type RunResult } from './record.ts';
 
 export type EndedRun = Run & { readonly result: RunResult };
 

@@ -76,6 +76,11 @@ export function jobKey(clusterPath: string, election: ElectionName): string {
   return `${jobsPrefix(clusterPath)}${election}`;
 }
 
+/** Each leadership claims an attempt at most once. */
+export function isSameRun(a: Run, b: Run): boolean {
+  return a.dueMs === b.dueMs && a.attempt === b.attempt && a.epoch === b.epoch;
+}
+
 export function formatJob({ hasBegun, laterFields, runs, sinceMs, ...record }: JobRecord): string {
   return JSON.stringify({
     herald: valueFormat,
