@@ -63,7 +63,7 @@ export function addPageRoutes(
       ...tooManyStreams,
     },
     handle: (_asked, reply) =>
-      sendEvents(streams, reply, (signal) => eventsOf(node, overview, signal)),
+      sendEvents(streams, reply, (signal) => eventsOf(node, overview, signal), { isLarge: true }),
   });
 }
 
