@@ -192,7 +192,7 @@ function watchStream(stream: ClientHttp2Stream): void {
   const creator = context?.getStore();
   if (id === undefined && !openRuns.has(creator)) return;
   const request = { method: String(method), origin: `https://${String(host)}` };
-  creators.set(request, creator);
+  if (id === undefined) creators.set(request, creator);
   const note = (): void => {
     if (stream.session) onSent(request, id?.toString(), stream.session.socket, false);
   };
@@ -200,8 +200,8 @@ function watchStream(stream: ClientHttp2Stream): void {
   else note();
   // gRPC refuses with status 200. grpc-js sends a call again if its stream was refused (7).
   const takeBack = (): void => senders.get(request)?.count(request, -1);
-  stream.once('response', (head: IncomingHttpHeaders) => {
+  stream.on('response', (head: IncomingHttpHeaders) => {
     if (Number(head[':status']) === 421 || 'herald-reason' in head) takeBack();
   });
-  stream.once('close', () => stream.rstCode === 7 && takeBack());
+  stream.on('close', () => stream.rstCode === 7 && takeBack());
 }
