@@ -6,6 +6,7 @@ import { FencedError } from '../errors.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { GuardedCall, type CallGuard } from './guarded-call.ts';
 
+/** The work of a unary method. Its result is the response. */
 export type UnaryWork<Request, Response> = (
   call: ServerUnaryCall<Request, Response>,
   leadership: Leadership,
