@@ -6,7 +6,13 @@
  * Rule P8.4: A fence admits a leadership only if it has not admitted a later one, in the order of
  * (lineage, epoch). Tokens are compared by value, even as text. Any other value is rejected.
  */
-import { parseToken, printableToken, type FencingToken, type TokenLike } from '@herald/core';
+import {
+  compareParsedTokens,
+  parseToken,
+  printableToken,
+  type FencingToken,
+  type TokenLike,
+} from '@herald/core';
 import { checked, ElectorError } from '../errors.ts';
 
 export type { FencingToken } from '@herald/core';
@@ -29,10 +35,7 @@ export function readToken(token: TokenLike | string): FencingToken {
  * @throws ElectorError `INVALID_ARGUMENT` if either is not a valid token
  */
 export function compareTokens(a: TokenLike | string, b: TokenLike | string): number {
-  const [first, second] = [readToken(a), readToken(b)];
-  if (first.lineage !== second.lineage) return first.lineage < second.lineage ? -1 : 1;
-  if (first.epoch !== second.epoch) return first.epoch < second.epoch ? -1 : 1;
-  return 0;
+  return compareParsedTokens(readToken(a), readToken(b));
 }
 
 export class Fence {

@@ -4,15 +4,19 @@ export const lists = [
     file: 'fence.ts',
     tests: ['./fence'],
     edits: [
-      ['P8.4', 'the fence ignores the lineage', 'first.lineage !== second.lineage', 'false'],
       [
         'P8.4',
         'the fence keeps its first token',
         'this.#highest = token;',
         'this.#highest ??= token;',
       ],
-      ['P8.4', 'tokens are compared as they come', '[readToken(a), readToken(b)]', '[a, b]'],
+      ['P8.4', 'tokens are compared as they come', '(readToken(a), readToken(b))', '(a, b)'],
     ],
+  },
+  {
+    file: '../../../../packages/core/src/input/token.ts',
+    tests: ['./fence'],
+    edits: [['P8.4', 'the fence ignores the lineage', 'a.lineage !== b.lineage', 'false']],
   },
   {
     file: 'guarded-call.ts',

@@ -6,6 +6,7 @@
  * restart of every member. A value that an elector cannot read is left alone.
  */
 import {
+  compareParsedTokens,
   limits,
   parseNodeId,
   parseToken,
@@ -16,7 +17,6 @@ import {
 } from '@herald/core';
 import { printableText } from '@herald/wire';
 import { fieldsIn, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
-import { compareTokens } from '../guard/index.ts';
 import { isCauseCode, type Cause } from '../term/cause.ts';
 
 /** One leadership, as its leader has recorded it. */
@@ -68,9 +68,9 @@ export function historyKey(clusterPath: string, election: ElectionName): string 
 /** Adds or replaces entries, and keeps the newest ones, with the oldest first. */
 export function mergeEntries(known: readonly Entry[], news: readonly Entry[]): readonly Entry[] {
   const isReplaced = ({ token }: Entry): boolean =>
-    news.some((each) => compareTokens(each.token, token) === 0);
+    news.some((each) => compareParsedTokens(each.token, token) === 0);
   return [...known.filter((each) => !isReplaced(each)), ...news]
-    .sort((a, b) => compareTokens(a.token, b.token))
+    .sort((a, b) => compareParsedTokens(a.token, b.token))
     .slice(-limits.leadershipsMax);
 }
 

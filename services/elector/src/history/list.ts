@@ -5,9 +5,14 @@
  * Rule P16.3: The time without a leader lies within the stated range if the clocks of both electors
  * agree. If they do not, it is still limited to what the successor has measured by its own clock.
  */
-import { limits, withoutCredentials, type FencingToken, type NodeId } from '@herald/core';
+import {
+  compareParsedTokens,
+  limits,
+  withoutCredentials,
+  type FencingToken,
+  type NodeId,
+} from '@herald/core';
 import { onlyForOperators, type LeadershipEnd, type ListedLeadership } from '@herald/wire';
-import { compareTokens } from '../guard/index.ts';
 import { describeCause, type Cause } from '../term/cause.ts';
 import type { Entry } from './entries.ts';
 
@@ -39,7 +44,7 @@ export function listLeaderships(
 }
 
 export function formerOf(entries: readonly Entry[], token: FencingToken): Known | undefined {
-  return allKnown(entries).findLast((each) => compareTokens(each.token, token) < 0);
+  return allKnown(entries).findLast((each) => compareParsedTokens(each.token, token) < 0);
 }
 
 export function causeOf({ beganMs, end }: Known): Cause {
@@ -52,7 +57,7 @@ function allKnown(entries: readonly Entry[], leader?: Known): readonly Known[] {
     if (other === undefined || all.some((each) => isSame(each, other))) continue;
     all.push({ token: other.token, id: other.id });
   }
-  return all.sort((a, b) => compareTokens(a.token, b.token));
+  return all.sort((a, b) => compareParsedTokens(a.token, b.token));
 }
 
 /** @param untilMs The time by which the gap was certainly over, or the present time. */
@@ -84,5 +89,5 @@ function endOf(known: Known, next: Known | undefined, untilMs: number): Leadersh
 }
 
 function isSame(a: Pick<Known, 'token'>, b: Pick<Known, 'token'> | undefined): boolean {
-  return b !== undefined && compareTokens(a.token, b.token) === 0;
+  return b !== undefined && compareParsedTokens(a.token, b.token) === 0;
 }
