@@ -54,7 +54,7 @@ export interface JobPlan extends Pick<
   readonly onEnd: (run: EndedRun) => void;
   readonly obstacle?: Obstacle | undefined;
   /** How often a standby reads the record. Default: shortly after each due time. */
-  readonly lookMs?: number;
+  readonly pollMs?: number;
   /** Called after each round, when no run is being claimed or in progress here. */
   readonly onRound?: (round: Round) => void;
   readonly logger: Logger;

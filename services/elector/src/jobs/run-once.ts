@@ -127,7 +127,7 @@ export async function runOnce(
     onEnd,
     duty: order ?? 'schedule',
     finishMs: options.finishTimeoutMs,
-    lookMs: pace.onceLookMs,
+    pollMs: pace.onceLookMs,
     // No other process knows of a manual run, so it cannot be left to one.
     obstacle: order === undefined ? options.obstacle : undefined,
     origin: options.origin,

@@ -49,7 +49,7 @@ for await (const chunk of process.stdin.setEncoding('utf8')) {
   if (will.group?.leads === true) endWait = endInTime(will.group);
 }
 if (will !== undefined && (await isDead(will.pid))) {
-  const hasEnded = await isEnded(will);
+  const hasEnded = await endCommand(will);
   await unmark(will.group);
   if (hasEnded) await revokeLeases(will);
 }
@@ -59,7 +59,7 @@ process.exit();
 function endInTime(group: LeasedGroup): () => void {
   return atDeadline(group.deadline, () => {
     void unmark(group);
-    void isKilled(new ProcessSession(group));
+    void killAll(new ProcessSession(group));
   });
 }
 
@@ -67,7 +67,7 @@ function endInTime(group: LeasedGroup): () => void {
  * Ends the command, which has until the leader's deadline to exit gracefully. Returns false if it
  * cannot be ended.
  */
-async function isEnded({ group, pid }: Will): Promise<boolean> {
+async function endCommand({ group, pid }: Will): Promise<boolean> {
   if (group === undefined) return true;
   const session = new ProcessSession(group);
   const leftMs = (): number => -overdueMs(group.deadline);
@@ -75,11 +75,11 @@ async function isEnded({ group, pid }: Will): Promise<boolean> {
   // another, because many programs exit immediately on a second one.
   if (process.env['HERALD_SYSTEMD'] !== String(pid)) await stopSession(session, group, leftMs);
   while (leftMs() > 0 && session.isAlive()) await pause(pollMs);
-  return isKilled(session);
+  return killAll(session);
 }
 
 /** Kills the remaining processes. Returns false if one survives SIGKILL. */
-async function isKilled(session: ProcessSession): Promise<boolean> {
+async function killAll(session: ProcessSession): Promise<boolean> {
   session.kill();
   const untilMs = performance.now() + deathMsMax;
   while (session.isAlive()) {

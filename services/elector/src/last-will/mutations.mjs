@@ -19,7 +19,7 @@ export const lists = [
         'return process.ppid !== pid;',
         'return true;',
       ],
-      ['P1.10', 'the lease is given back while the command runs', 'await isEnded(will)', 'true'],
+      ['P1.10', 'the lease is given back while the command runs', 'await endCommand(will)', 'true'],
       [
         'P1.10',
         'the command of a stopped process is not killed',
