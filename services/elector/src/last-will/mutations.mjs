@@ -81,6 +81,14 @@ export const lists = [
     ],
   },
   {
+    file: 'sweeper.ts',
+    tests: ['../run/confined.slow'],
+    edits: [
+      ['P1.10', 'the sweeper misses the program behind su', '[ "$uid" != "$above" ]', 'false'],
+      ['P1.10', 'the sweeper kills an exempt helper', '[ "$uid" != "$above" ]', 'true'],
+    ],
+  },
+  {
     file: 'stop-session.ts',
     tests: ['../run/stopping'],
     edits: [
