@@ -126,13 +126,14 @@ function read(path: string): Promise<string | undefined> {
 /** Whether a process is running. A zombie is not. */
 export async function processRuns(pid: number): Promise<boolean> {
   if (process.platform !== 'linux') return (await askPs()).some((each) => each.pid === pid);
+  const stat = await read(`/proc/${pid}/stat`);
+  if (stat !== undefined) return !/\) [ZX] /.test(stat);
+  // Ask the kernel last, because the process may be hidden, or may just have been reaped.
   try {
-    process.kill(pid, 0);
+    return process.kill(pid, 0);
   } catch {
     return false;
   }
-  const stat = await read(`/proc/${pid}/stat`);
-  return stat === undefined || !/\) [ZX] /.test(stat);
 }
 
 /**
