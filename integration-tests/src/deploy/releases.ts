@@ -4,7 +4,7 @@
  */
 
 interface ReleasedBuild {
-  /** As in CHANGELOG.md. The build of 0.2.0 itself reports 0.1.0. */
+  /** The build of 0.2.0 itself reports 0.1.0. */
   readonly version: string;
   readonly commit: string;
 }
