@@ -37,13 +37,16 @@ function hono(answer: (c: Context) => Response | Promise<Response>): Start {
 }
 
 function fastify(answer: (reply: FastifyReply) => unknown): Start {
-  return async (guard, before) => {
-    const app = Fastify();
-    await app.register(fastifyCompress);
-    app.post('/', (_, reply) => guard.respond(reply, () => before().then(() => answer(reply))));
-    await app.listen({ host: '127.0.0.1', port: 0 });
-    return app.server;
-  };
+  return (guard, before) =>
+    fastifyRoute((reply) => guard.respond(reply, () => before().then(() => answer(reply))));
+}
+
+async function fastifyRoute(handle: (reply: FastifyReply) => unknown): Promise<Server> {
+  const app = Fastify();
+  await app.register(fastifyCompress);
+  app.post('/', (_, reply) => handle(reply));
+  await app.listen({ host: '127.0.0.1', port: 0 });
+  return app.server;
 }
 
 async function lead(t: TestContext, start: Start, before = () => Promise.resolve()) {
@@ -115,6 +118,34 @@ describe('P12.12: guard.respond', { timeout: patienceMs }, () => {
     assert.deepEqual([early.term.has(), late.term.has()], [true, true]);
     gate.resolve(undefined);
     await Promise.all([early.untilIdle(), late.untilIdle()]);
+  });
+
+  test('Fastify: a function that returns nothing answers through its reply, as a handler does', async (t) => {
+    const { post, untilIdle } = await lead(t, (guard) =>
+      fastifyRoute((reply) =>
+        guard.respond(reply, () => void setImmediate(() => void reply.send('later'))),
+      ),
+    );
+    assert.equal(await (await post()).text(), 'later');
+    await untilIdle();
+  });
+
+  test('Fastify: a returned reply whose caller has gone counts until its raw end, or until it is given up', async (t) => {
+    const { post, server, term } = await lead(
+      t,
+      fastify((reply) => reply),
+    );
+    const abandon = t.mock.method(term, 'abandon');
+    const caller = new AbortController();
+    post(caller.signal).catch(String);
+    const [, response] = (await once(server, 'request')) as [unknown, ServerResponse];
+    await eventually('it has begun', () => term.has());
+    caller.abort();
+    await once(response, 'close');
+    await nextTurn();
+    assert.deepEqual([term.has(), abandon.mock.callCount() > 0], [true, true]);
+    response.end();
+    assert.ok(!term.has());
   });
 
   test('P8.2: FencedError is a refusal, unless an answer was sent', async (t) => {

@@ -25,10 +25,14 @@ export async function respondToReply<T>(
   const raw: unknown = reply.raw;
   const response = raw as ServerResponse;
   const call = new GuardedCall(guard, 'promise');
-  const state = endWaitAfterClose(reply, call);
+  const state = endWaitAfterClose(reply, response, call);
   if (!admit(guard, call, response.req, response, settings)) return undefined;
   try {
-    return await call.run(work);
+    // As in Fastify, a function that returns neither a promise nor a value answers through `reply`, perhaps later.
+    return await call.run((leadership) => {
+      const result = work(leadership);
+      return result === undefined ? (reply as T) : result;
+    });
   } catch (error) {
     if (!(error instanceof FencedError) || state.isSent || response.headersSent) throw error;
     refuse(guard, guard.refusal(callerIn(response.req.headers)), response.req, response, settings);
@@ -38,12 +42,19 @@ export async function respondToReply<T>(
 
 /**
  * A handler that returns or awaits its `reply` waits until the response has ended. Fastify does not end a stream whose
- * caller has gone, so that promise would never settle. This ends the wait once the handler has sent its answer.
+ * caller has gone, so that promise would never settle. This ends the wait once the handler has sent its answer. Until
+ * then the call counts as under the middleware, because the handler may answer through `raw`, or never.
  */
-function endWaitAfterClose(reply: GuardedReply, call: GuardedCall): { readonly isSent: boolean } {
+function endWaitAfterClose(
+  reply: GuardedReply,
+  response: ServerResponse,
+  call: GuardedCall,
+): { readonly isSent: boolean } {
   const state = { isSent: false, isClosed: false, waiting: [] as (() => void)[] };
   const resume = (): void => {
-    if (state.isSent && state.isClosed) for (const each of state.waiting.splice(0)) each();
+    if (!state.isClosed) return;
+    if (state.isSent) for (const each of state.waiting.splice(0)) each();
+    call.ignorePromise(state.waiting.length > 0 && !response.writableEnded);
   };
   const [send, then] = [reply.send.bind(reply), reply.then.bind(reply)];
   // See `onEventStream` for why these functions have names.

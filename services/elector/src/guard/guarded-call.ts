@@ -46,6 +46,7 @@ export class GuardedCall {
   #isAnswered = false;
   #isClosed = false;
   #isPending: boolean;
+  #ignoresPromise = false;
   #isUnanswered: (() => boolean) | undefined;
   #forgetStream: (() => void) | undefined;
 
@@ -100,6 +101,12 @@ export class GuardedCall {
     this.#forgetStream = streams.add(toEnd(leadership));
   }
 
+  /** Pass true while the promise only waits for an answer that cannot leave any more. */
+  ignorePromise(ignores: boolean): void {
+    this.#ignoresPromise = ignores;
+    this.#settle();
+  }
+
   /** The handler has given its whole answer. */
   answer(): void {
     this.#isAnswered = true;
@@ -123,7 +130,8 @@ export class GuardedCall {
   }
 
   #settle(): void {
-    if (this.#isPending || !this.#isClosed || this.#awaited === undefined) return;
+    const isAtWork = this.#isPending && !this.#ignoresPromise;
+    if (isAtWork || !this.#isClosed || this.#awaited === undefined) return;
     const { term, work } = this.#awaited;
     if (this.#isAnswered) work.end();
     else this.#awaited = { term, work: term.abandon(work) };

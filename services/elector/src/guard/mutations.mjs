@@ -252,7 +252,7 @@ export const lists = [
     file: 'guarded-call.ts',
     tests: ['./promise', 'integration-tests/src/hand-over/frameworks'],
     edits: [
-      ['P12.12', 'a function ends before its promise', 'this.#isPending || ', ''],
+      ['P12.12', 'a function ends before its promise', 'isAtWork || ', ''],
       ['P12.12', 'a function loses its leadership in a hand-over', 'this.#term?.held ?? ', ''],
       [
         'P12.4',
@@ -320,7 +320,19 @@ export const lists = [
         'state.waiting.push(fulfilled);',
         '',
       ],
-      ['P12.12', 'the wait for a reply ends before it was sent', 'state.isSent && ', ''],
+      ['P12.12', 'the wait for a reply ends before it was sent', 'if (state.isSent) for', 'for'],
+      [
+        'P12.12',
+        'a reply that is never sent is awaited for ever',
+        'state.waiting.length > 0 && ',
+        'false && ',
+      ],
+      [
+        'P12.12',
+        'a reply whose function returns nothing is sent empty',
+        'result === undefined ?',
+        'false ?',
+      ],
       ['P8.2', 'a reply that was sent is refused', ' || state.isSent', ''],
     ],
   },
