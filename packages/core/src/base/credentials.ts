@@ -6,7 +6,7 @@ const withPassword =
 /** People do not escape their passwords, so one ends only at the last `@` before the query. */
 const userInfo = new RegExp(`(?:${withPassword.source}|^[^\\s/?#"@]*@)(?:[^\\s"?]*@)?`);
 const secretParameter =
-  /([?&;#](?:[\w.-]{0,40}(?:password|secret|token|signature|api.?key)|key|sig|pwd)=)[^\s&;"']*/gi;
+  /([?&;#](?:[\w.-]{0,40}(?:passw(?:or)?d|passphrase|pwd|secret|token|signature|credentials?|(?:api|access|account|secret|private|subscription).?key)|key|sig|pass|auth|authorization|jwt|code)=)[^\s&;"']*/gi;
 const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END [^-]*-----|$)/g;
 
 export function withoutCredentials(text: string): string {
