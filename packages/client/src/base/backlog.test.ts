@@ -53,6 +53,12 @@ test('P5.15: streams that never end do not hold back the quick calls behind them
   assert.equal(seen.order.length, 400);
 });
 
+test('P5.15: calls that take from 5 to 250 ms leave at over 1,000 a second', async () => {
+  const { clock, seen } = release(1_000, (call) => 5 + ((call * 97) % 246));
+  await clock.advance(1_000);
+  assert.equal(seen.order.length, 1_000);
+});
+
 test('P5.15: a successor gets few calls, although a silent leader has got many', async () => {
   let isSilent = true;
   const { backlog, clock, seen } = release(1_000, () => (isSilent ? 60_000 : 5));

@@ -44,6 +44,8 @@ export class Backlog {
   #isSorted = true;
   #isAdmitting = false;
   #hasAnswer = false;
+  /** When the newest call that has ended was sent. */
+  #overtakerSentMs = -Infinity;
   #cancelCheck: CancelTimer | undefined;
 
   constructor(options: BacklogOptions) {
@@ -71,7 +73,10 @@ export class Backlog {
   #leave(entry: Entry): void {
     entry.isGone = true;
     entry.admit();
-    if (!this.#out.delete(entry)) return;
+    const sentMs = this.#out.get(entry);
+    if (sentMs === undefined) return;
+    this.#out.delete(entry);
+    this.#overtakerSentMs = Math.max(this.#overtakerSentMs, sentMs);
     this.#hasAnswer = true;
     void this.#admitAtEndOfTurn();
   }
@@ -98,14 +103,14 @@ export class Backlog {
     else this.#finish();
   }
 
-  /** Makes room if the calls that are out are slow. */
+  /** Makes room if the calls that are out are slow. A call that a later one has overtaken is slow, because it is in no queue. */
   #check(): void {
     this.#cancelCheck = undefined;
     if (!this.#hasAnswer) this.#width = Math.ceil(1.5 * this.#width);
     this.#hasAnswer = false;
-    const slowSinceMs = this.#options.clock.nowMs() - slowMs;
+    const slowSinceMs = Math.max(this.#options.clock.nowMs() - slowMs, this.#overtakerSentMs);
     for (const [entry, sentMs] of this.#out) {
-      if (sentMs > slowSinceMs) break;
+      if (sentMs >= slowSinceMs) break;
       this.#out.delete(entry);
     }
     void this.#admitAtEndOfTurn();

@@ -24,7 +24,8 @@ export const lists = [
       ],
       ['P5.15', 'slow calls hold back all others', 'if (!this.#hasAnswer)', 'if (false)'],
       ['P5.15', 'a busy leader gets ever more calls', 'if (!this.#hasAnswer)', 'if (true)'],
-      ['P5.15', 'streams hold back quick calls', 'if (sentMs > slowSinceMs) break;', 'break;'],
+      ['P5.15', 'streams hold back quick calls', 'if (sentMs >= slowSinceMs) break;', 'break;'],
+      ['P5.15', 'overtaken calls hold back the others', ', this.#overtakerSentMs);', ');'],
     ],
   },
   {
