@@ -3,13 +3,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../memory/index.ts';
 import { Backlog } from './backlog.ts';
+import type { Clock } from './clock.ts';
 
 const width = 32;
 
-/** Lets calls enter in one turn, the newest first. `answerMs` is how long the leader takes for a call. */
-function release(count: number, answerMs: (call: number, out: number) => number) {
+/** Lets calls enter in one turn, the newest first. `answerMs` is how long a call takes, and `lagMs` how late timers are. */
+function release(count: number, answerMs: (call: number, out: number) => number, lagMs = 0) {
   const clock = new VirtualClock();
-  const backlog = new Backlog({ clock, endOfTurn: () => Promise.resolve(), width });
+  const lagging: Clock = {
+    nowMs: () => clock.nowMs(),
+    startTimer: (ms, act) => clock.startTimer(ms + lagMs, act),
+  };
+  const backlog = new Backlog({ clock: lagging, endOfTurn: () => Promise.resolve(), width });
   const seen = { order: [] as number[], out: 0, outMax: 0, lastSentMs: 0 };
   const places = Array.from({ length: count }, (_, index) => {
     const call = count - 1 - index;
@@ -57,6 +62,15 @@ test('P5.15: calls that take from 5 to 250 ms leave at over 1,000 a second', asy
   const { clock, seen } = release(1_000, (call) => 5 + ((call * 97) % 246));
   await clock.advance(1_000);
   assert.equal(seen.order.length, 1_000);
+});
+
+test('P5.15: a busy caller does not take its own delay for slow calls, but still notices them', async () => {
+  const quick = release(200, () => 170, 30);
+  await quick.clock.advance(1_500);
+  assert.deepEqual([quick.seen.order.length, quick.seen.outMax], [200, width]);
+  const slow = release(2_000, () => 5_000, 30);
+  await slow.clock.advance(2_000);
+  assert.equal(slow.seen.order.length, 2_000);
 });
 
 test('P5.15: a successor gets few calls, although a silent leader has got many', async () => {

@@ -9,6 +9,8 @@ import type { CancelTimer, Clock } from './clock.ts';
 
 /** If no call ends for this long, the calls are slow, so half as many again may be out. 2,000 are out after 0.2 s. */
 const silenceMs = 20;
+/** A process that is too busy to check in time has not read its answers either. A new connection takes this many turns for one. */
+const busyChecksMax = 4;
 /** A call that is out for longer no longer counts, so that slow calls and streams do not hold back quick ones. */
 const slowMs = 250;
 
@@ -44,6 +46,7 @@ export class Backlog {
   #isSorted = true;
   #isAdmitting = false;
   #hasAnswer = false;
+  #silentChecks = 0;
   /** When the newest call that has ended was sent. */
   #overtakerSentMs = -Infinity;
   #cancelCheck: CancelTimer | undefined;
@@ -99,16 +102,23 @@ export class Backlog {
       if (!next.isGone) this.#out.set(next, nowMs);
       next.admit();
     }
-    if (waiting.length > 0) this.#cancelCheck ??= clock.startTimer(silenceMs, () => this.#check());
+    if (waiting.length > 0)
+      this.#cancelCheck ??= clock.startTimer(silenceMs, () => this.#check(nowMs));
     else this.#finish();
   }
 
   /** Makes room if the calls that are out are slow. A call that a later one has overtaken is slow, because it is in no queue. */
-  #check(): void {
+  #check(sinceMs: number): void {
     this.#cancelCheck = undefined;
-    if (!this.#hasAnswer) this.#width = Math.ceil(1.5 * this.#width);
+    const nowMs = this.#options.clock.nowMs();
+    const isBusy = nowMs - sinceMs > 2 * silenceMs;
+    this.#silentChecks = this.#hasAnswer ? 0 : this.#silentChecks + 1;
+    if (this.#silentChecks >= (isBusy ? busyChecksMax : 1)) {
+      this.#width = Math.ceil(1.5 * this.#width);
+      this.#silentChecks = 0;
+    }
     this.#hasAnswer = false;
-    const slowSinceMs = Math.max(this.#options.clock.nowMs() - slowMs, this.#overtakerSentMs);
+    const slowSinceMs = Math.max(nowMs - slowMs, this.#overtakerSentMs);
     for (const [entry, sentMs] of this.#out) {
       if (sentMs >= slowSinceMs) break;
       this.#out.delete(entry);
