@@ -7,7 +7,7 @@ import type { Clock } from './clock.ts';
 
 const width = 32;
 
-/** Lets calls enter in one turn, the newest first. `answerMs` is how long a call takes, and `lagMs` how late timers are. */
+/** Lets calls enter in one turn, out of order. `answerMs` is how long a call takes, and `lagMs` how late timers are. */
 function release(count: number, answerMs: (call: number, out: number) => number, lagMs = 0) {
   const clock = new VirtualClock();
   const lagging: Clock = {
@@ -17,7 +17,7 @@ function release(count: number, answerMs: (call: number, out: number) => number,
   const backlog = new Backlog({ clock: lagging, endOfTurn: () => Promise.resolve(), width });
   const seen = { order: [] as number[], out: 0, outMax: 0, lastSentMs: 0 };
   const places = Array.from({ length: count }, (_, index) => {
-    const call = count - 1 - index;
+    const call = (7 * index) % count;
     const place = backlog.enter(call - count);
     void place.turn.then(() => {
       seen.order.push(call);
