@@ -103,9 +103,10 @@ export const lists = [
       [
         'P12.10',
         'a later task counts as a clean-up',
-        'for (const each of tree) working.add(each);',
+        'if (!mayBeTold.has(pid)) for (const each of tree) working.add(each);',
         '',
       ],
+      ['P12.10', 'a clean-up behind two traps gets the signal', '!mayBeTold.has(pid)', 'true'],
       ['P12.10', 'an earlier kill does not shorten the wait', 'usedMs + cutInMs()', 'wholeMs'],
       ['P12.10', 'a task without a handler is cut early', 'tree.every(lacksTermHandler)', 'false'],
     ],

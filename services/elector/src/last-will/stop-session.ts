@@ -60,6 +60,8 @@ export async function stopSession(
   if (!isTree) session.terminate(signal);
 
   const signalled = new Set<number>();
+  /** Scripts with a trap, to which the trap of another may have passed the signal. What they start is their clean-up. */
+  const mayBeTold = new Set<number>();
   let members = session.members();
   const working = new Set(members.map(({ pid }) => pid));
   while (members.length > 0) {
@@ -77,7 +79,8 @@ export async function stopSession(
         continue;
       const tree = treeOf(pid, children);
       if (pids.has(parent) && passed === 'handlers' && tree.every(lacksTermHandler)) continue;
-      for (const each of tree) working.add(each);
+      if (!mayBeTold.has(pid)) for (const each of tree) working.add(each);
+      if (hasTrap(pid)) for (const each of tree.filter(hasTrap)) mayBeTold.add(each);
       signalled.add(pid);
       if (isTree || own.length === 0) send(pid, signal);
     }
@@ -86,6 +89,10 @@ export async function stopSession(
     await waitWhile(() => awaited.every(stillRuns) && passed === passedOver());
     members = leftMs() > 0 ? session.members() : [];
   }
+}
+
+function hasTrap(pid: number): boolean {
+  return isShell(pid) && !lacksTermHandler(pid);
 }
 
 /** The process and its descendants. */

@@ -84,6 +84,22 @@ describe(
       assert.deepEqual(events(), served);
     });
 
+    test('a clean-up of a script to which a trap has passed the signal gets none', async (t) => {
+      // The server is the script's own child, so its signal shows that the script's children have had their turn.
+      const inner = `trap "trap exit TERM; rm pid; sh upload; exit" TERM; sh server & wait`;
+      const script = `trap 'kill $!; wait' TERM; sh -c '${inner}' & wait`;
+      const { asked, events, group, pid, read, release } = await start(t, script);
+      let cutInMs = Infinity;
+      group.expectKill(() => cutInMs);
+      const stopped = group.stop();
+      await eventually('the clean-up', () => ![0, pid].includes(Number(read('pid'))));
+      cutInMs = 0;
+      await asked();
+      release();
+      await stopped;
+      assert.deepEqual(new Set(events()), new Set([...served, 'upload ends']));
+    });
+
     test('a clean-up of a worker that its program has told to stop gets no signal', async (t) => {
       const worker = `trap 'sh upload & until [ -s pid ]; do sleep 0.02; done; exit' USR1; echo $$ >pid; while :; do sleep 0.02; done`;
       const script = `(${worker}) & trap 'rm pid; kill -USR1 $!; wait; exit' TERM; : >trapped; wait`;
