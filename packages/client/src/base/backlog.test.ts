@@ -58,10 +58,17 @@ test('P5.15: streams that never end do not hold back the quick calls behind them
   assert.equal(seen.order.length, 400);
 });
 
-test('P5.15: calls that take from 5 to 250 ms leave at over 1,000 a second', async () => {
-  const { clock, seen } = release(1_000, (call) => 5 + ((call * 97) % 246));
+test('P5.15: 6,000 calls that take from 5 to 250 ms are all sent within 0.6 s', async () => {
+  const { clock, seen } = release(6_000, (call) => 5 + ((call * 97) % 246));
+  await clock.advance(600);
+  assert.equal(seen.order.length, 6_000);
+});
+
+test('P5.15: quick calls stay few if one in a hundred is slow', async () => {
+  const { clock, seen } = release(2_000, (call) => (call % 100 === 0 ? 1_000 : 5 + (call % 10)));
   await clock.advance(1_000);
-  assert.equal(seen.order.length, 1_000);
+  assert.equal(seen.order.length, 2_000);
+  assert.ok(seen.outMax <= width + 2 * 20, String(seen.outMax));
 });
 
 test('P5.15: a busy caller does not take its own delay for slow calls, but still notices them', async () => {

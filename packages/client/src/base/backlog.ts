@@ -107,7 +107,10 @@ export class Backlog {
     else this.#finish();
   }
 
-  /** Makes room if the calls that are out are slow. A call that a later one has overtaken is slow, because it is in no queue. */
+  /**
+   * Makes room if the calls that are out are slow. A call that a later one has overtaken is in no queue, so the leader can
+   * take more, and two calls replace it.
+   */
   #check(sinceMs: number): void {
     this.#cancelCheck = undefined;
     const nowMs = this.#options.clock.nowMs();
@@ -118,10 +121,12 @@ export class Backlog {
       this.#silentChecks = 0;
     }
     this.#hasAnswer = false;
-    const slowSinceMs = Math.max(nowMs - slowMs, this.#overtakerSentMs);
+    const overtakenBeforeMs = Math.min(this.#overtakerSentMs, nowMs - 2 * silenceMs);
     for (const [entry, sentMs] of this.#out) {
-      if (sentMs >= slowSinceMs) break;
+      const isOvertaken = sentMs < overtakenBeforeMs;
+      if (!isOvertaken && sentMs >= nowMs - slowMs) break;
       this.#out.delete(entry);
+      if (isOvertaken && !isBusy) this.#width++;
     }
     void this.#admitAtEndOfTurn();
   }

@@ -25,8 +25,13 @@ export const lists = [
       ['P5.15', 'slow calls hold back all others', 'this.#silentChecks + 1', '0'],
       ['P5.15', 'a busy leader gets ever more calls', 'this.#hasAnswer ? 0', 'false ? 0'],
       ['P5.15', 'a busy caller opens ever more connections', 'isBusy ? busyChecksMax : 1', '1'],
-      ['P5.15', 'streams hold back quick calls', 'if (sentMs >= slowSinceMs) break;', 'break;'],
-      ['P5.15', 'overtaken calls hold back the others', ', this.#overtakerSentMs);', ');'],
+      [
+        'P5.15',
+        'streams hold back quick calls',
+        '!isOvertaken && sentMs >= nowMs - slowMs',
+        'true',
+      ],
+      ['P5.15', 'overtaken calls hold back the others', 'isOvertaken && !isBusy', 'false'],
     ],
   },
   {
