@@ -8,7 +8,11 @@ import type { Clock } from './clock.ts';
 const width = 32;
 
 /** Lets calls enter in one turn, out of order. `answerMs` is how long a call takes, and `lagMs` how late timers are. */
-function release(count: number, answerMs: (call: number, out: number) => number, lagMs = 0) {
+function release(
+  count: number,
+  answerMs: (call: number, out: number, nowMs: number) => number,
+  lagMs = 0,
+) {
   const clock = new VirtualClock();
   const lagging: Clock = {
     nowMs: () => clock.nowMs(),
@@ -23,7 +27,7 @@ function release(count: number, answerMs: (call: number, out: number) => number,
       seen.order.push(call);
       seen.lastSentMs = clock.nowMs();
       seen.outMax = Math.max(seen.outMax, ++seen.out);
-      clock.startTimer(answerMs(call, seen.out), () => {
+      clock.startTimer(answerMs(call, seen.out, clock.nowMs()), () => {
         seen.out--;
         place[Symbol.dispose]();
       });
@@ -44,6 +48,19 @@ test('P5.15: a leader that answers one call after the other gets no more at a ti
   const { clock, seen } = release(300, (_, out) => 4 * out);
   await clock.advance(2_000);
   assert.deepEqual([seen.order.length, seen.outMax], [300, width]);
+});
+
+test('P5.15: a leader whose pool is full gets few calls, although they overtake each other', async () => {
+  const freeAtMs = Array<number>(10).fill(0);
+  const { clock, seen } = release(1_000, (call, _, nowMs) => {
+    freeAtMs.sort((a, b) => b - a);
+    const endMs = Math.max(freeAtMs.pop() ?? 0, nowMs) + 5 + ((call * 97) % 31);
+    freeAtMs.push(endMs);
+    return endMs - nowMs;
+  });
+  await clock.advance(2_000);
+  assert.equal(seen.order.length, 1_000);
+  assert.ok(seen.outMax <= 3 * width, String(seen.outMax));
 });
 
 test('P5.15: 2,000 calls that take 5 s each are all sent within a quarter of a second', async () => {

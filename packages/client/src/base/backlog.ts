@@ -47,8 +47,8 @@ export class Backlog {
   #isAdmitting = false;
   #hasAnswer = false;
   #silentChecks = 0;
-  /** When the newest call that has ended was sent. */
-  #overtakerSentMs = -Infinity;
+  /** When the newest call that has ended was sent, and how long it took. */
+  #overtaker = { sentMs: -Infinity, tookMs: 0 };
   #cancelCheck: CancelTimer | undefined;
 
   constructor(options: BacklogOptions) {
@@ -79,7 +79,8 @@ export class Backlog {
     const sentMs = this.#out.get(entry);
     if (sentMs === undefined) return;
     this.#out.delete(entry);
-    this.#overtakerSentMs = Math.max(this.#overtakerSentMs, sentMs);
+    if (sentMs > this.#overtaker.sentMs)
+      this.#overtaker = { sentMs, tookMs: this.#options.clock.nowMs() - sentMs };
     this.#hasAnswer = true;
     void this.#admitAtEndOfTurn();
   }
@@ -108,8 +109,8 @@ export class Backlog {
   }
 
   /**
-   * Makes room if the calls that are out are slow. A call that a later one has overtaken is in no queue, so the leader can
-   * take more, and two calls replace it.
+   * Makes room if the calls that are out are slow. A call that a later one has overtaken is in no queue, so another
+   * replaces it. Two do if the later one took less than half as long, which it cannot behind a long queue for a pool.
    */
   #check(sinceMs: number): void {
     this.#cancelCheck = undefined;
@@ -121,12 +122,12 @@ export class Backlog {
       this.#silentChecks = 0;
     }
     this.#hasAnswer = false;
-    const overtakenBeforeMs = Math.min(this.#overtakerSentMs, nowMs - 2 * silenceMs);
+    const overtakenBeforeMs = Math.min(this.#overtaker.sentMs, nowMs - 2 * silenceMs);
     for (const [entry, sentMs] of this.#out) {
       const isOvertaken = sentMs < overtakenBeforeMs;
       if (!isOvertaken && sentMs >= nowMs - slowMs) break;
       this.#out.delete(entry);
-      if (isOvertaken && !isBusy) this.#width++;
+      if (isOvertaken && !isBusy && nowMs - sentMs > 2 * this.#overtaker.tookMs) this.#width++;
     }
     void this.#admitAtEndOfTurn();
   }
