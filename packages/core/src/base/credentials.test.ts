@@ -37,7 +37,8 @@ test('K12: credentials are removed from URLs, and the rest stays', () => {
 test('K12: the usual names of secret parameters are known', () => {
   const names =
     'pass passwd db_pwd sslpassphrase secret_key accessKey auth jwt code X-Amz-Credential';
-  for (const name of names.split(' '))
+  const prefixed = 'db_pass license_key x-auth url.sig appKey authKey auth_code passcode idJwt';
+  for (const name of `${names} ${prefixed}`.split(' '))
     assert.equal(withoutCredentials(`https://h/?${name}=s3cret`), `https://h/?${name}=…`);
 });
 
@@ -47,7 +48,7 @@ test('texts that only resemble credentials stay as they are', () => {
     'http://registry:4873/@scope/name and mail to ops@example.com',
     'http://[::1]:8080/users/@me?page=2&monkeys=3',
     '{"url":"https://api.example.com","status":403,"user":"bob@example.com"}',
-    'http://h:8080/x?zipcode=1&bypass=1&sortkey=id&email=bob@example.com',
+    'http://h:8080/x?zipcode=1&country_code=de&bypass=1&sortkey=id&email=bob@example.com',
     'http://h?email=bob@example.com',
     'redis://cache:6379 failed, ask ops@example.com',
     'the token 0:17 is stale; key=value',

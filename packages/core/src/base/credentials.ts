@@ -5,8 +5,9 @@ const withPassword =
   /^[^\s/:?#"[]*:(?:(?!\s|\d+\b)[^\n@]*|\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/))@/;
 /** People do not escape their passwords, so one ends only at the last `@` before the query. */
 const userInfo = new RegExp(`(?:${withPassword.source}|^[^\\s/?#"@]*@)(?:[^\\s"?]*@)?`);
+/** A short word counts only if it stands alone or after a separator, so `bypass` and `monkey` stay. */
 const secretParameter =
-  /([?&;#](?:[\w.-]{0,40}(?:passw(?:or)?d|passphrase|pwd|secret|token|signature|credentials?|(?:api|access|account|secret|private|subscription).?key)|key|sig|pass|auth|authorization|jwt|code)=)[^\s&;"']*/gi;
+  /([?&;#](?:[\w.-]{0,40}(?:pass(?:w(?:or)?d|phrase)|pwd|secret|token|signature|credentials?|authorization|jwt|(?:api|app|auth|access|account|client|pass|secret|private|subscription).?(?:key|code)|(?<![a-z])(?:key|sig|pass|auth))|code)=)[^\s&;"']*/gi;
 const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END [^-]*-----|$)/g;
 
 export function withoutCredentials(text: string): string {
