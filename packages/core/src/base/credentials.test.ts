@@ -37,7 +37,8 @@ test('K12: credentials are removed from URLs, and the rest stays', () => {
 test('K12: the usual names of secret parameters are known', () => {
   const names =
     'pass passwd db_pwd sslpassphrase secret_key accessKey auth jwt code X-Amz-Credential';
-  const prefixed = 'db_pass license_key x-auth url.sig appKey authKey auth_code passcode idJwt';
+  const prefixed =
+    'db_pass dbPass license_key licenseKey x-auth url.sig auth_code otp_code passcode idJwt';
   for (const name of `${names} ${prefixed}`.split(' '))
     assert.equal(withoutCredentials(`https://h/?${name}=s3cret`), `https://h/?${name}=…`);
 });

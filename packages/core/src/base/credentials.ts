@@ -7,12 +7,15 @@ const withPassword =
 const userInfo = new RegExp(`(?:${withPassword.source}|^[^\\s/?#"@]*@)(?:[^\\s"?]*@)?`);
 /** A short word counts only if it stands alone or after a separator, so `bypass` and `monkey` stay. */
 const secretParameter =
-  /([?&;#](?:[\w.-]{0,40}(?:pass(?:w(?:or)?d|phrase)|pwd|secret|token|signature|credentials?|authorization|jwt|(?:api|app|auth|access|account|client|pass|secret|private|subscription).?(?:key|code)|(?<![a-z])(?:key|sig|pass|auth))|code)=)[^\s&;"']*/gi;
+  /([?&;#](?:[\w.-]{0,40}(?:pass(?:w(?:or)?d|phrase)|pwd|secret|token|signature|credentials?|authorization|jwt|(?:api|app|auth|access|account|client|otp|pass|secret|private|subscription).?(?:key|code)|(?<![a-z])(?:key|sig|pass|auth))|code)=)[^\s&;"']*/gi;
+const inCamelCase = /([?&;#][\w.-]{1,40}(?:Key|Sig|Pass|Auth)=)[^\s&;"']*/g;
 const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END [^-]*-----|$)/g;
 
 export function withoutCredentials(text: string): string {
   // JSON may escape the slashes.
   const [start = '', ...urls] = text.replace(privateKey, '$1…').split(/(:\\?\/\\?\/)/);
-  const cleaned = urls.map((rest) => rest.replace(userInfo, '…@').replace(secretParameter, '$1…'));
+  const cleaned = urls.map((rest) =>
+    rest.replace(userInfo, '…@').replace(secretParameter, '$1…').replace(inCamelCase, '$1…'),
+  );
   return start + cleaned.join('');
 }
