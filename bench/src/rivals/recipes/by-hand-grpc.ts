@@ -12,7 +12,10 @@ export function serveWhile(leads: () => boolean, resign: () => unknown, handle: 
   const stop = new AbortController();
   const accepts = () => !stop.signal.aborted && leads();
   listen(new Server(), ({ request: url }, answer) => {
-    if (!accepts()) return answer({ code: status.FAILED_PRECONDITION });
+    if (!accepts()) {
+      answer({ code: status.FAILED_PRECONDITION });
+      return;
+    }
     const call = handle({ url }, { end: (text) => answer(null, text) });
     calls.add(call);
     void call.finally(() => calls.delete(call));

@@ -1,8 +1,8 @@
 /** A lock as in Consul's Go API, with its defaults, through the agent on the same machine. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { follower, serveWhile } from '#by-hand';
 import { loadClient, type ConsulEntry } from './clients.ts';
 import { election as key, port, report, type Handler, type Place } from './recipe.ts';
+import { follower, serveWhile } from '#by-hand';
 
 export interface Tuning {
   readonly ttlMs?: number;

@@ -1,7 +1,7 @@
 /** The recipe of etcd3's documentation: campaign and observe, and begin again after an error. */
 import { Etcd3, type Campaign } from 'etcd3';
-import { follower, serveWhile } from '#by-hand';
 import { election, type Handler, type Place } from './recipe.ts';
+import { follower, serveWhile } from '#by-hand';
 
 export interface Tuning {
   readonly ttlSeconds?: number;

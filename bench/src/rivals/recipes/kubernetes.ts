@@ -1,8 +1,8 @@
 /** A Lease with the algorithm and the defaults of client-go's `leaderelection`, except that standbys also watch. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { follower, serveWhile } from '#by-hand';
 import { loadClient, type Lease } from './clients.ts';
 import { election as name, report, type Handler, type Place } from './recipe.ts';
+import { follower, serveWhile } from '#by-hand';
 
 export interface Tuning {
   readonly leaseDurationSeconds?: number;

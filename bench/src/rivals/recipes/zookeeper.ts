@@ -1,7 +1,7 @@
 /** Ephemeral sequential nodes. As with Curator's LeaderLatch, a disconnected replica does not lead. */
-import { follower, serveWhile } from '#by-hand';
 import { loadClient, type ZooKeeper } from './clients.ts';
 import { election, type Handler, type Place } from './recipe.ts';
+import { follower, serveWhile } from '#by-hand';
 
 export interface Tuning {
   readonly sessionTimeout?: number;

@@ -11,11 +11,10 @@ import {
   type OptionProblem,
   type ParsedOptions,
 } from '@herald/program';
-import { electorLimits } from '../config.ts';
 import { commonOptionsHeading } from '@herald/gossip-node/command';
 import { takePasswordPath } from '@herald/wire';
+import { electorLimits, defaults } from '../config.ts';
 import { parsePrefix } from '../candidates/candidate.ts';
-import { defaults } from '../config.ts';
 import { halfOfPair, protectionProblems } from '../options/etcd-protection.ts';
 
 export const etcdOptions = defineOptions({
