@@ -76,15 +76,12 @@ const checkRespondNames = creationCheck<GuardMiddlewareOptions>('respond', httpN
 const httpDefaults = takeHttpSettings({});
 
 export class LeaderGuard {
-  /** Name of the election. */
-  readonly election: ElectionName;
   #elector: GuardedElector | undefined;
   #candidacy: GuardedCandidacy | undefined;
-  readonly #callGuard: CallGuard;
+  readonly #callGuard: CallGuard & { readonly election: ElectionName };
 
   /** Use `leaderGuard`. */
   constructor(election: ElectionName) {
-    this.election = election;
     this.#callGuard = {
       election,
       check: (caller) => this.check(caller),
@@ -97,6 +94,11 @@ export class LeaderGuard {
       open: () => this.#candidacy?.currentLeadership(),
       term: () => termOf(this.#candidacy),
     };
+  }
+
+  /** Name of the election. */
+  get election(): ElectionName {
+    return this.#callGuard.election;
   }
 
   /**
