@@ -63,10 +63,16 @@ test('P5.15: a leader whose pool is full gets few calls, although they overtake 
   assert.ok(seen.outMax <= 3 * width, String(seen.outMax));
 });
 
-test('P5.15: 2,000 calls that take 5 s each are all sent within a quarter of a second', async () => {
+test('P5.15: 2,000 calls that take 5 s each are all sent within a second', async () => {
   const { clock, seen } = release(2_000, () => 5_000);
-  await clock.advance(250);
+  await clock.advance(1_000);
   assert.equal(seen.order.length, 2_000);
+});
+
+test('P5.15: a leader that is silent for 1.5 s has got too few calls to flood its session', async () => {
+  const { clock, seen } = release(10_000, () => 5_000);
+  await clock.advance(1_500);
+  assert.ok(seen.order.length <= 3_000, String(seen.order.length));
 });
 
 test('P5.15: streams that never end do not hold back the quick calls behind them', async () => {
@@ -75,9 +81,9 @@ test('P5.15: streams that never end do not hold back the quick calls behind them
   assert.equal(seen.order.length, 400);
 });
 
-test('P5.15: 6,000 calls that take from 5 to 250 ms are all sent within 0.6 s', async () => {
+test('P5.15: 6,000 calls that take from 5 to 250 ms are all sent within a second', async () => {
   const { clock, seen } = release(6_000, (call) => 5 + ((call * 97) % 246));
-  await clock.advance(600);
+  await clock.advance(1_000);
   assert.equal(seen.order.length, 6_000);
 });
 

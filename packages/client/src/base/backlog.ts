@@ -7,12 +7,17 @@
  */
 import type { CancelTimer, Clock } from './clock.ts';
 
-/** If no call ends for this long, the calls are slow, so half as many again may be out. 2,000 are out after 0.2 s. */
+/** If no call ends for this long, the calls are slow, so half as many again may be out. */
 const silenceMs = 20;
 /** A process that is too busy to check in time has not read its answers either. A new connection takes this many turns for one. */
 const busyChecksMax = 4;
 /** A call that is out for longer no longer counts, so that slow calls and streams do not hold back quick ones. */
 const slowMs = 250;
+/**
+ * Limits a silent leader to 2,000 calls a second, because it may only be busy. If it answered many thousands in one turn, Node would
+ * close its HTTP/2 session.
+ */
+const widthMax = 500;
 
 /** A call's place in the backlog. Dispose of it when the call has been answered, or has ended. */
 export interface Place extends Disposable {
@@ -97,7 +102,7 @@ export class Backlog {
     if (!this.#isSorted) waiting.sort((a, b) => b.beganMs - a.beganMs || b.number - a.number);
     this.#isSorted = true;
     const nowMs = clock.nowMs();
-    while (this.#out.size < this.#width) {
+    while (this.#out.size < Math.min(this.#width, widthMax)) {
       const next = waiting.pop();
       if (next === undefined) break;
       if (!next.isGone) this.#out.set(next, nowMs);

@@ -32,6 +32,7 @@ export const lists = [
         'true',
       ],
       ['P5.15', 'overtaken calls hold back the others', 'isOvertaken && !isBusy', 'false'],
+      ['P5.15', 'a busy leader is flooded', 'width, widthMax)', 'width, Infinity)'],
       ['P5.15', 'a full pool gets ever more calls', '2 * this.#overtaker.tookMs', '0'],
     ],
   },
