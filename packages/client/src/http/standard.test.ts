@@ -99,8 +99,7 @@ for (const [name, bodyOf] of Object.entries(bodies)) {
 test('client.fetch sends the same methods, URLs and headers as the global fetch', async () => {
   const headers = { 'X-Own': 'a', Accept: 'text/csv', 'Content-Type': 'text/csv' };
   const options = { headers, cache: 'no-store', referrer: 'http://shop.test/a' } as const;
-  const put = () =>
-    new Request(at('/'), { ...options, method: 'PUT', body: 'order' });
+  const put = () => new Request(at('/'), { ...options, method: 'PUT', body: 'order' });
   const table: Record<string, () => Arguments> = {
     'no options': () => [at('/ä b?c=ä#d')],
     'an empty query': () => [new URL(at('/a?'))],
