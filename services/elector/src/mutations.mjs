@@ -74,18 +74,8 @@ export const lists = [
     file: 'jobs/job-runner.ts',
     tests: ['./memory/test-elector'],
     edits: [
-      [
-        'P12.1',
-        "a run's signal aborts after that run",
-        "term.open.signal.removeEventListener('abort', stop);",
-        '',
-      ],
-      [
-        'P12.1',
-        "a run's signal never aborts",
-        "term.open.signal.addEventListener('abort', stop);",
-        '',
-      ],
+      ['P12.1', "a run's signal aborts after that run", 'unlink();', ''],
+      ['P12.1', "a run's signal never aborts", 'own.abort(term.open.signal.reason)', 'undefined'],
     ],
   },
   {

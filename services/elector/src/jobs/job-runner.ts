@@ -9,7 +9,7 @@
  * recorded as cut off, whatever it returns.
  */
 import { assertNever, Backoff, isInstance } from '@herald/core';
-import { untilAborted } from '@herald/wire/wait';
+import { onAbort, untilAborted } from '@herald/wire/wait';
 import { pace } from '../config.ts';
 import { oneLineMessage, publicFactsOf, restInLog } from '../errors.ts';
 import type { Leadership } from '../term/leadership.ts';
@@ -201,10 +201,7 @@ export class JobRunner {
     logger.info({ due, attempt, epoch: run.epoch, orderedBy: run.orderedBy }, 'run begins');
     // Give the run a signal of its own, so that its listeners end with it.
     const own = new AbortController();
-    const stop = (): void => own.abort(term.open.signal.reason);
-    term.open.signal.addEventListener('abort', stop);
-    // A logger's hook may have ended the leadership.
-    if (term.open.signal.aborted) stop();
+    const unlink = onAbort(term.open.signal, () => own.abort(term.open.signal.reason));
     const dueRun = { ...term.open, signal: own.signal, due, attempt };
     const working = runAs(this.#hold(term, 'run'), () => work(dueRun)).then(
       (value): RunEnd => ({ result: 'ok', detail: isInstance(value, RunRemark) ? value.text : '' }),
@@ -218,7 +215,7 @@ export class JobRunner {
     );
     // Stop waiting when the leadership ends. Other machines no longer wait for the run either.
     const end = await untilAborted(working, term.held.signal);
-    term.open.signal.removeEventListener('abort', stop);
+    unlink();
     // A run that was told to stop may return early, so what it returns does not count.
     if (end === undefined || !term.open.isLeader()) return;
     state.end = { ...end, atMs: clock.dayMs() };
