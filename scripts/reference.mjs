@@ -3,7 +3,7 @@
  * descriptions in the source of commands, options, metrics, limits, errors and libraries.
  */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { clientLimits } from '@herald/client';
 import { limits } from '@herald/core';
@@ -25,7 +25,6 @@ import { peerLimits } from '../packages/member/src/server/admission.ts';
 import { exitCodeHelp } from '../packages/program/src/process-error.ts';
 import { scheduleCharactersMax } from '../services/elector/src/jobs/schedule.ts';
 import { dnsLimits } from '../services/gossip-node/src/dns/dns-server.ts';
-import { referencePages } from '../site/reference-pages.mjs';
 import { sectionsOf } from './library-sections.mjs';
 import { describeErrorCodes, describeLibraries } from './reference-of-libraries.mjs';
 
@@ -44,7 +43,7 @@ const generated =
 export function generate(metrics) {
   const tables = tablesOf(metrics);
   const placed = [];
-  const pages = Object.values(referencePages).map((path) => [
+  const pages = globSync('docs/reference/*.md').map((path) => [
     path,
     readFileSync(path, 'utf8').replaceAll(generated, (_, marker, name) => {
       placed.push(name);

@@ -2,10 +2,8 @@
 import { existsSync } from 'node:fs';
 import { defineConfig } from 'vitepress';
 import { sections, slugOf, urlOf } from '../pages.mjs';
-import { referencePages } from '../reference-pages.mjs';
 
 const isThere = (source) => existsSync(source.split('#')[0]);
-const groups = { ...sections, Reference: { ...sections.Reference, ...referencePages } };
 
 export default defineConfig({
   title: 'Herald',
@@ -18,7 +16,7 @@ export default defineConfig({
   themeConfig: {
     search: { provider: 'local' },
     outline: [2, 3],
-    sidebar: Object.entries(groups).map(([text, pages]) => ({
+    sidebar: Object.entries(sections).map(([text, pages]) => ({
       text,
       items: Object.entries(pages)
         .filter(([, source]) => isThere(source))
