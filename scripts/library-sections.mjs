@@ -1,51 +1,60 @@
-/** Lays out a library's exports for its page: a heading for each, with the usual ones first. */
+/** Lays out a library's exports for its page: a heading for each usual one, and the names of the others. */
+import assert from 'node:assert/strict';
 import { slugOf } from '../site/pages.mjs';
 
 const words = (text) => text.split(/\s+/);
 
-/** What most programs use, in the order in which they meet it. The other exports follow as their library lists them. */
-const firstExports =
-  words(`createElector ElectorOptions Elector Candidacy Leadership leaderGuard LeaderGuard
-  createClient ClientOptions SecurityOptions Election GetLeaderOptions LeaderResult LeaderFacts LeaderRequestInit
-  WithLeaderOptions WorkContext CallOptions Client HeraldClientError`);
-const firstMembers = words('getLeader fetch withLeader leadership isLeader');
+/** What most programs use, in the order in which they meet it. An editor shows the comments of the rest. */
+const usualExports = {
+  herald: words(`createElector ElectorOptions ElectionOptions EtcdOptions EtcdTls EtcdUser Elector
+    Candidacy Leadership GracefulOptions StepDownOptions ScheduleOptions DueRun shutDownOnSignal
+    leaderGuard LeaderGuard GuardMiddlewareOptions GuardInterceptorOptions Fence fence compareTokens`),
+  'herald/testing': words('startTestEtcd initCluster createTestElector'),
+  '@herald/client': words(`createClient ClientOptions SecurityOptions HttpOptions AllowTargets
+    Election Client CallOptions GetLeaderOptions LeaderResult LeaderFacts LeaderRequestInit
+    WithLeaderOptions WorkContext WatchLeaderOptions HeraldClientError createOperator`),
+  '@herald/client/grpc': words(
+    'leaderChannel LeaderChannelOptions leaderChannelOptions registerHeraldResolver',
+  ),
+  '@herald/client/opentelemetry': words('openTelemetryHooks'),
+  '@herald/client/testing': words('createTestTier'),
+};
+const firstMembers = words('getLeader fetch withLeader watchLeader leadership isLeader stepDown');
 
-/** The page just names these. They serve a replacement for one of Herald's own parts, or repeat what it describes elsewhere. */
-const onlyNamed =
-  words(`CallerKnowledge CallerLike GuardedCandidacy GuardedElector GuardedReply MetricsRegistry RecordCheck RecordObjection
-  createClientOver ClientOverOptions Transport OperatorTransport TransportCall MemberSample HeardRecord
-  FetchDispatcher HttpResponseHead Clock CancelTimer systemClock
-  AllowUndefined GuardMiddleware UnaryWork HealthCheck LeaderFetch ProfileChange`);
-
-/** The same for members, by their type. */
-const membersOnlyNamed = {
-  Election: words('hear'),
-  MemoryEndpoint: words('seal electors answer confirm list convergence watch'),
-  VirtualClock: words('nowMs startTimer'),
-  TlsKeeper: words('channel memberChannel serverContext'),
-  RecordSigner: words('sign'),
-  TrustSet: words('objectionTo onReplaced'),
-  Profile: words('isMember longLeaseSeconds'),
-  NotLeader: words('known retryAfterMs'),
+/** The page only names these members of a type. */
+const rareMembers = {
+  ElectorOptions: words('observer'),
+  Elector: words('member history'),
+  Candidacy: words('election epoch place trouble double version profile ledForMs job'),
+  LeaderGuard: words('election'),
+  ClientOptions: words(`attemptTimeoutMs hedgeDelayMs backoffBaseMs backoffCapMs lastAnswerMs
+    transport clock random`),
+  Election: words('electionName isClosed follow hear convergence'),
+  Client: words('stats'),
+  LeaderResult: words('cached attempts redirects retries'),
+  LeaderFacts: words('hops source'),
+  HeraldClientError: words('attempts redirects retries'),
 };
 
 const nameIn = ([declaration]) => /^\w*/.exec(declaration)[0];
 
-export function sectionsOf(exported) {
-  const named = exported.filter(({ name }) => onlyNamed.includes(name));
-  const described = exported.filter((each) => !named.includes(each));
-  const sections = withFirst(firstExports, described, ({ name }) => name).map(({ name, rows }) => {
-    const rare = rows.map(nameIn).filter((each) => membersOnlyNamed[name]?.includes(each));
-    const usual = rows.filter((row) => !rare.includes(nameIn(row)));
-    const items = withFirst(firstMembers, usual, nameIn).map(itemOf);
+export function sectionsOf(library, exported) {
+  const usual = usualExports[library];
+  const sections = usual.map((name) => {
+    const { rows } =
+      exported.find((each) => each.name === name) ?? assert.fail(`${library} has no ${name}`);
+    const rare = rows.map(nameIn).filter((each) => rareMembers[name]?.includes(each));
+    const others = rows.filter((row) => !rare.includes(nameIn(row)));
+    const items = withFirst(firstMembers, others, nameIn).map(itemOf);
     if (rare.length > 0) items.push(itemOf([rare.join(', '), 'See the type declarations.']));
-    return `### ${name}\n\n<!-- prettier-ignore -->\n${items.join('\n')}`;
+    return `### ${name}\n\n${items.join('\n')}`;
   });
-  if (named.length > 0) {
-    const names = named.map(({ name }) => `\`${name}\``).join(', ');
-    sections.push(`### Other exports\n\nThe package's type declarations describe ${names}.`);
-  }
-  return `\n${sections.join('\n\n')}`;
+  const names = exported
+    .filter(({ name }) => !usual.includes(name))
+    .map(({ name }) => `\`${name}\``)
+    .toSorted((a, b) => a.localeCompare(b, 'en'));
+  sections.push(`### More in the type declarations\n\n${names.join(', ')}`);
+  return sections;
 }
 
 function withFirst(names, list, nameOf) {
@@ -60,11 +69,10 @@ function itemOf([declaration, about]) {
     : about;
   const meaning = withoutUnit
     .replace(/^See `(\w+)`/, (_, type) => `See [\`${type}\`](#${slugOf(type)})`)
-    .split(/^- /m)
-    .map((part) => part.replaceAll(/\s+/g, ' ').trim());
+    .replaceAll(/\s+/g, ' ');
   // The question mark already says that the member may be undefined.
-  const optional = declaration.replace(/^(\w+\?: (?!\().*) \| undefined$/, '$1');
-  // A list of a type's values follows, so the declaration need not have them too.
-  const short = meaning.length > 1 ? optional.replace(/^(type \w+) = .*/, '$1') : optional;
-  return [`- \`${short}\`: ${meaning[0]}`.trim(), ...meaning.slice(1)].join('\n  - ');
+  const short = declaration
+    .replace(/^(\w+\?: (?!\().*) \| undefined$/, '$1')
+    .replaceAll(/AllowUndefined<(\w+)>/g, '$1');
+  return `- \`${short}\`: ${meaning}`;
 }

@@ -35,7 +35,7 @@ for (const { name, load } of createProgram().commands) {
   optionsByCommand.set(name, Object.values(options));
 }
 
-/** A table ends with its last row, and a library's sections at the next heading of the page itself. */
+/** A table ends with its last row, and a list of sections at the next heading of the page itself. */
 const generated =
   /^(<!-- npm run reference: (.+) -->)\n(?:<!-- prettier-ignore -->(?:\n\|.*)*|[^]*?(?=\n\n## ))/gm;
 
@@ -57,7 +57,7 @@ export function generate(metrics) {
 function tablesOf(metrics) {
   const tables = {
     Commands: table(['command', 'what it does'], commands()),
-    'Options and variables': options(),
+    'Options and variables': sections(options()),
     'Exit codes': table(['code', 'meaning'], exitCodes()),
     Metrics: table(['metric', 'type', 'labels', 'who', 'meaning'], rowsOf(metrics)),
     Conditions: table(['code', 'severity', 'meaning'], conditions()),
@@ -68,7 +68,7 @@ function tablesOf(metrics) {
     tables[`Codes of ${error}`] = table(['code', 'meaning'], rows);
   }
   for (const [library, exported] of describeLibraries())
-    tables[`Library ${library}`] = sectionsOf(exported);
+    tables[`Library ${library}`] = sections(sectionsOf(library, exported));
   return tables;
 }
 
@@ -78,6 +78,9 @@ function table(header, rows) {
   return ['<!-- prettier-ignore -->', ...lines].join('\n');
 }
 
+const sections = (texts) =>
+  ['<!-- prettier-ignore-start -->', ...texts, '<!-- prettier-ignore-end -->'].join('\n\n');
+
 const inCell = (text) => text.replaceAll('|', '\\|').replaceAll(/\s+/g, ' ');
 const code = (text) => `\`${inCell(text)}\``;
 
@@ -85,39 +88,42 @@ const program = createProgram();
 const commands = () =>
   program.commands.map(({ name, summary }) => [code(`herald ${name}`), inCell(summary)]);
 
-/** Each option once, with the commands that have it. */
+/** Each option once, under the commands that have it. The sections of the commands that run Herald come first. */
 function options() {
   const found = new Map();
   for (const [name, options] of optionsByCommand) {
     for (const option of options) {
-      const { description, env, flag } = option;
-      const fallback = [option.default ?? []].flat().join(',');
-      const about = [code(flag), env ? code(env) : ''];
-      const key = JSON.stringify([flagName(option), ...about, description]);
-      const isList = option.repeatable === true && valueName(option) !== undefined;
-      const meaning = inCell(description) + (isList ? ' (repeatable)' : '');
-      if (!found.has(key)) found.set(key, { about, meaning, defaults: new Map() });
-      const { defaults } = found.get(key);
-      defaults.set(fallback, [...(defaults.get(fallback) ?? []), name]);
+      const key = JSON.stringify([flagName(option), option.flag, option.env, option.description]);
+      const { names, defaults } = found.getOrInsert(key, {
+        option,
+        names: [],
+        defaults: new Map(),
+      });
+      names.push(name);
+      defaults.getOrInsert([option.default ?? []].flat().join(','), []).push(name);
     }
   }
-  const rows = [...found]
-    .toSorted(([a], [b]) => a.localeCompare(b, 'en'))
-    .map(([, { about, meaning, defaults }]) => [
-      ...about,
-      defaultList(defaults),
-      commandList([...defaults.values()].flat()),
-      meaning,
-    ]);
-  return table(['option', 'variable', 'default', 'commands', 'meaning'], rows);
+  const sorted = [...found].toSorted(([a], [b]) => a.localeCompare(b, 'en')).map(([, one]) => one);
+  const place = ([{ names }]) => [...optionsByCommand.keys()].indexOf(names[0]);
+  const groups = [...Map.groupBy(sorted, ({ names }) => names.join()).values()].toSorted(
+    (a, b) => place(a) - place(b) || a[0].names.length - b[0].names.length,
+  );
+  return groups.map(
+    (group) => `### ${commandList(group[0].names)}\n\n${group.map(optionItem).join('\n')}`,
+  );
 }
 
-/** An option's default, or each default with its commands if they differ. */
-function defaultList(defaults) {
-  return [...defaults]
+function optionItem({ option, defaults }) {
+  const isList = option.repeatable === true && valueName(option) !== undefined;
+  const forms = [option.flag, option.env].filter(Boolean).map((form) => `\`${form}\``);
+  const fallback = [...defaults]
     .filter(([value]) => value !== '')
-    .map(([value, names]) => code(value) + (defaults.size > 1 ? ` (${names.join(', ')})` : ''))
-    .join(', ');
+    .map(([value, names]) => code(value) + (defaults.size > 1 ? ` (${names.join(', ')})` : ''));
+  return [
+    `- ${forms.join(', ')}:`,
+    `${option.description.replaceAll(/\s+/g, ' ')}${isList ? ' (repeatable)' : ''}.`,
+    ...(fallback.length > 0 ? [`Default: ${fallback.join(', ')}.`] : []),
+  ].join(' ');
 }
 
 /** Lists the commands that have an option, or those that lack it if that list is shorter. */
@@ -179,7 +185,7 @@ const limitRows = {
   'jobs that `herald runs` lists': count(wireBounds.jobsMax),
   'bytes of a stream that `client.fetch` can send again': count(clientLimits.fetchBodyBytesMax),
   'elections that one client follows': count(clientLimits.electionsMax),
-  'pending calls, and listeners, of all clients of a process': `one of each for every ${clientLimits.heapBytesPerCall / 1_000} kB that the heap's limit and the container's leave, so about 8,000 with \`--max-old-space-size=128\`. A request that \`client.fetch\` has sent counts as ${clientLimits.callsPerRequest} calls`,
+  'pending calls, and listeners, of all clients of a process': `about 8,000 of each with \`--max-old-space-size=128\`. Each takes ${clientLimits.heapBytesPerCall / 1_000} kB of the memory that Node's heap and its container allow. A request that \`client.fetch\` has sent counts as ${clientLimits.callsPerRequest} calls`,
   'calls that wait for the leader of one election, and its open watches': `${count(clientLimits.waitingCallsMax)}, and ${count(clientLimits.watchesMax)}`,
   'entries of `addressMap`': count(limits.membersMax),
   'addresses in `join` of `createElector`': count(electorLimits.addressesMax),

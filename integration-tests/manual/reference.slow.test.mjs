@@ -86,7 +86,7 @@ describe('the reference', () => {
     for (const [path, text] of generate(metrics)) assert.equal(read(path), text);
   });
 
-  it('has every option and field of the libraries, including inherited ones, and no internals', async () => {
+  it('has every option of the libraries and every field of a leader, including inherited ones, and no internals', async () => {
     const declaredIn = (path, type) => {
       const { statements } = ts.createSourceFile(path, read(path), ts.ScriptTarget.Latest);
       const { members } = statements.find((each) => each.name?.text === type);
@@ -106,7 +106,6 @@ describe('the reference', () => {
         ...declaredIn('packages/client/src/options/security-options.ts', 'SecurityOptions'),
       ],
       LeaderResult: Object.keys(await client.getLeader()),
-      ClientStats: Object.keys(client.stats()),
     };
     await client.close();
     const page = ['elector-library', 'client-library']
