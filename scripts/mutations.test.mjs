@@ -30,7 +30,7 @@ const isSafety = (rule) =>
   /^P(1|2|7|8|9|10|11|12)\.|^P(4\.3|5\.3|5\.5)$/.test(rule) && rule !== 'P9.5';
 
 test('each rule stands in one place, each safety rule has edits, and each edit names a rule', () => {
-  const rules = readFileSync('docs/SPEC.md', 'utf8').match(/(?<=^- \*\*)[PK][\d.]+/gm);
+  const rules = readFileSync('docs/SPEC.md', 'utf8').match(/(?<=^- )[PK][\d.]+(?=:)/gm);
   for (const file of sourceFiles().filter((path) => path.endsWith('.ts')))
     rules.push(...(readFileSync(file, 'utf8').match(/(?<=Rule )[PK][\d.]+(?=:)/g) ?? []));
   assert.deepEqual([...new Set(rules)], rules);
