@@ -23,6 +23,7 @@ test('the standby takes over', async (t) => {
   const first = await client.getLeader({ timeoutMs: 30_000 });
   assert.equal(first.address, '127.0.0.1:8081');
   await a.close();
-  const next = await client.getLeader({ minEpoch: first.epoch + 1n, timeoutMs: 30_000 });
+  const later = { lineage: first.version.lineage, epoch: first.epoch + 1n };
+  const next = await client.getLeader({ minEpoch: later, timeoutMs: 30_000 });
   assert.equal(next.address, '127.0.0.1:8082');
 });

@@ -15,6 +15,7 @@ test('the standby takes over', async () => {
   const first = await client.getLeader({ timeoutMs: 30_000 });
   expect(first.address).toBe('127.0.0.1:8081');
   await a.close();
-  const next = await client.getLeader({ minEpoch: first.epoch + 1n, timeoutMs: 30_000 });
+  const later = { lineage: first.version.lineage, epoch: first.epoch + 1n };
+  const next = await client.getLeader({ minEpoch: later, timeoutMs: 30_000 });
   expect(next.address).toBe('127.0.0.1:8082');
 }, 60_000);
