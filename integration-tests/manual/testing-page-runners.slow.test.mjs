@@ -1,4 +1,4 @@
-/** The sections of docs/TESTING.md that take longest: other test runners, and Herald's own tests. */
+/** The sections that take longest: other test runners in docs/TESTING.md, and Herald's own tests in CONTRIBUTING.md. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,6 +37,6 @@ for (const [name, [program, ...words]] of Object.entries(runners)) {
 
 it('`npm run test:integration` works without Docker, and names its etcd', async () => {
   const variables = { DOCKER_HOST: `unix://${cwd}/no-engine` };
-  const output = await followSection("Herald's own integration tests", '.', variables);
+  const output = await followSection('The integration tests', '.', variables);
   assert.match(output, /on etcd 3\.\S+ as a local process \(Docker: .+\)/);
 });

@@ -1,5 +1,5 @@
 /**
- * Follows docs/TESTING.md as a reader does. A block `js save NAME` is saved, a linked file of examples/testing is copied,
+ * Follows a section of docs/TESTING.md or CONTRIBUTING.md as a reader does. A block `js save NAME` is saved, a linked file of examples/testing is copied,
  * and each `$` line of a block `console` is run once. The lines below it must appear in its output, in their order.
  * Durations may differ, and `…` ends a line early.
  */
@@ -10,7 +10,9 @@ import { stripVTControlCharacters } from 'node:util';
 import { runProgram } from '@herald/testbed';
 import { assembled, project, scratch } from '../packaging/installing.mjs';
 
-const sections = readFileSync('docs/TESTING.md', 'utf8').split(/^## /m);
+const sections = ['docs/TESTING.md', 'CONTRIBUTING.md'].flatMap((page) =>
+  readFileSync(page, 'utf8').split(/^## /m),
+);
 
 /** With NODE_TEST_CONTEXT, `node --test` would take itself for a worker, and run nothing. */
 export const readerEnvironment = {
