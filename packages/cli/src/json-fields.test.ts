@@ -50,6 +50,8 @@ const leadership: ListedLeadership = {
     earliestMs: 2,
     latestMs: 2,
     gap: { minMs: 0, maxMs: 1 },
+    refusedMs: 1,
+    cut: 'a guarded call',
   },
 };
 const handOver: HandOver = { step: 'finishing', waitingFor: 'a run', leftMs: 1 };

@@ -55,6 +55,7 @@ export class Machine {
   isolatedUntilMs = 0;
   /** The takeovers that its processes have counted as unplanned. */
   unplannedCount = 0;
+  refusedMs = 0;
   /** The program's own code, run at each start. */
   onStart = (_runtime: ElectorRuntime, _life: Life): void => undefined;
   readonly #options: MachineOptions;
@@ -144,7 +145,11 @@ export class Machine {
     life.runtime = await startRuntime(settings, gossip, this.address, {
       ...(isOnce && { isMember: false }),
       clock: process,
-      meter: { ...noMeter, tookOverUnplanned: () => this.unplannedCount++ },
+      meter: {
+        ...noMeter,
+        tookOverUnplanned: () => this.unplannedCount++,
+        tookOverAfterRefusal: (_, ms) => (this.refusedMs += ms),
+      },
       random: this.#around.random,
       openChannel: (endpoint, _, token) => this.network.open(process, endpoint, token),
       pledgeCalls: pledges.open(this, life),

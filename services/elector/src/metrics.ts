@@ -38,6 +38,7 @@ export class ElectorMeter implements Meter {
   );
   readonly #pledgeRounds = { ok: 0, failed: 0 };
   readonly #unplannedTakeoverCounts = new Map<ElectionName, number>();
+  readonly #refusedMs = new Map<ElectionName, number>();
   #lateRenewalCount = 0;
   #revocationCount = 0;
 
@@ -58,6 +59,10 @@ export class ElectorMeter implements Meter {
       election,
       1 + (this.#unplannedTakeoverCounts.get(election) ?? 0),
     );
+  }
+
+  tookOverAfterRefusal(election: ElectionName, refusedMs: number): void {
+    this.#refusedMs.set(election, refusedMs + (this.#refusedMs.get(election) ?? 0));
   }
 
   askedForPledges(outcome: 'ok' | 'failed'): void {
@@ -94,6 +99,12 @@ export class ElectorMeter implements Meter {
       'herald_elector_unplanned_changes_total',
       'Takeovers by this elector that no shutdown, step-down or pause caused; "herald history" shows the causes',
       byElection(elections, ({ election }) => this.#unplannedTakeoverCounts.get(election) ?? 0),
+    );
+    // The successor counts, because a leader that shuts down is not scraped again.
+    metrics.counter(
+      'herald_elector_hand_over_seconds_total',
+      'Time in which the predecessors of this elector refused calls, because their hand-overs waited for work',
+      byElection(elections, ({ election }) => (this.#refusedMs.get(election) ?? 0) / 1_000),
     );
     metrics.counter(
       'herald_elector_pledge_rounds_total',

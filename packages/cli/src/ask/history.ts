@@ -14,7 +14,7 @@ export const historyCommand = (io: CommandIo) =>
     name: 'history',
     description:
       'Shows the last 20 leaderships of an election: who led from when to when, why that ended, and for how long nobody ' +
-      'led afterwards. The history is kept in etcd, so it survives restarts. Exits with code 4 if the history is empty.',
+      'took calls afterwards. The history is kept in etcd, so it survives restarts. Exits with code 4 if the history is empty.',
     options: {
       election: {
         ...electionFilter,

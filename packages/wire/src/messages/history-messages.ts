@@ -18,11 +18,15 @@ const leadershipEnd = message({
   detail,
   /** Set if the program of `herald run` has exited. */
   exitCode: named('exit', optional(boxed('code', uint32))),
-  /** The leadership ended between these two times, which are equal if the time is known. */
+  /** The leader stopped taking calls between these two times, which are equal if the time is known. */
   earliestMs: optionalTime,
   latestMs: counter,
-  /** For how long nobody led afterwards. After the last leadership, this counts up to now. */
+  /** For how long nobody took calls afterwards. After the last leadership, this counts up to now. */
   gap: optional(message({ minMs: counter, maxMs: counter })),
+  /** The part of the gap in which the leader refused calls, because its hand-over waited for work. */
+  refusedMs: optionalTime,
+  /** The work that its hand-over did not let finish, such as "a guarded call". */
+  cut: optional(line(limits.nameBytesMax), ''),
 });
 export type LeadershipEnd = ValueOf<typeof leadershipEnd>;
 

@@ -60,8 +60,13 @@ export class GuardedCall {
    * The last check before the handler runs. Returns the refusal, or binds the call to the present leadership.
    *
    * @param isUnanswered What the protocol knows of `Work.isCallerWaiting`. Work without a caller has none.
+   * @param request See `Work.request`.
    */
-  begin(caller: Caller | undefined, isUnanswered?: () => boolean): NotLeader | undefined {
+  begin(
+    caller: Caller | undefined,
+    isUnanswered?: () => boolean,
+    request?: string,
+  ): NotLeader | undefined {
     const term = this.#guard.term();
     this.#leadership = this.#guard.open();
     this.#term = term;
@@ -70,7 +75,8 @@ export class GuardedCall {
     const kind = isUnanswered === undefined ? 'function' : 'call';
     this.#isUnanswered = isUnanswered;
     const isCallerWaiting = (): boolean => !this.#isAnswered && this.#isUnanswered?.() === true;
-    if (term !== undefined) this.#awaited = { term, work: term.begin(kind, { isCallerWaiting }) };
+    if (term !== undefined)
+      this.#awaited = { term, work: term.begin(kind, { isCallerWaiting, request }) };
     this.#settle();
     return undefined;
   }

@@ -61,7 +61,7 @@ export function guardInterceptor(
       return { mute, written: () => sent, cut: () => call.sendStatus(mute()) };
     };
     const begins = (): boolean => {
-      if (!passes(guarded.begin(caller, () => true))) return false;
+      if (!passes(guarded.begin(caller, () => true, path))) return false;
       if (responseStream) guarded.stream(endStreams ? toEnd : undefined);
       return true;
     };

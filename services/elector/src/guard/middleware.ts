@@ -28,6 +28,8 @@ export type GuardMiddleware = (
   next: () => void,
 ) => void;
 
+type RoutedRequest = IncomingMessage & { readonly originalUrl?: string };
+
 export function guardMiddleware(guard: CallGuard, settings: HttpSettings): GuardMiddleware {
   return (request, response, next) => {
     const call = new GuardedCall(guard);
@@ -48,7 +50,9 @@ export function admit(
   settings: HttpSettings,
 ): boolean {
   const isWaiting = (): boolean => !isReading(request.method) && !response.headersSent;
-  const refusal = call.begin(callerIn(request.headers), isWaiting);
+  // Express removes a router's own path from `url`.
+  const { method = '', url = '', originalUrl = url } = request as RoutedRequest;
+  const refusal = call.begin(callerIn(request.headers), isWaiting, `${method} ${originalUrl}`);
   if (refusal !== undefined) {
     refuse(guard, refusal, request, response, settings);
     return false;

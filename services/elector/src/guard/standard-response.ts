@@ -25,7 +25,8 @@ export async function respondToRequest(
 ): Promise<Response> {
   const call = new GuardedCall(guard, 'promise');
   const caller = callerIn(request.headers);
-  let refusal = call.begin(caller, () => !isReading(request.method) && !request.signal.aborted);
+  const isWaiting = (): boolean => !isReading(request.method) && !request.signal.aborted;
+  let refusal = call.begin(caller, isWaiting, `${request.method} ${request.url}`);
   if (refusal === undefined) {
     try {
       return follow(call, request, await call.run(work), settings);

@@ -19,7 +19,8 @@ export function guardUnary<Request, Response>(
   return (call, answer) => {
     const guarded = new GuardedCall(guard, 'promise');
     const caller = callerIn(call.metadata);
-    const refusal = guarded.begin(caller, () => true);
+    // A test's mock may have no path.
+    const refusal = guarded.begin(caller, () => true, (call as Partial<typeof call>).getPath?.());
     if (refusal !== undefined) {
       answer(notLeaderStatus(refusal));
       return;

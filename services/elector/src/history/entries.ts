@@ -24,6 +24,8 @@ export interface Entry {
   readonly token: FencingToken;
   readonly id: NodeId;
   readonly beganMs: number;
+  /** When a hand-over began to refuse new work, if that was before the end. */
+  readonly stoppedMs?: number | undefined;
   /** Undefined if this leader has seen no record of an earlier one. */
   readonly former: Sighting | undefined;
   readonly end: End | undefined;
@@ -49,6 +51,8 @@ export interface End {
   /** Earlier than `atMs` if the process was blocked, because it then cannot tell when it last worked. */
   readonly earliestMs: number;
   readonly atMs: number;
+  /** See `Term.cut`. */
+  readonly cut?: string | undefined;
 }
 
 /** Incremented when a field changes its meaning, but not when a field is added. */
@@ -90,11 +94,12 @@ export function withEnd(entry: Entry, end: End): Entry {
   return { ...ended, stored: { ...entry.stored, end: formatEntry(ended).end } };
 }
 
-function formatEntry({ beganMs, end, former, id, token }: Entry) {
+function formatEntry({ beganMs, end, former, id, stoppedMs, token }: Entry) {
   return {
     token: formatToken(token),
     id,
     began: formatTime(beganMs),
+    stopped: ifSet(stoppedMs, formatTime),
     former: former && {
       token: formatToken(former.token),
       id: former.id,
@@ -109,6 +114,7 @@ function formatEntry({ beganMs, end, former, id, token }: Entry) {
       exitCode: end.cause.exitCode,
       earliest: end.earliestMs === end.atMs ? undefined : formatTime(end.earliestMs),
       at: formatTime(end.atMs),
+      cut: ifSet(end.cut, readName),
     },
   };
 }
@@ -124,11 +130,12 @@ export function readEntries(value: string): readonly Entry[] | undefined {
 }
 
 function readEntry(value: unknown): Entry {
-  const { began, end, former, id, token } = fieldsIn(value);
+  const { began, end, former, id, stopped, token } = fieldsIn(value);
   return {
     token: parseToken(textIn(token)),
     id: readId(id),
     beganMs: readTime(began),
+    stoppedMs: ifSet(stopped, readTime),
     former: ifSet(former, readSighting),
     end: ifSet(end, readEnd),
     stored: fieldsIn(value),
@@ -146,7 +153,7 @@ function readSighting(value: unknown): Sighting {
 }
 
 function readEnd(value: unknown): End {
-  const { at, by, cause, detail, earliest = at, exitCode, ...rest } = fieldsIn(value);
+  const { at, by, cause, cut, detail, earliest = at, exitCode, ...rest } = fieldsIn(value);
   const code = textIn(cause);
   const isPrivate = code === 'failed-check' && rest['public'] !== true;
   return {
@@ -158,6 +165,7 @@ function readEnd(value: unknown): End {
     },
     earliestMs: readTime(earliest),
     atMs: readTime(at),
+    cut: ifSet(cut, readName),
   };
 }
 

@@ -59,6 +59,15 @@ describe('P16.3: the gap after a leadership', () => {
     }
   });
 
+  test('includes the refusals of a hand-over, whatever the clock of the former leader showed', () => {
+    const next = entry(2, 15_040, seen(1, 15_000));
+    for (const errorMs of [0, -3_000]) {
+      const first = entry(1, 1_000, { stoppedMs: 7_000 + errorMs, ...ended(15_000 + errorMs) });
+      assert.equal(listed([first, next])[0], 'shutdown 8040-8040');
+    }
+    assert.equal(listed([entry(1, 1_000, { stoppedMs: 7_000 }), next])[0], 'vanished 8000-8040');
+  });
+
   test('has no lower limit if another leadership can lie in between', () => {
     assert.equal(listed([entry(1, 1_000, ended(5_000)), entry(9, 9_000)])[0], 'shutdown 0-4000');
   });
@@ -93,7 +102,14 @@ describe('the stored value', () => {
     const entries = Array.from({ length: 20 }, (_, index) => {
       const token = { lineage: 2 ** 32 - 1, epoch: 2n ** 62n + BigInt(index) };
       const former = { token, id, heardMs: 1, goneMs: 2 };
-      return { token, id, beganMs: 3, former, end: { cause, earliestMs: 4, atMs: 5 } };
+      return {
+        token,
+        id,
+        beganMs: 3,
+        stoppedMs: 4,
+        former,
+        end: { cause, earliestMs: 4, atMs: 5, cut: 'c'.repeat(500) },
+      };
     });
     const value = formatEntries(entries);
     assert.equal(readEntries(value)?.length, 20);

@@ -4,6 +4,7 @@
  *
  * Rule P16.3: The time without a leader lies within the stated range if the clocks of both electors
  * agree. If they do not, it is still limited to what the successor has measured by its own clock.
+ * It includes the time in which the leader refused new work, because it waited for a hand-over.
  */
 import {
   compareParsedTokens,
@@ -12,7 +13,9 @@ import {
   type FencingToken,
   type NodeId,
 } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { onlyForOperators, type LeadershipEnd, type ListedLeadership } from '@herald/wire';
+import { pace } from '../config.ts';
 import { describeCause, type Cause } from '../term/cause.ts';
 import type { Entry } from './entries.ts';
 
@@ -51,6 +54,11 @@ export function causeOf({ beganMs, end }: Known): Cause {
   return end?.cause ?? { code: beganMs === undefined ? 'unknown' : 'vanished' };
 }
 
+/** For how long a hand-over refused new work. If its leader has vanished meanwhile, this counts until it was last heard. */
+export function refusedMsOf({ end, stoppedMs }: Known, heardMs = 0): number {
+  return stoppedMs === undefined ? 0 : Math.max(0, (end?.atMs ?? heardMs) - stoppedMs);
+}
+
 function allKnown(entries: readonly Entry[], leader?: Known): readonly Known[] {
   const all: Known[] = [...entries];
   for (const other of [...entries.map(({ former }) => former), leader]) {
@@ -62,11 +70,14 @@ function allKnown(entries: readonly Entry[], leader?: Known): readonly Known[] {
 
 /** @param untilMs The time by which the gap was certainly over, or the present time. */
 function endOf(known: Known, next: Known | undefined, untilMs: number): LeadershipEnd {
-  const { beganMs, end } = known;
+  const { beganMs, end, stoppedMs } = known;
   const seen = isSame(known, next?.former) ? next?.former : undefined;
   const goneMs = Math.min(seen?.goneMs ?? untilMs, untilMs);
-  const limited = (ms: number): number => Math.min(Math.max(ms, seen?.heardMs ?? ms), goneMs);
-  const fromMs = end?.earliestMs ?? seen?.heardMs ?? beganMs;
+  const refusedMs = refusedMsOf(known, seen?.heardMs);
+  // Subtract it after the limits, because a leader is still heard while it refuses.
+  const limited = (ms: number): number =>
+    Math.max(0, Math.min(Math.max(ms, seen?.heardMs ?? ms), goneMs) - refusedMs);
+  const fromMs = end?.earliestMs ?? seen?.heardMs ?? stoppedMs ?? beganMs;
   const earliestMs = fromMs === undefined ? undefined : limited(fromMs);
   const latestMs = limited(end?.atMs ?? goneMs);
   // Unless the successor has seen this leadership, one that recorded nothing may lie in between.
@@ -74,17 +85,23 @@ function endOf(known: Known, next: Known | undefined, untilMs: number): Leadersh
   const cause = causeOf(known);
   const { by, code, detail = '', exitCode, privateDetail = '' } = cause;
   const own = { ...cause, detail: withoutCredentials(privateDetail) };
+  const losses = [
+    refusedMs > pace.quickHandOverMs ? `; refused calls for ${formatSpan(refusedMs)}` : '',
+    end?.cut === undefined ? '' : `; cut ${end.cut}`,
+  ].join('');
   return {
     cause: code,
-    summary: describeCause(cause),
+    summary: describeCause(cause) + losses,
     by,
     detail,
     exitCode,
     earliestMs,
     latestMs,
     gap: earliestMs === undefined ? undefined : { minMs, maxMs: untilMs - earliestMs },
+    refusedMs: refusedMs || undefined,
+    cut: end?.cut,
     ...(privateDetail !== '' &&
-      onlyForOperators({ detail: own.detail, summary: describeCause(own) })),
+      onlyForOperators({ detail: own.detail, summary: describeCause(own) + losses })),
   };
 }
 

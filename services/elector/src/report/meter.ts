@@ -8,6 +8,8 @@ export interface Meter extends MemberObserver {
   renewedLate(): void;
   /** This elector has taken over from a leader whose end was not planned. */
   tookOverUnplanned(election: ElectionName): void;
+  /** This elector has taken over from a leader whose hand-over refused new work for this long. */
+  tookOverAfterRefusal(election: ElectionName, refusedMs: number): void;
   askedForPledges(outcome: 'ok' | 'failed'): void;
   /** This elector has revoked another's long lease. */
   revoked(): void;
@@ -18,6 +20,7 @@ export const noMeter: Meter = {
   renewed: () => undefined,
   renewedLate: () => undefined,
   tookOverUnplanned: () => undefined,
+  tookOverAfterRefusal: () => undefined,
   askedForPledges: () => undefined,
   revoked: () => undefined,
   etcdCall: () => undefined,

@@ -16,8 +16,13 @@ function lead(stopTimeoutMs = 1_000, waitMsMax = stopTimeoutMs, ttlMs = 600_000)
   ticket.enter(1, { createRevision: 7n, modRevision: 7n });
   ticket.lead();
   const warnings: string[] = [];
-  const logger = { info: () => undefined, warn: (_: object, text: string) => warnings.push(text) };
-  const about = { conditions: new Conditions({ nowMs: () => 0 }), election: 'a' as never };
+  const infos: { calls?: string }[] = [];
+  const logger = {
+    info: (fields: object) => infos.push(fields),
+    warn: (_: object, text: string) => warnings.push(text),
+  };
+  const conditions = new Conditions({ nowMs: () => 0 });
+  const about = { conditions, election: 'a' as never };
   const term = new Term(ticket, {
     ...about,
     clock,
@@ -37,7 +42,7 @@ function lead(stopTimeoutMs = 1_000, waitMsMax = stopTimeoutMs, ttlMs = 600_000)
   };
   const handOver = (request: Partial<HandOverRequest> = {}): Promise<void> =>
     term.handOver({ ending: 'stepped-down', ...planned, ...request });
-  return { begin, clock, handOver, lease, term, ticket, timesMs, warnings };
+  return { begin, clock, conditions, handOver, infos, lease, term, ticket, timesMs, warnings };
 }
 
 test("P12.3: a hand-over waits for the kinds of work that waitsFor selects, up to each step's timeout", async () => {
@@ -60,6 +65,35 @@ test("P12.3: a hand-over waits for the kinds of work that waitsFor selects, up t
     const what = `${request.waitsFor}: ${kind} of ${lastsMs} ms`;
     assert.deepEqual([timesMs, warnings.length], [expectedMs, warningCount], what);
   }
+});
+
+test('P16.3: a hand-over reports for how long it refused new work, and what it cut', async () => {
+  for (const [request, kind, lastsMs, expected] of [
+    [planned, 'call', 300, [300, '']],
+    [planned, 'call', 9_000, [1_000, 'a guarded call']],
+    [planned, 'run', 300, [0, '']],
+    [planned, 'run', 1_300, [300, 'a run of the job']],
+    [{ waitsFor: 'cleanup' }, 'call', 300, [0, 'a guarded call']],
+  ] as const) {
+    const { begin, clock, handOver, term } = lead();
+    begin(kind, lastsMs);
+    await clock.runUntil(handOver(request));
+    assert.deepEqual([term.refusingForMs, term.cut], expected);
+  }
+  const { begin, handOver, term } = lead();
+  await runAs(begin('loop', 9_000), () => handOver(ownMode(true)));
+  assert.equal(term.cut, '', 'work that awaits its own hand-over');
+});
+
+test('K12: only the log names the calls that a hand-over waits for, without origin and query', async () => {
+  const { begin, clock, conditions, handOver, infos, term } = lead();
+  for (const request of ['GET /a?secret', 'PUT http://u:secret@h/b#secret', 'GET /a', '/c.C/Pay'])
+    begin('call', 9_000, { request });
+  const handing = handOver();
+  const { progress } = term;
+  await clock.runUntil(handing);
+  assert.equal(infos[0]?.calls, 'GET /a, PUT /b, /c.C/Pay');
+  assert.doesNotMatch(JSON.stringify([progress, term.cut, conditions.list()]), /GET|Pay/);
 });
 
 test('P12.2: a job run that exceeds finishMs during a hand-over is told to stop while leadership is still held', async () => {

@@ -5,6 +5,7 @@
  * lease and the record are renewed, so P1 holds, and guarded calls still see a valid leadership.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { printableText } from '@herald/wire';
 import { Changes } from '../time/wait.ts';
 
 /** How the log and `herald status` name each kind of work, in the singular and the plural. */
@@ -34,6 +35,8 @@ export interface WorkOptions {
    * false. Only a hand-over asks.
    */
   readonly isCallerWaiting?: (() => boolean) | undefined;
+  /** A call's method and URL, as its caller has sent them. Only `nameCalls` may read it. */
+  readonly request?: string | undefined;
 }
 
 export interface Work extends WorkOptions {
@@ -69,15 +72,28 @@ export class WorkInProgress {
   async untilEnded(filter: WorkFilter, signal: AbortSignal): Promise<void> {
     while (!signal.aborted && this.has(filter)) await this.#ends.next(signal);
   }
+}
 
-  /** Such as "a run of the job, 3 guarded calls". */
-  describe(filter: WorkFilter): string {
-    const counts = new Map<WorkKind, number>();
-    for (const { kind } of this.list(filter)) counts.set(kind, (counts.get(kind) ?? 0) + 1);
-    return [...counts]
-      .map(([kind, count]) => (count === 1 ? kinds[kind][0] : `${count} ${kinds[kind][1]}`))
-      .join(', ');
-  }
+/** Such as "a run of the job, 3 guarded calls". Anybody may read it. */
+export function describeWork(pieces: Iterable<Work>): string {
+  return Array.from(
+    Map.groupBy(pieces, ({ kind }) => kind),
+    ([kind, { length }]) => (length === 1 ? kinds[kind][0] : `${length} ${kinds[kind][1]}`),
+  ).join(', ');
+}
+
+const namedCalls = { countMax: 5, bytesMax: 200 };
+
+/**
+ * The oldest calls, such as "POST /orders"; undefined if there are none. A path is the user's text, so this is only for
+ * the leader's own log. A URL's origin and query are left out, because they can hold secrets.
+ */
+export function nameCalls(pieces: readonly Work[]): string | undefined {
+  const names = pieces.flatMap(
+    ({ request }) => request?.replace(/(?<=^\S+ )\w+:\/\/[^/?#]*|[?#].*/gs, '') ?? [],
+  );
+  const oldest = [...new Set(names)].slice(0, namedCalls.countMax);
+  return oldest.map((name) => printableText(name, namedCalls.bytesMax)).join(', ') || undefined;
 }
 
 /** Lets `close()` and `stepDown()` detect the work that calls them. */
