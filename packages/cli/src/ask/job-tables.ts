@@ -13,12 +13,17 @@ export function formatJob(
   screen: Screen,
 ): string {
   const { hold, orderedRun, runs, schedule, timezone } = job;
-  const rows = runs.map((run) => [
-    formatDue(run),
-    run.electorId,
-    formatSpan(Math.max(0, run.begunMs - run.dueMs)),
-    run.endedMs === undefined ? '' : formatSpan(Math.max(0, run.endedMs - run.begunMs)),
-    formatResult(run, screen),
+  const rows = runs.flatMap((run) => [
+    ...(run.skipped
+      ? [[formatSkipped(run.skipped), '', '', '', screen.tone('skipped', 'bad')]]
+      : []),
+    [
+      formatDue(run),
+      run.electorId,
+      formatSpan(Math.max(0, run.begunMs - run.dueMs)),
+      run.endedMs === undefined ? '' : formatSpan(Math.max(0, run.endedMs - run.begunMs)),
+      formatResult(run, screen),
+    ],
   ]);
   const table = formatTable(['DUE', 'RAN ON', 'LATE BY', 'TOOK', 'RESULT'], rows, screen);
   const next = `${hold === undefined ? 'next: ' : ''}${formatNext(job, nowMs, screen)}`;
@@ -45,11 +50,19 @@ export function formatJobList(jobs: readonly ListedJob[], nowMs: number, screen:
   });
   const table = formatTable(['JOB', 'LAST RUN', 'RESULT', 'NEXT', 'SCHEDULE'], rows, screen);
   const notes = jobs.map((each) => each.trouble || misdatingOf(each, nowMs)?.message);
-  return [table, ...notes.map(asLine)].join('');
+  const skips = jobs.map(({ election, job }) => {
+    const skipped = job.runs.at(-1)?.skipped;
+    return skipped && `${election} skipped ${formatSkipped(skipped)}, before its last run`;
+  });
+  return [table, ...[...skips, ...notes].map(asLine)].join('');
 }
 
 function asLine(text = ''): string {
   return text && `${text}\n`;
+}
+
+function formatSkipped({ firstMs, lastMs }: NonNullable<JobRun['skipped']>): string {
+  return [...new Set([firstMs, lastMs])].map(formatTime).join(' to ');
 }
 
 function formatDue({ attempt, dueMs, orderedBy }: JobRun): string {

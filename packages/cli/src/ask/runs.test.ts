@@ -75,6 +75,17 @@ describe('herald runs', () => {
     assert.deepEqual([unknown.exit, unknown.stdout], [4, 'nobody has run a job in weekly yet']);
   });
 
+  test('shows the due times that were skipped, also in the list', async () => {
+    const skipped = { first: '2025-01-02T03:00:00Z', last: '2025-01-03T03:00:00Z' };
+    const runs = [run('2025-01-04T03:00:00Z', { skipped })];
+    const value = JSON.stringify({ ...(JSON.parse(record) as object), runs });
+    await etcd.ctl('put', 'herald/skips/.jobs/nightly', value);
+    const there = ['--etcd', etcd.endpoint, '--cluster', 'skips'];
+    const range = `${skipped.first} to ${skipped.last}`;
+    assert.match((await ask('nightly', ...there)).stdout, RegExp(`^${range} +skipped\\n2025`, 'm'));
+    assert.match((await ask(...there)).stdout, RegExp(`^nightly skipped ${range}`, 'm'));
+  });
+
   test('P11.8: reports a last run or a start that is dated in the future, and ends with 5', async () => {
     const ahead = '2999-01-02T03:00:00Z';
     const there = ['--etcd', etcd.endpoint, '--cluster', 'ahead'];

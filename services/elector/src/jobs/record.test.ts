@@ -34,6 +34,13 @@ test('a start that an earlier build has moved no longer counts as begun', () => 
   assert.equal(readJob(JSON.stringify(moved))?.hasBegun, undefined);
 });
 
+test('a record that would be too long to read loses its oldest runs', () => {
+  const last = { ...record.runs[0]!, skipped: { firstMs: 1_000, lastMs: 2_000 } };
+  const runs = Array.from({ length: 20 }, () => last);
+  const read = readJob(formatJob({ ...record, schedule: '0'.repeat(63_000), runs }));
+  assert.deepEqual(read?.runs.at(-1), last);
+});
+
 test('a value that is not a record, or has a later format, is rejected', () => {
   const later = formatJob(record).replace('"herald":1', '"herald":2');
   for (const value of ['', 'null', '{}', later, ' '.repeat(100_000)]) {

@@ -8,6 +8,7 @@ import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
 import {
   asLaterFields,
+  fieldsIn,
   readFields,
   textIn,
   timeIn,
@@ -43,6 +44,8 @@ export interface Run extends Extensible {
   readonly orderedBy?: string | undefined;
   /** Identifies the crontab line of `herald once`. Only the last run has it. */
   readonly origin?: string | undefined;
+  /** The first and the last of the due times directly before this one that were never begun. */
+  readonly skipped?: { readonly firstMs: number; readonly lastMs: number } | undefined;
 }
 
 export interface JobRecord extends Extensible {
@@ -81,8 +84,9 @@ export function isSameRun(a: Run, b: Run): boolean {
   return a.dueMs === b.dueMs && a.attempt === b.attempt && a.epoch === b.epoch;
 }
 
-export function formatJob({ hasBegun, laterFields, runs, sinceMs, ...record }: JobRecord): string {
-  return JSON.stringify({
+export function formatJob(job: JobRecord): string {
+  const { hasBegun, laterFields, runs, sinceMs, ...record } = job;
+  const value = JSON.stringify({
     herald: valueFormat,
     ...record,
     since: formatTime(sinceMs),
@@ -91,6 +95,9 @@ export function formatJob({ hasBegun, laterFields, runs, sinceMs, ...record }: J
     runs: formatRuns(runs),
     ...laterFields,
   });
+  // No elector would read a longer value.
+  const fits = Buffer.byteLength(value) <= valueBytesMax || runs.length <= 1;
+  return fits ? value : formatJob({ ...job, runs: runs.slice(1) });
 }
 
 export function formatRuns(runs: readonly Run[]): readonly object[] {
@@ -118,6 +125,10 @@ export function formatRuns(runs: readonly Run[]): readonly object[] {
         ended: endedMs === undefined ? undefined : formatTime(endedMs),
         orderedBy: run.orderedBy,
         origin: run.origin,
+        skipped: run.skipped && {
+          first: formatTime(run.skipped.firstMs),
+          last: formatTime(run.skipped.lastMs),
+        },
         ...run.laterFields,
       }),
     );
@@ -145,7 +156,8 @@ export function readJob(value: string): JobRecord | undefined {
 
 export function readRun(run: Readonly<Record<string, unknown>>): Run {
   const { attempt, begun, by, detail, due, ended, epoch, orderedBy, origin, ...rest } = run;
-  const { public: isPublic, result, ...others } = rest;
+  const { public: isPublic, result, skipped, ...others } = rest;
+  const { first, last } = fieldsIn(skipped ?? {});
   const text = detail === undefined ? undefined : printableText(textIn(detail), detailBytesMax);
   const isPrivate = isPublic !== true && !exitCodeOnly.test(text ?? '');
   if (result !== undefined && !results.includes(result)) throw new Error('must be a result');
@@ -162,6 +174,7 @@ export function readRun(run: Readonly<Record<string, unknown>>): Run {
       orderedBy: printableText(textIn(orderedBy), limits.nameBytesMax),
     }),
     ...(origin !== undefined && { origin: textIn(origin) }),
+    ...(first !== undefined && { skipped: { firstMs: timeIn(first), lastMs: timeIn(last) } }),
     ...asLaterFields(others),
   };
 }
