@@ -112,7 +112,7 @@ test('the history has the cause of each end and the gap after it, after a restar
       },
     },
     // The guardian gives the lease back.
-    { cause: 'vanished', summary: /^vanished$/, act: ({ program }) => program.signal('SIGKILL') },
+    { cause: 'crashed', summary: /^crashed$/, act: ({ program }) => program.signal('SIGKILL') },
     // A lost machine, whose lease runs out.
     {
       cause: 'vanished',
@@ -146,7 +146,7 @@ test('the history has the cause of each end and the gap after it, after a restar
     assert.deepEqual([started['level'], started['formerLeaderId']], ['warn', id]);
     heal?.(leader);
     let endedMs = actedMs;
-    if (cause !== 'vanished') {
+    if (cause !== 'vanished' && cause !== 'crashed') {
       const ended = await program.logged('leadership ended');
       assert.equal(ended['level'], 'warn');
       endedMs = Math.min(Number(ended['monotonicMs']), Number(ended['leaderUntilMs']));

@@ -23,6 +23,8 @@ import { isCauseCode, type Cause } from '../term/cause.ts';
 export interface Entry {
   readonly token: FencingToken;
   readonly id: NodeId;
+  /** The id of its lease, by which `last-will/record-crash.ts` finds the entry. */
+  readonly lease?: string | undefined;
   readonly beganMs: number;
   /** When a hand-over began to refuse new work, if that was before the end. */
   readonly stoppedMs?: number | undefined;
@@ -94,11 +96,12 @@ export function withEnd(entry: Entry, end: End): Entry {
   return { ...ended, stored: { ...entry.stored, end: formatEntry(ended).end } };
 }
 
-function formatEntry({ beganMs, end, former, id, stoppedMs, token }: Entry) {
+function formatEntry({ beganMs, end, former, id, lease, stoppedMs, token }: Entry) {
   return {
     token: formatToken(token),
     id,
     began: formatTime(beganMs),
+    lease,
     stopped: ifSet(stoppedMs, formatTime),
     former: former && {
       token: formatToken(former.token),
@@ -107,7 +110,10 @@ function formatEntry({ beganMs, end, former, id, stoppedMs, token }: Entry) {
       gone: ifSet(former.goneMs, formatTime),
     },
     end: end && {
-      cause: end.cause.code,
+      // 0.13.0 would take a new code for a planned end.
+      ...(end.cause.code === 'crashed'
+        ? { cause: 'vanished', crashed: true }
+        : { cause: end.cause.code }),
       by: ifSet(end.cause.by, readName),
       detail: end.cause.detail ? readDetail(end.cause.detail) : end.cause.privateDetail,
       public: end.cause.code === 'failed-check' && end.cause.detail ? true : undefined,
@@ -130,10 +136,11 @@ export function readEntries(value: string): readonly Entry[] | undefined {
 }
 
 function readEntry(value: unknown): Entry {
-  const { began, end, former, id, stopped, token } = fieldsIn(value);
+  const { began, end, former, id, lease, stopped, token } = fieldsIn(value);
   return {
     token: parseToken(textIn(token)),
     id: readId(id),
+    lease: ifSet(lease, readName),
     beganMs: readTime(began),
     stoppedMs: ifSet(stopped, readTime),
     former: ifSet(former, readSighting),
@@ -154,7 +161,7 @@ function readSighting(value: unknown): Sighting {
 
 function readEnd(value: unknown): End {
   const { at, by, cause, cut, detail, earliest = at, exitCode, ...rest } = fieldsIn(value);
-  const code = textIn(cause);
+  const code = rest['crashed'] === true ? 'crashed' : textIn(cause);
   const isPrivate = code === 'failed-check' && rest['public'] !== true;
   return {
     cause: {

@@ -105,6 +105,7 @@ describe('the stored value', () => {
       return {
         token,
         id,
+        lease: String(2n ** 62n),
         beganMs: 3,
         stoppedMs: 4,
         former,

@@ -1,6 +1,6 @@
 /**
  * The guardian of a last will: a process that waits until its parent is dead, revokes the parent's
- * leases, and exits. It first ends the command of `herald run` and removes the file of `--standby`.
+ * leases, records the crash, and exits. It first ends the command of `herald run` and removes the file of `--standby`.
  * It does those two things at the leader's deadline too, in case the parent is only stopped.
  *
  * One guardian runs beside each elector that has a will, so it has to be small. It loads little but
@@ -49,9 +49,10 @@ for await (const chunk of process.stdin.setEncoding('utf8')) {
   if (will.group?.leads === true) endWait = endInTime(will.group);
 }
 if (will !== undefined && (await isDead(will.pid))) {
+  const diedAt = new Date().toISOString();
   const hasEnded = await endCommand(will);
   await unmark(will.group);
-  if (hasEnded) await revokeLeases(will);
+  if (hasEnded) await revokeLeases(will, diedAt);
 }
 process.exit();
 

@@ -1,10 +1,9 @@
 /**
- * Revokes the leases of a will, for the guardian. The gRPC calls are written by hand over
- * Node's HTTP/2, because the etcd library takes far more memory, and etcd's JSON gateway can be
- * off. HTTP/2 is loaded at the start, because loading it on demand would delay the revocation.
+ * Revokes the leases of a will, for the guardian. HTTP/2 is loaded at the start, because loading it on demand would delay
+ * the revocation.
  */
 import { readFileSync } from 'node:fs';
-import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
+import { connect, type ClientHttp2Session } from 'node:http2';
 import { isIP, type LookupFunction } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
@@ -15,7 +14,9 @@ import {
   type Addresses,
 } from '@herald/wire/look-up-host';
 import type { EtcdUser } from '../etcd/sign-in.ts';
+import { call, field, readField, status, varint } from './etcd-call.ts';
 import type { Will } from './last-will.ts';
+import { recordCrash } from './record-crash.ts';
 
 /** The timeout for connecting to one etcd member and getting its answers. */
 const revokeMsMax = 1_000;
@@ -24,13 +25,6 @@ const signInMsMax = 5_000;
 /** Each sign-in costs etcd a bcrypt comparison, and a wrong password stays wrong. For each member. */
 const signInsMax = 3;
 const retryMs = 100;
-
-const status = { ok: 0, deadlineExceeded: 4, notFound: 5, unavailable: 14 } as const;
-
-interface Answer {
-  readonly status: number;
-  readonly message: Buffer;
-}
 
 /**
  * One member of etcd. It has its own token, because an address that has passed to another etcd must
@@ -41,16 +35,18 @@ interface Member {
   readonly lookup: LookupFunction;
   token: string;
   signInCount: number;
+  /** The leases that were still valid until this member revoked them. */
+  readonly revoked: string[];
 }
 
 /** Tries one member after the other, until the leases are gone or must have expired. */
-export async function revokeLeases(will: Will): Promise<void> {
+export async function revokeLeases(will: Will, diedAt: string): Promise<void> {
   if (will.leaseIds.length === 0) return;
   const members = will.endpoints.flatMap((endpoint) =>
     lookupsFor(will.addresses?.[endpoint]).map((lookup): Member => {
       // Try the elector's token first, because a sign-in costs 50 to 100 ms. But tokens expire, and
       // etcd forgets them at a restart or when the password changes.
-      return { endpoint, lookup, token: will.token, signInCount: 0 };
+      return { endpoint, lookup, token: will.token, signInCount: 0, revoked: [] };
     }),
   );
   const ca = will.tls.ca ?? will.caList ?? (will.caFile && readIfThere(will.caFile));
@@ -61,6 +57,7 @@ export async function revokeLeases(will: Will): Promise<void> {
       session.on('error', () => undefined); // each call fails with it
       // After a failure another etcd member may succeed, or this one a moment later.
       const isDone = await revokeAt(session, member, will).catch(() => false);
+      if (isDone) await recordCrash({ ...member, diedAt, session }, will);
       session.destroy();
       if (isDone) return;
     }
@@ -83,7 +80,7 @@ function lookupsFor(kept: Addresses | undefined): readonly LookupFunction[] {
 async function revokeAt(session: ClientHttp2Session, member: Member, will: Will): Promise<boolean> {
   const { clusterId, leaseIds, user } = will;
   for (;;) {
-    const ends = leaseIds.map((id) => revoke(session, id, member.token, clusterId));
+    const ends = leaseIds.map((id) => revoke(session, id, member, clusterId));
     if ((await Promise.all(ends)).every(Boolean)) return true;
     // Releases and proxies differ in the status by which they refuse a token.
     if (user === undefined || member.signInCount === signInsMax) return false;
@@ -96,11 +93,13 @@ async function revokeAt(session: ClientHttp2Session, member: Member, will: Will)
 async function revoke(
   session: ClientHttp2Session,
   leaseId: string,
-  token: string,
+  member: Member,
   clusterId: string | undefined,
 ): Promise<boolean> {
-  const ask = (method: string) => call(session, method, firstField(leaseId), token, revokeMsMax);
+  const ask = (method: string) =>
+    call(session, method, firstField(leaseId), member.token, revokeMsMax);
   const revoked = await ask('Lease/LeaseRevoke');
+  if (revoked.status === status.ok) member.revoked.push(leaseId);
   if (revoked.status !== status.notFound) return revoked.status === status.ok;
   if (clusterId === undefined) return true;
   // Another etcd does not know the lease either. An error names no cluster, but this answer's header does.
@@ -115,79 +114,9 @@ function firstField(id: string): readonly number[] {
 
 /** @returns the token; empty if etcd gives none, as when its authentication was switched off */
 async function signIn(session: ClientHttp2Session, user: EtcdUser): Promise<string> {
-  const request = [...textField(1, user.username), ...textField(2, user.password)];
+  const request = [...field(1, user.username), ...field(2, user.password)];
   const { message } = await call(session, 'Auth/Authenticate', request, '', signInMsMax);
-  return readTextField(message, 2);
-}
-
-/** Rejects if this member does not answer, or cannot serve. */
-function call(
-  session: ClientHttp2Session,
-  method: string,
-  request: readonly number[],
-  token: string,
-  timeoutMs: number,
-): Promise<Answer> {
-  return new Promise((resolve, reject) => {
-    const stream = session.request({
-      ':method': 'POST',
-      ':path': `/etcdserverpb.${method}`,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-      ...(token !== '' && { token }),
-    });
-    const late = setTimeout(() => {
-      reject(new Error('no answer in time'));
-    }, timeoutMs);
-    // gRPC prefixes each message with a compression flag and a four-byte length.
-    const prefix = Buffer.alloc(5);
-    const chunks: Buffer[] = [];
-    let code: number = status.unavailable;
-    const readStatus = (headers: IncomingHttpHeaders): void => {
-      code = Number(headers['grpc-status'] ?? code);
-    };
-    stream.on('response', readStatus);
-    stream.on('trailers', readStatus);
-    stream.on('data', (chunk: Buffer) => chunks.push(chunk));
-    stream.on('error', reject);
-    stream.on('close', () => {
-      clearTimeout(late);
-      const isServed = code !== status.unavailable && code !== status.deadlineExceeded;
-      if (isServed)
-        resolve({ status: code, message: Buffer.concat(chunks).subarray(prefix.length) });
-      else reject(new Error('no answer'));
-    });
-    prefix.writeUInt32BE(request.length, 1);
-    stream.end(Buffer.from([...prefix, ...request]));
-  });
-}
-
-/** A protobuf varint: seven bits per byte, lowest first. */
-function varint(value: bigint): readonly number[] {
-  const byte = Number(value & 0x7fn);
-  return value > 0x7fn ? [byte | 0x80, ...varint(value >> 7n)] : [byte];
-}
-
-function textField(field: number, text: string): readonly number[] {
-  const bytes = Buffer.from(text);
-  return [(field << 3) | 2, ...varint(BigInt(bytes.length)), ...bytes];
-}
-
-/**
- * Reads a text field from a message that has only length-delimited fields; empty if it is absent.
- */
-function readTextField(message: Buffer, field: number): string {
-  let at = 0;
-  const readVarint = (): number => {
-    const byte = message.readUInt8(at++);
-    return byte > 0x7f ? (byte & 0x7f) + 0x80 * readVarint() : byte;
-  };
-  while (at < message.length) {
-    const [tag, length] = [readVarint(), readVarint()];
-    if (tag >> 3 === field) return message.toString('utf8', at, at + length);
-    at += length;
-  }
-  return '';
+  return readField(message, 2).toString();
 }
 
 /** The elector has read the file at its start. If it has gone since, the default CAs may still do. */

@@ -13,6 +13,7 @@ test('P16: every cause counts as unplanned except shutdown, step-down, pause, un
     'etcd-restored',
     'revoked',
     'cluster-refused',
+    'crashed',
     'vanished',
   ] as const;
   assert.deepEqual(

@@ -13,6 +13,8 @@ const causes = {
   'etcd-restored': { text: 'etcd restored or replaced', isPlanned: false },
   revoked: { text: 'revoked in etcd', isPlanned: false },
   'cluster-refused': { text: 'refused by the cluster', isPlanned: false },
+  /** The guardian of its last will saw the process die. */
+  crashed: { text: 'crashed', isPlanned: false },
   /** The leader recorded the start of its leadership, but never the end. */
   vanished: { text: 'vanished', isPlanned: false },
   /** The leader recorded neither start nor end. This counts as planned, to avoid false alarms. */
