@@ -17,4 +17,9 @@ export const lists = [
     tests: ['packages/cli/src/secrets'],
     edits: [['K12', "an earlier release's check is public", "rest['public'] !== true", 'false']],
   },
+  {
+    file: 'list.ts',
+    tests: ['./list'],
+    edits: [['P16.3', "a hand-over's refusals are no part of the gap", ' - refusedMs)', ')']],
+  },
 ];

@@ -161,4 +161,24 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'record-crash.ts',
+    tests: ['./guardian'],
+    edits: [
+      ['P16.7', 'the leadership of any lease has crashed', 'revoked.includes(lease)', 'true'],
+      ['P16.7', 'a crash replaces a recorded end', ' || open.end !== undefined', ''],
+    ],
+  },
+  {
+    file: 'revoke.ts',
+    tests: ['./guardian'],
+    edits: [
+      [
+        'P16.7',
+        'a lease that had expired counts as revoked',
+        'if (revoked.status === status.ok) member',
+        'member',
+      ],
+    ],
+  },
 ];

@@ -259,4 +259,9 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'work.ts',
+    tests: ['./term'],
+    edits: [['K12', "a call's query is logged", '|[?#].*', '']],
+  },
 ];
