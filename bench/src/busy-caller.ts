@@ -1,7 +1,7 @@
 /** A caller at a busy service's rate, and what a change of leader costs it. */
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { grouped, median } from './figures.ts';
 
 export const busyRates = { posts: 500, grpc: 2_000 } as const;

@@ -1,5 +1,5 @@
 import { formatMs } from '@herald/lab';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { TestbedError } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { median, tableOf } from './figures.ts';

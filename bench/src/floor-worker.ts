@@ -1,5 +1,5 @@
 /** The bare relays that stand for the members of one process. */
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { serveWorker } from '@herald/testbed';
 import { BareRelay, payloadBytes } from './bare-relay.ts';
 

@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs } from '@herald/lab';
 import { oneOf } from '@herald/program';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   foundCluster,
   eventually,

@@ -9,7 +9,7 @@
  * vary widely, because V8 shrinks the heap of an idle process in some runs and not in others.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { temporaryFolder } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import { grouped, median, tableOf, unknown } from '../figures.ts';

@@ -5,7 +5,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createElector, type Elector } from '@herald/elector';
 import { labNames } from '@herald/lab';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { portOf, serveWorker } from '@herald/testbed';
 import type { HeldLeadership } from './recovery.ts';
 

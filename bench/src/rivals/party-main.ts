@@ -1,6 +1,6 @@
 /** A replica or the caller, the same for each recipe. It rests until its lane sends a message. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { callAtRate, watchConnections } from '../busy-caller.ts';
 import { callers, slowCallMs, type CallerName } from './callers.ts';
 import type { Entry } from './judge.ts';

@@ -4,7 +4,7 @@
  * untyped error, and no call that outlives its deadline.
  */
 import assert from 'node:assert/strict';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { runHerald } from '@herald/testbed';
 import { vacancies } from '../observer/judge.ts';
 import { StatusObserver, type Sight } from '../observer/observer.ts';

@@ -6,7 +6,7 @@
  * The web UI has to show the same (P9.8).
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { eventually, type EndedProgram } from '@herald/testbed';
 import {
   describeAnswer,

@@ -1,6 +1,6 @@
 /** Replicas of one election on an etcd of their own. Each keeps its id and its ports when it is restarted. */
 import { Leaderships } from '@herald/lab';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   eventually,
   runHerald,

@@ -6,7 +6,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { parseClusterName } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { startHerald, type Program } from '@herald/testbed';
 import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
 import { etcdUser, startGuardedEtcd } from '../test-support/guarded-etcd.ts';

@@ -10,7 +10,7 @@ import { writeClusterKeys } from '@herald/certs';
 import { joinAddress, messageOf, parseClusterName, parseNodeId } from '@herald/core';
 import { createClient, createOperator, HeraldClientError, type Operator } from '@herald/client';
 import { compareTokens } from '@herald/elector';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   foundCluster,
   eventually,

@@ -3,7 +3,7 @@
  * node and every loop of the client got, and the fate of each acknowledged write. It causes no faults itself.
  */
 import { compareTokens, type FencingToken } from '@herald/elector';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { EtcdClient } from './programs/etcd-client.ts';
 import {
   ledgerPrefix,

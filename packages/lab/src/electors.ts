@@ -3,7 +3,7 @@
  * logs.
  */
 import { EventEmitter } from 'node:events';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   eventually,
   heraldProgram,

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, createOperator, type Client, type ClientOptions } from '@herald/client';
 import { parseClusterName, parseNodeId } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { LogLevel } from '@herald/program/log';
 import {
   eventually,

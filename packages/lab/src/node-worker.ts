@@ -7,7 +7,7 @@ import { formatVersion, limits, parseElectionName, type Version } from '@herald/
 import { addNodeRoutes, createGossipNode, type GossipNode } from '@herald/gossip-node';
 import { dropOldest, gossipService } from '@herald/wire';
 import { createLogger, type Logger, type LogLevel } from '@herald/program/log';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { startOperationsServer } from '@herald/program/http';
 import {
   bytesWritten,

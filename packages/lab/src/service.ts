@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
-import { timeLimit } from '@herald/program/clock';
+import { timeLimit } from '@herald/wire/clock';
 import { takeFreePorts } from '@herald/testbed';
 import { labNames } from './names.ts';
 

@@ -6,7 +6,7 @@ import { ownHost, parseAddress } from '@herald/core';
 import { channelOptions, safeLogger } from '@herald/wire';
 import { Admission, connectionsWithin } from './server/admission.ts';
 import { ResponseLimitingServer } from './server/response-limiting-server.ts';
-import { nowMs } from './clock.ts';
+import { nowMs } from '@herald/wire/lease-clock';
 import { listenOn } from './server/listen.ts';
 import { Member } from './member.ts';
 import { silentLogger, type MemberSettings } from './base/options.ts';

@@ -1,18 +1,6 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
-    file: 'clock.ts',
-    tests: ['./clock'],
-    edits: [
-      [
-        'P1.3',
-        'the clock does not count suspensions',
-        'return monotonicMs + this.#suspendedMs;',
-        'return monotonicMs;',
-      ],
-    ],
-  },
-  {
     file: 'seed-names.ts',
     tests: ['./seed-names'],
     edits: [

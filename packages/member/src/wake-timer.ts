@@ -3,7 +3,7 @@
  * paused would treat the frames in its socket buffers as lost.
  */
 import type { Engine } from '@herald/core/engine';
-import { nowMs } from './clock.ts';
+import { nowMs } from '@herald/wire/lease-clock';
 
 export class WakeTimer {
   readonly #engine: Pick<Engine, 'nextWakeMs'>;

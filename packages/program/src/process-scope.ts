@@ -5,7 +5,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';
-import { monotonicNowMs } from './clock.ts';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { describeError, ProcessError } from './process-error.ts';
 
 export type Resource = AsyncDisposable | Disposable;

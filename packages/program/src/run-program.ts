@@ -15,7 +15,7 @@ import { commandHelp, programHelp, type NamedCommand } from './help.ts';
 import { processLimits } from './limits.ts';
 import type { LogDestination } from './log/log-sink.ts';
 import { silentLogger } from './log/log-levels.ts';
-import { monotonicNowMs } from './clock.ts';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   describeError,
   exitCodeOf,

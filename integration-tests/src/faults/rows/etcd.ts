@@ -1,6 +1,6 @@
 /** Faults of etcd. */
 import assert from 'node:assert/strict';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { EtcdMember } from '@herald/testbed';
 import type { SeenLeadership } from '../../test-support/programs/protocol.ts';
 import { fillUp, makeRoom, writeAndForget } from '../etcd-admin.ts';

@@ -1,7 +1,7 @@
 /** Faults of one or several electors and nodes. */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { eventually, lockFile } from '@herald/testbed';
 import { recoveryFrom, type FaultRow } from '../fault-row.ts';
 import { passing } from '../sights.ts';

@@ -11,7 +11,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { pickOne, seededRandom } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { readFlags } from '@herald/testbed';
 import { UsageMeter } from '../../test-support/programs/process-usage.ts';
 import { Cluster } from '../../test-support/cluster.ts';

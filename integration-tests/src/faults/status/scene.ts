@@ -1,6 +1,6 @@
 /** A small cluster of real commands with an etcd of its own, for one fault. `herald status` asks its first member. */
 import assert from 'node:assert/strict';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   runHerald,
   startEtcd,

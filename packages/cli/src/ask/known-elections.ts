@@ -2,7 +2,7 @@
 import { HeraldClientError } from '@herald/client';
 import { parseElectionName, type ElectionName } from '@herald/core';
 import { ProcessError } from '@herald/program';
-import { timeLimit } from '@herald/program/clock';
+import { timeLimit } from '@herald/wire/clock';
 import { adviseOnUnheard, describeKnown, unjoined, standingOf } from '@herald/program/verdict';
 import {
   connect,

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operator } from '@herald/client';
 import type { NodeId } from '@herald/core';
-import { timeLimit } from '@herald/program/clock';
+import { timeLimit } from '@herald/wire/clock';
 import type { CallLimits } from './command-io.ts';
 
 /**

@@ -15,7 +15,7 @@ import {
   type OptionProblem,
   type ParsedOptions,
 } from '@herald/program';
-import { timeLimit } from '@herald/program/clock';
+import { timeLimit } from '@herald/wire/clock';
 import { countWarnings, verdictOn } from '@herald/program/verdict';
 import { KeyFiles, WireError } from '@herald/wire';
 import {

@@ -10,7 +10,7 @@ import {
   type EtcdAccess,
   type Inspection,
 } from '@herald/elector/inspect-etcd';
-import { timeLimit } from '@herald/program/clock';
+import { timeLimit } from '@herald/wire/clock';
 import { conditionKinds, failureIn, readableReason, type ByFailure } from '@herald/wire';
 import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
 import { corruptionIn, judgeCorruption, type Corruption } from './etcd-corruption.ts';

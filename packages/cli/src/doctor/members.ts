@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '@herald/client';
 import { counted, hostOf, messageOf, parseElectionName, type Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
-import { monotonicNowMs, timeLimit, type Timeout } from '@herald/program/clock';
+import { monotonicNowMs, timeLimit, type Timeout } from '@herald/wire/clock';
 import { connectionFailureOf, limitAdviceFor, missingUsages } from '@herald/wire';
 import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { CallLimits, CommandIo, Connection } from '../ask/command-io.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { bareHost } from '@herald/core';
 import { warnOfLoopbackNames, type ListenAddress } from '@herald/program';
-import { monotonicNowMs, timeLimit } from '@herald/program/clock';
+import { monotonicNowMs, timeLimit } from '@herald/wire/clock';
 import { lookUpWithoutTimeout, slowLookUpAdvice, slowLookUpMs } from '@herald/wire/look-up-host';
 import { finding, note, type Finding } from './finding.ts';
 

@@ -6,7 +6,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Address } from '@herald/core';
-import { timeLimit } from '@herald/program/clock';
+import { timeLimit } from '@herald/wire/clock';
 import { standingOf, type OtherGroup, type Report } from '@herald/program/verdict';
 import type { MemberInfo, MemberList, StatusResponse } from '@herald/wire';
 import type { Inquiry } from '../ask/command-io.ts';

@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import { counted } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { TestbedError } from '@herald/testbed';
 import type { Change, Lab } from '../lab.ts';
 import { rounded } from '../statistics.ts';

@@ -5,7 +5,7 @@
  */
 import { limits, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';
-import { nowMs } from '../clock.ts';
+import { nowMs } from '@herald/wire/lease-clock';
 import { Mismatches } from './mismatches.ts';
 
 /** How long a refusal is remembered if its peer stops answering. That peer may only be restarting. */

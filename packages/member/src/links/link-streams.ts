@@ -14,7 +14,7 @@ import {
 } from '@herald/core';
 import { gossipService, type Batches, type IncomingFrame } from '@herald/wire';
 import { addressOfPeer, peerLimits, type Admission } from '../server/admission.ts';
-import { nowMs } from '../clock.ts';
+import { nowMs } from '@herald/wire/lease-clock';
 import { Dialer, type DialFailure } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 import { acceptedStream } from './grpc-streams.ts';

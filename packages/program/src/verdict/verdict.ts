@@ -8,7 +8,7 @@
  */
 import { counted } from '@herald/core';
 import { kindOf } from '@herald/wire';
-import { timeOfDayMs } from '../clock.ts';
+import { timeOfDayMs } from '@herald/wire/clock';
 import type { ClusterState } from './cluster-state.ts';
 import { notesOf } from './notes.ts';
 import type { Note, Problem } from './problem.ts';

@@ -1,7 +1,7 @@
 /** The other default ids of this machine, for `pause-key.ts`. Each belongs to a port, where its present holder can be asked. */
 import { ownHost, parseAddress, type ElectionName } from '@herald/core';
 import { defaultNodeId } from '@herald/member';
-import { timeOfDayMs } from '@herald/program/clock';
+import { timeOfDayMs } from '@herald/wire/clock';
 import { electorPorts, type ListenAddress } from '@herald/program/embedding';
 import { ElectorClient, insecureChannel, isElectorStarting, type TlsKeeper } from '@herald/wire';
 import type { Neighbour } from './pause-key.ts';

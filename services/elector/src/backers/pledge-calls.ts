@@ -2,7 +2,7 @@
 import type { ClientUnaryCall } from '@grpc/grpc-js';
 import type { Address } from '@herald/core';
 import { ElectorClient, insecureChannel, type PledgeRequest, type TlsKeeper } from '@herald/wire';
-import { timeOfDayMs } from '@herald/program/clock';
+import { timeOfDayMs } from '@herald/wire/clock';
 
 export interface PledgeCalls {
   /** Resolves to whether the backer has pledged, and rejects if it does not answer. */

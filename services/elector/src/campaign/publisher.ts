@@ -12,7 +12,7 @@ import {
   type NodeId,
   type Version,
 } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { ElectorContext } from './context.ts';
 import { nextRenewal } from './decide.ts';
 

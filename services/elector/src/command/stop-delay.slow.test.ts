@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   etcdctl,
   eventually,

@@ -14,7 +14,7 @@
 import { constants } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import type { Warn } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { processLimits } from '@herald/program/embedding';
 
 /**

@@ -3,7 +3,7 @@
  * have no timers of their own, so the simulator can run them unchanged in virtual time.
  */
 import { systemClock, type LeaseClock } from '@herald/member';
-import { startProcessTimer, timeLimit, timeOfDayMs, type Timeout } from '@herald/program/clock';
+import { startProcessTimer, timeLimit, timeOfDayMs, type Timeout } from '@herald/wire/clock';
 import { firstOf } from '@herald/wire/wait';
 import type { Changes } from './wait.ts';
 

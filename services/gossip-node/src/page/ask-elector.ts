@@ -9,7 +9,7 @@ import {
   type StatusResponse,
   type TlsKeeper,
 } from '@herald/wire';
-import { timeOfDayMs } from '@herald/program/clock';
+import { timeOfDayMs } from '@herald/wire/clock';
 
 export interface AskElector {
   status(address: Address): Promise<StatusResponse>;

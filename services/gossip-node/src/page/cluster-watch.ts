@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf, parseAddress, parseElectionName } from '@herald/core';
 import type { Member } from '@herald/member';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   answered,
   silent,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { eventually } from '@herald/testbed';
 import type { StatusResponse } from '@herald/wire';
 import type { ElectionReport, VerdictFacts } from '@herald/page/contract';

@@ -5,7 +5,7 @@
 import { formatVersion, type Address } from '@herald/core';
 import type { AnsweringMember, Member } from '@herald/member';
 import { leaderReply, type ServerEvent } from '@herald/program/http';
-import { monotonicNowMs, timeOfDayMs } from '@herald/program/clock';
+import { monotonicNowMs, timeOfDayMs } from '@herald/wire/clock';
 import type { MemberInfo } from '@herald/wire';
 import { knownLeaderIn, type LeaderSource } from '../http/index.ts';
 import type { ClusterWatch, Look } from './cluster-watch.ts';

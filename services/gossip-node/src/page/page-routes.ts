@@ -9,7 +9,7 @@ import {
   type ServerEvent,
 } from '@herald/program/http';
 import { heraldVersion } from '@herald/program';
-import { timeOfDayMs } from '@herald/program/clock';
+import { timeOfDayMs } from '@herald/wire/clock';
 import { z } from 'zod';
 import { tooManyStreams, sendEvents } from '../http/index.ts';
 import type { AskElector } from './ask-elector.ts';

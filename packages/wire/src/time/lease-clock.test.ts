@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
-import { SuspendAwareClock } from './clock.ts';
+import { SuspendAwareClock } from './lease-clock.ts';
 
 /** @param bootStepMs The resolution of the boot clock. That of `/proc/uptime` is 10 ms. */
 function newMachine(bootStepMs = 10) {

@@ -2,7 +2,7 @@
  * The clock of Herald's processes is CLOCK_MONOTONIC, which all processes of a machine share. `performance.now()`
  * starts at zero in each process, so its readings cannot be compared. Time limits are here too.
  */
-import { onAbort } from '@herald/wire/wait';
+import { onAbort } from './wait.ts';
 
 /** Milliseconds of this machine's monotonic clock, comparable across its processes. */
 export function monotonicNowMs(): number {
