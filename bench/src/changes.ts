@@ -4,7 +4,6 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs, labDefaults, spreadOf, type Spread } from '@herald/lab';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   eventually,
   openEtcd,
@@ -14,6 +13,7 @@ import {
   type EtcdCluster,
   type TlsFiles,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { countOption, defineBenchmark, type BenchContext } from './benchmark.ts';
 import { leaderWriter } from './etcd-ways.ts';
 import { grouped, median, tableOf, withRange } from './figures.ts';

@@ -7,10 +7,10 @@ import { createClient, type Client } from '@herald/client';
 import { parseAddress, parseClusterName, parseNodeId, pickSome } from '@herald/core';
 import { addNodeRoutes, createGossipNode } from '@herald/gossip-node';
 import { labNames, readKeys } from '@herald/lab';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { startOperationsServer } from '@herald/program/http';
 import { createLogger } from '@herald/program/log';
 import { dialThrough, eventually, serveWorker } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import {
   observeElection,
   pinToLastHost,

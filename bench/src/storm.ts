@@ -6,8 +6,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { quantile } from '@herald/core';
 import { labNames, type Lab } from '@herald/lab';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { eventually, startEtcd, TestbedError, totalUsage } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { countOption, defineBenchmark, type BenchContext } from './benchmark.ts';
 import { grouped, median, timeAt, withRange, withUnit } from './figures.ts';
 import { Followers } from './followers.ts';

@@ -5,7 +5,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs } from '@herald/lab';
 import { oneOf } from '@herald/program';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   foundCluster,
   eventually,
@@ -15,6 +14,7 @@ import {
   type EtcdServer,
   type Program,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { countOption, defineBenchmark, type BenchContext } from '../benchmark.ts';
 import {
   grouped,

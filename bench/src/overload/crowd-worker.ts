@@ -1,8 +1,8 @@
 /** A process with many watching clients. It records what they report and what they cost. */
 import { createClient, type Client } from '@herald/client';
 import { readKeys } from '@herald/lab';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { countHandshakes, serveWorker } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { Counts } from './growth.ts';
 import type { ClientUpdate } from './recovery.ts';
 

@@ -10,8 +10,8 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs, labNames } from '@herald/lab';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { foundCluster, startEtcd, temporaryFolder } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { BenchContext } from '../benchmark.ts';
 import { grouped, timeWithin, type Table } from '../figures.ts';
 import { makeKeys } from '../keys.ts';

@@ -5,8 +5,8 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createElector, type Elector } from '@herald/elector';
 import { labNames } from '@herald/lab';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { portOf, serveWorker } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { HeldLeadership } from './recovery.ts';
 
 interface ServicePlan {

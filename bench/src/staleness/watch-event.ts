@@ -4,7 +4,6 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { labNames, type Lab } from '@herald/lab';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   Switchboard,
   TcpProxy,
@@ -14,6 +13,7 @@ import {
   takeFreePorts,
   type EtcdMember,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { BenchContext } from '../benchmark.ts';
 import { startFollowers } from '../followers.ts';
 import type { ObserverPlace } from '../follower-worker.ts';

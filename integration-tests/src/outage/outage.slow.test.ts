@@ -6,7 +6,6 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { createClient } from '@herald/client';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   eventually,
   patienceMs,
@@ -15,6 +14,7 @@ import {
   startEtcdProxy,
   temporaryFolder,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { createElector, leaderGuard } from 'herald';
 import { election, outlastTtl, Replicas, surviving, ttlMs } from './replicas.ts';
 

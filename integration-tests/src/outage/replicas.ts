@@ -1,6 +1,5 @@
 /** Replicas of one election on an etcd of their own. Each keeps its id and its ports when it is restarted. */
 import { Leaderships } from '@herald/lab';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   eventually,
   runHerald,
@@ -10,6 +9,7 @@ import {
   type EtcdServer,
   type Program,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { takeSlots, type Slot } from '../deploy/fleet.ts';
 import { countBackers, countConfirmed } from '../test-support/backers.ts';
 

@@ -6,8 +6,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { parseClusterName } from '@herald/core';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { startHerald, type Program } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
 import { etcdUser, startGuardedEtcd } from '../test-support/guarded-etcd.ts';
 

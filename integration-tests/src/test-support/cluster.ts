@@ -10,7 +10,6 @@ import { writeClusterKeys } from '@herald/certs';
 import { joinAddress, messageOf, parseClusterName, parseNodeId } from '@herald/core';
 import { createClient, createOperator, HeraldClientError, type Operator } from '@herald/client';
 import { compareTokens } from '@herald/elector';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   foundCluster,
   eventually,
@@ -25,6 +24,7 @@ import {
   type TemporaryFolder,
 } from '@herald/testbed';
 import type { ElectionStatus, StepDownResponse, TlsMaterial } from '@herald/wire';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { countBackers } from './backers.ts';
 import { issueForEtcd } from './guarded-etcd.ts';
 import { connectEtcdPersistently, type EtcdClient } from './programs/etcd-client.ts';

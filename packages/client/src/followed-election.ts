@@ -11,6 +11,7 @@ import {
   type AllowUndefined,
 } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
+import type { CancelTimer } from '@herald/wire/clock';
 import { onAbort } from '@herald/wire/wait';
 import { atLeader } from './work/at-leader.ts';
 import { failedCall } from './call/failure.ts';
@@ -39,7 +40,6 @@ import {
 } from './options/client-options.ts';
 import { Backlog } from './base/backlog.ts';
 import { quotas } from './base/quota.ts';
-import type { CancelTimer } from './base/clock.ts';
 import { checked, HeraldClientError, refuseMore } from './errors.ts';
 import { createFetch } from './http/fetch.ts';
 import type { LeaderFetch } from './http/request.ts';

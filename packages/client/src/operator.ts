@@ -27,6 +27,7 @@ import {
   type StatusResponse,
   type StepDownResponse,
 } from '@herald/wire';
+import { sleep, systemClock, type Clock } from '@herald/wire/clock';
 import { forgetAddresses, withSlowName } from '@herald/wire/look-up-host';
 import { abort } from '@herald/wire/wait';
 import { AttemptLog, type Attempt } from './base/attempts.ts';
@@ -38,7 +39,6 @@ import {
   parseBoolean,
   type CallOptions,
 } from './options/client-options.ts';
-import { sleep, systemClock, type Clock } from './base/clock.ts';
 import { checkTrusted } from './work/confirm.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { OperatorTransport, TransportCall } from './transport.ts';

@@ -3,7 +3,6 @@
  * logs.
  */
 import { EventEmitter } from 'node:events';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   eventually,
   heraldProgram,
@@ -15,6 +14,7 @@ import {
   type ProgramExit,
 } from '@herald/testbed';
 import { dropOldest } from '@herald/wire';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { Leaderships } from './leaderships.ts';
 
 const keptLinesMax = 200;

@@ -6,7 +6,6 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, createOperator, type Client, type ClientOptions } from '@herald/client';
 import { parseClusterName, parseNodeId } from '@herald/core';
-import { monotonicNowMs } from '@herald/wire/clock';
 import type { LogLevel } from '@herald/program/log';
 import {
   eventually,
@@ -21,6 +20,7 @@ import {
 } from '@herald/testbed';
 import { writeClusterKeys } from '@herald/certs';
 import { initCluster } from '@herald/elector/init-cluster';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { Electors, type PublishedChange } from './electors.ts';
 import { labNames } from './names.ts';
 import { Nodes, type Limits } from './nodes.ts';

@@ -7,7 +7,6 @@ import { formatVersion, limits, parseElectionName, type Version } from '@herald/
 import { addNodeRoutes, createGossipNode, type GossipNode } from '@herald/gossip-node';
 import { dropOldest, gossipService } from '@herald/wire';
 import { createLogger, type Logger, type LogLevel } from '@herald/program/log';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { startOperationsServer } from '@herald/program/http';
 import {
   bytesWritten,
@@ -16,6 +15,7 @@ import {
   setCutOff,
   watchConnections,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { labNames } from './names.ts';
 import { nodeOptions, readKeys, type KeysFolder, type PartyKeys } from './security.ts';
 

@@ -1,7 +1,5 @@
 /** The exports of @herald/member, which runs the gossip engine of @herald/core with a real clock and gRPC streams. */
 export { Acceptance } from './links/acceptance.ts';
-export { systemClock } from '@herald/wire/lease-clock';
-export type { LeaseClock } from '@herald/wire/lease-clock';
 export { createMember } from './create-member.ts';
 export type { MemberOptions } from './create-member.ts';
 export { defaultNodeId, processNodeId } from './default-id.ts';

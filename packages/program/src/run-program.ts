@@ -7,6 +7,7 @@
  */
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { Logger } from 'pino';
 import { nearestName, visibleJson, visibleLines } from '@herald/core';
 import { readCommandLine, quoteGiven } from './command-line.ts';
@@ -15,7 +16,6 @@ import { commandHelp, programHelp, type NamedCommand } from './help.ts';
 import { processLimits } from './limits.ts';
 import type { LogDestination } from './log/log-sink.ts';
 import { silentLogger } from './log/log-levels.ts';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   describeError,
   exitCodeOf,

@@ -8,7 +8,7 @@ import { BrokenPromise } from '@herald/simulator';
 import { defaults } from '#src/config';
 import { describeEnding, type Ending } from '#src/term/ending';
 import type { Term } from '#src/term/term';
-import type { Clock } from '#src/time/clock';
+import type { ElectorClock } from '#src/time/clock';
 
 /** Who gives a leadership up. `force` stands for each explicit order not to wait. */
 export type Asker = 'force' | 'operator' | 'program';
@@ -44,7 +44,7 @@ interface Noted {
 }
 
 export class HandOverChecks {
-  readonly #clock: Clock;
+  readonly #clock: ElectorClock;
   readonly #stopTimeoutMs: number;
   readonly #waitMsMax: number;
   readonly #break: (message: string) => void;
@@ -57,7 +57,7 @@ export class HandOverChecks {
   /** @param stopTimeoutMs The elector's option, if it is set. */
   constructor(
     id: string,
-    clock: Clock,
+    clock: ElectorClock,
     stopTimeoutMs: number | undefined,
     report: (error: unknown) => void,
   ) {
@@ -118,7 +118,7 @@ export class HandOverChecks {
     this.#stopping.add(ended);
     const limitMs = this.#limitMs(term, told);
     if (limitMs === Infinity) return;
-    this.#clock.after(limitMs + roundingMs, () => {
+    this.#clock.startTimer(limitMs + roundingMs, () => {
       if (held.isLeader()) this.#break(`has not handed over after ${limitMs} ms (${told})`);
     });
   }

@@ -1,11 +1,11 @@
 /** The network between one machine and etcd. Requests and replies are lost, late and reordered; a watch keeps its order. */
+import { Changes } from '@herald/wire/wait';
 import type { ITxnRequest, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import type { Random } from '@herald/core';
 import type { VirtualTime } from '@herald/simulator';
 import type { EtcdCluster } from './etcd-cluster.ts';
 import type { VirtualProcess } from './virtual-process.ts';
 import type { EtcdChannel, Method, RequestOf, ResponseOf } from '#src/etcd/channel';
-import { Changes } from '#src/time/wait';
 
 export interface Call {
   readonly method: Method | 'watch';
@@ -82,7 +82,7 @@ export class Network {
     onCall(call);
     const { isEndless, isInMinority, replyMs, requestMs } = this.#fateOf(call);
     return new Promise((resolve, reject) => {
-      const cancelDeadline = process.after(timeoutMs, () => {
+      const cancelDeadline = process.startTimer(timeoutMs, () => {
         reject(new Error('4 DEADLINE_EXCEEDED: Deadline exceeded'));
       });
       const reply = (settle: () => void): void => {

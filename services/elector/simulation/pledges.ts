@@ -72,7 +72,9 @@ export class Pledges {
   open(from: Machine, life: Life): PledgeCalls {
     const ask: PledgeCalls['ask'] = (address, request, timeoutMs) =>
       new Promise((resolve, reject) => {
-        const cancel = life.process.after(timeoutMs, () => reject(new Error('deadline exceeded')));
+        const cancel = life.process.startTimer(timeoutMs, () =>
+          reject(new Error('deadline exceeded')),
+        );
         this.#send(from, address, request, (replyMs, answer) =>
           life.process.receive(replyMs, () => {
             cancel();

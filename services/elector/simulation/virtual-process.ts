@@ -3,7 +3,7 @@
  * never yields.
  */
 import { BrokenPromise, type VirtualTime } from '@herald/simulator';
-import { Clock } from '#src/time/clock';
+import { ElectorClock } from '#src/time/clock';
 
 export interface ClockErrors {
   /** The rate of the monotonic clock; 1 is exact. */
@@ -23,7 +23,7 @@ const firstDayMs = Date.UTC(2030, 0, 1);
  */
 const readingsPerStepMax = 20_000;
 
-export class VirtualProcess extends Clock {
+export class VirtualProcess extends ElectorClock {
   /** For how long the program blocks the process whenever the elector lets its callbacks run. */
   workMs = 0;
   readonly #time: VirtualTime;
@@ -84,7 +84,7 @@ export class VirtualProcess extends Clock {
   }
 
   /** As in Node, a timer takes a millisecond at least, and a turn of the event loop takes some time. */
-  after(delayMs: number, then: () => void): () => void {
+  startTimer(delayMs: number, then: () => void): () => void {
     const virtualMs = delayMs <= 0 ? 0.05 : Math.max(1, delayMs) / this.#errors.rate;
     return this.#enqueue(virtualMs, then, true);
   }

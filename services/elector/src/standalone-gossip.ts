@@ -15,7 +15,7 @@ import {
   type Role,
   type Version,
 } from '@herald/core';
-import type { LeaseClock, MemberObserver } from '@herald/member';
+import type { MemberObserver } from '@herald/member';
 import {
   answerFieldsOf,
   encodeRecord,
@@ -23,6 +23,7 @@ import {
   type MemberList,
   type MemberStanding,
 } from '@herald/wire';
+import type { Clock } from '@herald/wire/clock';
 import type { Gossip } from './gossip.ts';
 
 /** Another elector that `members` lists as reachable. */
@@ -40,10 +41,10 @@ export class StandaloneGossip implements Gossip {
   /** The addresses that were passed to `introduce` and have not since been listed in `gone`. */
   introduced: readonly Address[] = [];
   readonly observers = new Set<MemberObserver>();
-  readonly #clock: LeaseClock;
+  readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #recordsByElection = new Map<ElectionName, HeldRecord>();
 
-  constructor(cluster: ClusterName, nodeId: NodeId, clock: LeaseClock) {
+  constructor(cluster: ClusterName, nodeId: NodeId, clock: Pick<Clock, 'nowMs'>) {
     this.cluster = cluster;
     this.nodeId = nodeId;
     this.#clock = clock;

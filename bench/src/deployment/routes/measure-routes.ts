@@ -2,7 +2,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '@herald/core';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   foundCluster,
   eventually,
@@ -11,6 +10,7 @@ import {
   takeFreePorts,
   temporaryFolder,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { BenchContext } from '../../benchmark.ts';
 import {
   backlogCells,

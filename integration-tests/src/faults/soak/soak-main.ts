@@ -11,8 +11,8 @@
  */
 import { randomInt } from 'node:crypto';
 import { pickOne, seededRandom } from '@herald/core';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { readFlags } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { UsageMeter } from '../../test-support/programs/process-usage.ts';
 import { Cluster } from '../../test-support/cluster.ts';
 import type { TestProcess } from '../../test-support/test-process.ts';

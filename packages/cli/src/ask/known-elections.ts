@@ -2,8 +2,8 @@
 import { HeraldClientError } from '@herald/client';
 import { parseElectionName, type ElectionName } from '@herald/core';
 import { ProcessError } from '@herald/program';
-import { timeLimit } from '@herald/wire/clock';
 import { adviseOnUnheard, describeKnown, unjoined, standingOf } from '@herald/program/verdict';
+import { timeLimit } from '@herald/wire/clock';
 import {
   connect,
   openClient,

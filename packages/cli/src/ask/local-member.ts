@@ -7,8 +7,8 @@ import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Transport } from '@herald/client';
 import { parseAddress, splitAddress, type Address } from '@herald/core';
-import { timeLimit } from '@herald/wire/clock';
 import { electorPorts } from '@herald/program/embedding';
+import { timeLimit } from '@herald/wire/clock';
 
 const onLoopback = electorPorts.map((port) => `127.0.0.1:${port}`);
 /**

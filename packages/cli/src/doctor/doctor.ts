@@ -15,9 +15,9 @@ import {
   type OptionProblem,
   type ParsedOptions,
 } from '@herald/program';
-import { timeLimit } from '@herald/wire/clock';
 import { countWarnings, verdictOn } from '@herald/program/verdict';
 import { KeyFiles, WireError } from '@herald/wire';
+import { timeLimit } from '@herald/wire/clock';
 import {
   askCommand,
   connect,

@@ -10,8 +10,8 @@ import {
   type EtcdAccess,
   type Inspection,
 } from '@herald/elector/inspect-etcd';
-import { timeLimit } from '@herald/wire/clock';
 import { conditionKinds, failureIn, readableReason, type ByFailure } from '@herald/wire';
+import { timeLimit } from '@herald/wire/clock';
 import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
 import { corruptionIn, judgeCorruption, type Corruption } from './etcd-corruption.ts';
 import { checkMembersNamed, type EtcdMemberView } from './etcd-members.ts';

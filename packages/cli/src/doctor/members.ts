@@ -1,10 +1,9 @@
 /** Checks that members can be reached, and that their clocks run at the same rate as this machine's. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '@herald/client';
 import { counted, hostOf, messageOf, parseElectionName, type Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
-import { monotonicNowMs, timeLimit, type Timeout } from '@herald/wire/clock';
 import { connectionFailureOf, limitAdviceFor, missingUsages } from '@herald/wire';
+import { monotonicNowMs, systemClock, timeLimit, type CancelTimer, type Timeout } from '@herald/wire/clock';
 import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { CallLimits, CommandIo, Connection } from '../ask/command-io.ts';
 import type { StalledStage } from '../ask/stalled-stage.ts';
@@ -85,14 +84,15 @@ function pagedLimit({
 }: Questions): Timeout & { readonly onPage: () => void } {
   const pagingEndsAtMs = systemClock.nowMs() + pagingMs;
   let restart: (() => void) | undefined;
-  const limit = timeLimit(timeoutMs, signal, (delayMs, expire) => {
+  const startTimer = (delayMs: number, expire: () => void): CancelTimer => {
     let cancel = systemClock.startTimer(delayMs, expire);
     restart = (): void => {
       cancel();
       cancel = systemClock.startTimer(delayMs, expire);
     };
     return () => cancel();
-  });
+  };
+  const limit = timeLimit(timeoutMs, signal, { startTimer });
   const onPage = (): void => {
     if (!limit.signal.aborted && systemClock.nowMs() < pagingEndsAtMs) restart?.();
   };

@@ -6,9 +6,9 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Address } from '@herald/core';
-import { timeLimit } from '@herald/wire/clock';
 import { standingOf, type OtherGroup, type Report } from '@herald/program/verdict';
 import type { MemberInfo, MemberList, StatusResponse } from '@herald/wire';
+import { timeLimit } from '@herald/wire/clock';
 import type { Inquiry } from '../ask/command-io.ts';
 import { mapped, seedsOf } from '../ask/reach.ts';
 

@@ -1,9 +1,9 @@
 /** The pace of calls that have waited, in virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Clock } from '@herald/wire/clock';
 import { VirtualClock } from '../memory/index.ts';
 import { Backlog } from './backlog.ts';
-import type { Clock } from './clock.ts';
 
 const width = 32;
 

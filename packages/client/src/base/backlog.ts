@@ -5,7 +5,7 @@
  * So they leave in the order in which they began, and only a few are out at a time, unless calls turn out to be slow
  * (P5.15). A call that has not waited does not come here.
  */
-import type { CancelTimer, Clock } from './clock.ts';
+import type { CancelTimer, Clock } from '@herald/wire/clock';
 
 /** If no call ends for this long, the calls are slow, so half as many again may be out. */
 const silenceMs = 20;

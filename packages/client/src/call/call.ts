@@ -3,11 +3,11 @@
  *
  * Rule P5.2: Every wait ends with the call's deadline, and the error lists the attempts.
  */
+import type { CancelTimer, Clock } from '@herald/wire/clock';
 import { abort, onAbort } from '@herald/wire/wait';
 import { AttemptLog } from '../base/attempts.ts';
 import { quotas } from '../base/quota.ts';
 import type { Requirement } from '../leader/leader-cache.ts';
-import type { CancelTimer, Clock } from '../base/clock.ts';
 import { HeraldClientError, refuseMore, type ClientErrorCode } from '../errors.ts';
 import type { CallObserver, CallStart, ClientHooks } from '../hooks.ts';
 import { WorkTrace } from './may-have-run.ts';

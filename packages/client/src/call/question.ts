@@ -1,8 +1,8 @@
 /** Sends one request to one endpoint with a time-out, and logs whether it was answered, failed or timed out. */
 import { connectionFailureOf, type ConnectionFailure } from '@herald/wire';
+import { startStallTolerantTimer, type Clock } from '@herald/wire/clock';
 import { abort, onAbort } from '@herald/wire/wait';
 import type { Attempt, AttemptLog, AttemptOutcome } from '../base/attempts.ts';
-import { startStallTolerantTimer, type Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 
 export interface RequestSpec<Answer> {

@@ -5,9 +5,9 @@
  */
 import { isBehind, isNewer, jittered, LinkClock, type Address, type Version } from '@herald/core';
 import type { GetLeaderRequest, LeaderAnswer } from '@herald/wire';
+import { startStallTolerantTimer, type CancelTimer } from '@herald/wire/clock';
 import { abort, onAbort } from '@herald/wire/wait';
 import type { AttemptLog, AttemptOutcome } from '../base/attempts.ts';
-import { startStallTolerantTimer, type CancelTimer } from '../base/clock.ts';
 import { checkTuning, watchTuning as tuning } from '../base/tuning.ts';
 import { ask } from '../call/question.ts';
 import { HeraldClientError } from '../errors.ts';

@@ -6,7 +6,7 @@ import { Metadata, status, type CallOptions, type ServiceError } from '@grpc/grp
 import { parseElectionName, type LeaderClaim } from '@herald/core';
 import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { encodeRecord, readCaller } from '@herald/wire';
-import { systemClock, type Clock } from '../base/clock.ts';
+import { systemClock, type Clock } from '@herald/wire/clock';
 import { VirtualClock } from '../memory/index.ts';
 import {
   deadlineIn,

@@ -16,9 +16,9 @@ import {
   type Metadata,
   type StatusObject,
 } from '@grpc/grpc-js';
+import { systemClock, type CancelTimer } from '@herald/wire/clock';
 import { abort } from '@herald/wire/wait';
 import { Backlog, type Place } from '../base/backlog.ts';
-import { systemClock, type CancelTimer } from '../base/clock.ts';
 import { quotas } from '../base/quota.ts';
 import { clientLimits } from '../base/tuning.ts';
 import { gated } from './send-gate.ts';

@@ -11,11 +11,11 @@ import {
   type StatusObject,
 } from '@grpc/grpc-js';
 import { formatVersion, hostOf, type AllowUndefined } from '@herald/core';
+import { systemClock, type CancelTimer } from '@herald/wire/clock';
 import { abort, onAbort } from '@herald/wire/wait';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
 import { awaitsSuccessorMs, refusalsOf } from '../followed-election.ts';
-import { systemClock, type CancelTimer } from '../base/clock.ts';
 import { explainLeaderless } from '../leader/record-refusal.ts';
 import type { LeaderFacts } from '../leader/results.ts';
 import { loadBalancingConfig, versionAttribute, waitAttribute } from './leader-balancer.ts';

@@ -20,9 +20,9 @@ import {
 } from '@grpc/grpc-js';
 import { hostOf, type Version } from '@herald/core';
 import { callerMetadata, readNotLeader } from '@herald/wire';
+import { systemClock } from '@herald/wire/clock';
 import { withSlowName } from '@herald/wire/look-up-host';
 import { abort } from '@herald/wire/wait';
-import { systemClock } from '../base/clock.ts';
 import type { Election } from '../election.ts';
 import { versionOf } from '../followed-election.ts';
 import { clientLimits } from '../base/tuning.ts';

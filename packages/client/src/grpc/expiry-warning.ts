@@ -1,6 +1,6 @@
 /** Warns that a client's certificate expires. It emits a process warning, because a client has no logger. */
 import { Conditions, warnOnce, watchExpiries, type TlsKeeper } from '@herald/wire';
-import { systemClock } from '../base/clock.ts';
+import { systemClock } from '@herald/wire/clock';
 
 /** Monitors the certificate's expiry until the result is disposed of or `tls` is garbage-collected. */
 export function warnOfExpiry(tls: TlsKeeper): Disposable {

@@ -8,8 +8,8 @@
  * after `timeoutMs`.
  */
 import type { Version } from '@herald/core';
+import { startStallTolerantTimer, type CancelTimer } from '@herald/wire/clock';
 import { onAbort } from '@herald/wire/wait';
-import { startStallTolerantTimer, type CancelTimer } from '../base/clock.ts';
 import { defaults } from '../base/tuning.ts';
 import { HeraldClientError } from '../errors.ts';
 import { endOfLeadership, leaderlessMs } from '../leader/leadership.ts';

@@ -18,8 +18,8 @@ import {
   type AllowUndefined,
 } from '@herald/core';
 import { creationCheck, optionCheck } from '@herald/wire';
+import { systemClock, type Clock } from '@herald/wire/clock';
 import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
-import { systemClock, type Clock } from '../base/clock.ts';
 import { MemoryNetwork } from './memory-network.ts';
 
 export interface TestTierOptions {

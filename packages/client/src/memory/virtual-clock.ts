@@ -2,7 +2,7 @@
  * A clock that advances only when the test calls `advance`. Timers fire in order of their due time, and then of their
  * creation. Pending promise callbacks run between any two timers.
  */
-import type { CancelTimer, Clock } from '../base/clock.ts';
+import type { CancelTimer, Clock } from '@herald/wire/clock';
 
 interface Timer {
   readonly atMs: number;

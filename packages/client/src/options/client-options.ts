@@ -19,9 +19,9 @@ import {
   type WholeNumber,
   type AllowUndefined,
 } from '@herald/core';
+import type { Clock } from '@herald/wire/clock';
 import type { AddressMap } from '../leader/address-map.ts';
 import type { Requirement } from '../leader/leader-cache.ts';
-import type { Clock } from '../base/clock.ts';
 import { checked, invalid, type OptionNames, type HeraldClientError } from '../errors.ts';
 import type { SecurityOptions } from './security-options.ts';
 import type { ClientHooks } from '../hooks.ts';

@@ -1,7 +1,7 @@
 /** An in-memory cluster with one watching client. It counts the connections that a gRPC transport would open. */
 import { parseElectionName, seededRandom, type Address, type ElectionName } from '@herald/core';
+import { sleep, type Clock } from '@herald/wire/clock';
 import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
-import { sleep, type Clock } from '../base/clock.ts';
 import { MemoryNetwork, VirtualClock, type MemoryEndpoint } from '../memory/index.ts';
 import type { ExclusiveTransport, TransportCall } from '../transport.ts';
 import { claim, vacancy } from './fixture.ts';

@@ -24,8 +24,8 @@ import {
 import { parseAddress, type Address, type LeaderClaim } from '@herald/core';
 import { patienceMs } from '@herald/testbed';
 import { channelOptions, encodeRecord, notLeaderStatus, type NotLeader } from '@herald/wire';
+import { systemClock } from '@herald/wire/clock';
 import { createClientOver, type Client, type ClientOverOptions } from '../client.ts';
-import { systemClock } from '../base/clock.ts';
 import { MemoryNetwork } from '../memory/index.ts';
 import type { Transport } from '../transport.ts';
 import { claim, election, electorOf, vacancy } from './fixture.ts';

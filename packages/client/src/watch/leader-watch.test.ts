@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '@herald/core';
+import { sleep, type Clock } from '@herald/wire/clock';
 import { createClientOver } from '../client.ts';
-import { sleep, type Clock } from '../base/clock.ts';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
 import type { LeaderUpdate } from '../leader/results.ts';
 import {

@@ -5,8 +5,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import { counted } from '@herald/core';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { TestbedError } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { Change, Lab } from '../lab.ts';
 import { rounded } from '../statistics.ts';
 import { formatMs, type Terminal } from '../terminal.ts';

@@ -13,8 +13,8 @@ import {
   type CertifiedIdentity,
 } from '@herald/core';
 import { gossipService, type Batches, type IncomingFrame } from '@herald/wire';
-import { addressOfPeer, peerLimits, type Admission } from '../server/admission.ts';
 import { nowMs } from '@herald/wire/lease-clock';
+import { addressOfPeer, peerLimits, type Admission } from '../server/admission.ts';
 import { Dialer, type DialFailure } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 import { acceptedStream } from './grpc-streams.ts';

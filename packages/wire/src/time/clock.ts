@@ -1,10 +1,39 @@
 /**
- * The clock of Herald's processes is CLOCK_MONOTONIC, which all processes of a machine share. `performance.now()`
- * starts at zero in each process, so its readings cannot be compared. Time limits are here too.
+ * Clocks, timers and time limits. Code takes its `Clock` as an argument, so that tests and the simulator can run it in
+ * virtual time. `lease-clock.ts` has the time that leases count in, and `wait.ts` the waits that need no clock.
  */
-import { onAbort } from './wait.ts';
+import { firstOf, onAbort } from './wait.ts';
 
-/** Milliseconds of this machine's monotonic clock, comparable across its processes. */
+/** Ends a timer that has not fired; does nothing otherwise. */
+export type CancelTimer = () => void;
+
+export interface Clock {
+  /** Milliseconds since an arbitrary fixed point. The value never decreases. */
+  nowMs(): number;
+  /** Calls `callback` once, when `delayMs` have passed. */
+  startTimer(delayMs: number, callback: () => void): CancelTimer;
+}
+
+/** `setTimeout` fires at once for a longer delay. */
+const timerMsMax = 2 ** 31 - 1;
+
+/** The platform's monotonic clock. */
+export const systemClock: Clock = {
+  nowMs: () => performance.now(),
+  startTimer(delayMs, callback) {
+    let timer: NodeJS.Timeout;
+    const arm = (leftMs: number): void => {
+      timer =
+        leftMs > timerMsMax
+          ? setTimeout(arm, timerMsMax, leftMs - timerMsMax)
+          : setTimeout(callback, leftMs);
+    };
+    arm(delayMs);
+    return () => clearTimeout(timer);
+  },
+};
+
+/** Reads CLOCK_MONOTONIC, which all processes of a machine share. `performance.now()` starts at zero in each. */
 export function monotonicNowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
@@ -18,9 +47,6 @@ export interface Timeout extends Disposable {
   readonly signal: AbortSignal;
 }
 
-/** Calls `then` after the delay. Returns a function that cancels the call. */
-type StartTimer = (delayMs: number, then: () => void) => () => void;
-
 /**
  * Returns a time limit that aborts after the delay, or when `signal` aborts. Unlike `AbortSignal.timeout`, it can be
  * cleared, and can run on another clock.
@@ -28,7 +54,7 @@ type StartTimer = (delayMs: number, then: () => void) => () => void;
 export function timeLimit(
   delayMs: number,
   signal?: AbortSignal,
-  startTimer: StartTimer = startProcessTimer,
+  clock: Pick<Clock, 'startTimer'> = systemClock,
 ): Timeout {
   const late = new AbortController();
   let stopFollowing = (): void => undefined;
@@ -40,25 +66,44 @@ export function timeLimit(
     dispose();
     late.abort(reason);
   };
-  const cancel = startTimer(delayMs, () =>
+  const cancel = clock.startTimer(delayMs, () =>
     end(new DOMException(`timed out after ${delayMs} ms`, 'TimeoutError')),
   );
   if (signal !== undefined) stopFollowing = onAbort(signal, () => end(signal.reason));
   return { signal: late.signal, [Symbol.dispose]: dispose };
 }
 
-/** `setTimeout` fires at once for a longer delay. */
-const timerMsMax = 2 ** 31 - 1;
+/** Resolves after the delay, or as soon as `signal` aborts. */
+export function sleep(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
+  return firstOf([(then) => clock.startTimer(delayMs, then)], signal);
+}
 
-/** Like `setTimeout`, for a delay of any length. Returns a function that cancels the call. */
-export function startProcessTimer(delayMs: number, then: () => void): () => void {
-  let timer: NodeJS.Timeout;
-  const arm = (leftMs: number): void => {
-    timer =
-      leftMs > timerMsMax
-        ? setTimeout(arm, timerMsMax, leftMs - timerMsMax)
-        : setTimeout(then, leftMs);
+/** A timer that fires this late was delayed by a pause of this process, not by the platform's rounding. */
+const lateAfterMs = 20;
+const extensionsMax = 3;
+const extensionMaxMs = 1_000;
+
+/**
+ * P13.3: a timer for waiting on another process. If the timer fires late, our own process was
+ * paused or busy, and the answer may already be in our socket. So the timer waits again for as long
+ * as it was late. It does this a few times at most.
+ */
+export function startStallTolerantTimer(
+  clock: Clock,
+  delayMs: number,
+  callback: () => void,
+): CancelTimer {
+  let cancel: CancelTimer;
+  const wait = (forMs: number, extensionsLeft: number): void => {
+    const dueMs = clock.nowMs() + forMs;
+    cancel = clock.startTimer(forMs, () => {
+      const lateMs = clock.nowMs() - dueMs;
+      if (lateMs < lateAfterMs || extensionsLeft === 0) callback();
+      else wait(Math.min(lateMs, extensionMaxMs), extensionsLeft - 1);
+    });
   };
-  arm(delayMs);
-  return () => clearTimeout(timer);
+  wait(Math.max(0, delayMs), extensionsMax);
+  return () => {
+    cancel();
+  };
 }

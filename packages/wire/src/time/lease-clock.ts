@@ -11,12 +11,6 @@
 import { existsSync } from 'node:fs';
 import { uptime } from 'node:os';
 
-/** The clock that leases and deadlines use. */
-export interface LeaseClock {
-  /** Milliseconds, monotonic, counting suspension. */
-  nowMs(): number;
-}
-
 /** The three clocks of a machine, in milliseconds from any origin. */
 export interface ClockSources {
   /** CLOCK_MONOTONIC. */
@@ -82,7 +76,7 @@ function hasProcUptime(): boolean {
 }
 
 /** A monotonic clock that does not stop while the machine is suspended. */
-export class SuspendAwareClock implements LeaseClock {
+export class SuspendAwareClock {
   readonly #sources: ClockSources;
   readonly #bootAheadAtStartMs: number;
   /** How far the wall clock was ahead of the monotonic clock at the last check for a suspension. */
@@ -150,18 +144,7 @@ function clockOffsetsOf(sources: ClockSources): SuspendedTime {
  * The clock of this process. All processes of a machine read the same time from it, until the
  * machine is first suspended.
  */
-export const systemClock = new SuspendAwareClock();
+export const leaseClock = new SuspendAwareClock();
 
-/** Milliseconds by the system clock. */
-export function nowMs(): number {
-  return systemClock.nowMs();
-}
-
-/**
- * Returns a generation number, which increases with each restart of a member. It is the wall-clock time, so it needs no
- * stored state. It only orders the restarts of one member, and is never compared with another machine's time.
- */
-export function generationNow(): number {
-  // eslint-disable-next-line no-restricted-properties
-  return Date.now();
-}
+/** Reads `leaseClock`. */
+export const nowMs = (): number => leaseClock.nowMs();

@@ -36,3 +36,12 @@ test('waits share one listener, and leave none behind', async () => {
   assert.deepEqual(await Promise.all(waits), [1, undefined]);
   assert.equal(getEventListeners(signal, 'abort').length, 0);
 });
+
+test('a promise is waited for until the signal aborts', async () => {
+  const stop = new AbortController();
+  assert.equal(await untilAborted(Promise.resolve(5), stop.signal), 5);
+  await assert.rejects(untilAborted(Promise.reject(new Error('x')), stop.signal), /x/);
+  const never = untilAborted(new Promise<number>(() => {}), stop.signal);
+  stop.abort();
+  assert.equal(await never, undefined);
+});

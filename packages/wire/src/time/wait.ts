@@ -1,7 +1,4 @@
-/**
- * Waits that end with a signal. A wait for time uses `timers/promises` where time is real, and otherwise `firstOf` with
- * the timer of its clock.
- */
+/** Waits for signals, changes and turns. `clock.ts` has the waits for time. */
 
 interface Listening {
   readonly callbacks: Set<() => void>;
@@ -82,4 +79,40 @@ const noLongerNeeded = new Error('no longer needed');
 
 export function abort(controller: AbortController): void {
   controller.abort(noLongerNeeded);
+}
+
+/** Avoids TypeScript's narrowing, which does not see that a signal can abort during an `await`. */
+export function isAborted(signal: AbortSignal): boolean {
+  return signal.aborted;
+}
+
+/** Lets async code wait for "something changed". */
+export class Changes {
+  readonly #listeners = new Set<() => void>();
+
+  notify(): void {
+    for (const listener of [...this.#listeners]) listener();
+  }
+
+  /** Calls `then` at each change, until the returned function is called. */
+  readonly listen = (then: () => void): (() => void) => {
+    this.#listeners.add(then);
+    return () => void this.#listeners.delete(then);
+  };
+
+  /** Resolves at the next change after this call, or when `signal` aborts. */
+  next(signal?: AbortSignal): Promise<void> {
+    return firstOf([this.listen], signal);
+  }
+}
+
+/** Runs async functions that share state one at a time, in the order in which they were queued. */
+export class SerialQueue {
+  #last: Promise<unknown> = Promise.resolve();
+
+  take<T>(act: () => Promise<T>): Promise<T> {
+    const acting = this.#last.then(act);
+    this.#last = acting.catch(() => undefined);
+    return acting;
+  }
 }

@@ -8,10 +8,10 @@
  */
 import { splitAddress, type ElectionName, type NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import { SerialQueue } from '@herald/wire/wait';
 import { oneLineMessage, ElectorError } from '../errors.ts';
 import type { Compare, Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { LineageTracker } from '../lineage/index.ts';
-import { SerialQueue } from '../time/wait.ts';
 
 /** Another default id of this machine, which this elector may have had before. */
 export interface Neighbour {

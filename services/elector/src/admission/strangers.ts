@@ -15,7 +15,7 @@
  */
 import type { ElectionName } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import type { Gossip } from '../gossip.ts';
 import type { Ticket } from '../term/ticket.ts';
 import type { Profile } from '../candidates/candidate.ts';
@@ -43,7 +43,7 @@ interface Yielding {
 
 interface StrangersOptions {
   readonly gossip: Pick<Gossip, 'acceptance'>;
-  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly clock: Pick<ElectorClock, 'nowMs'>;
   readonly logger: Logger;
 }
 

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseNodeId, type LeaderRecord } from '@herald/core';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   etcdctl,
   eventually,
@@ -12,6 +11,7 @@ import {
   TcpProxy,
   type EtcdServer,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { Candidacy } from '../candidacy.ts';
 import { noMeter } from '../report/meter.ts';
 import {

@@ -1,8 +1,8 @@
 /** Schedules the control loop's next iteration (pass): after an event, a failure, or an overdue leader record. */
 import { Backoff } from '@herald/core';
+import { Changes } from '@herald/wire/wait';
 import { pace } from '../config.ts';
 import type { Lease } from '../term/lease.ts';
-import { Changes } from '../time/wait.ts';
 import type { LoopContext } from './context.ts';
 import type { Vouching } from './vouching.ts';
 

@@ -7,7 +7,7 @@
  * once, so that its gossip member agrees with `isLeader()`.
  */
 import type { Gossip } from '../gossip.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import type { Campaign } from './campaign.ts';
 
 /**
@@ -37,7 +37,7 @@ type TakeoverElection = Pick<Campaign, 'announce' | 'lead' | 'mayLead'>;
 /** @param first The elections in which this elector's key is the lowest. */
 export async function takeOver(
   first: readonly TakeoverElection[],
-  clock: Clock,
+  clock: ElectorClock,
   gossip?: Pick<Gossip, 'expectRecords'>,
 ): Promise<void> {
   const won = first.filter(({ mayLead }) => mayLead);
@@ -77,7 +77,7 @@ export async function takeOver(
 async function beginBatch(
   waiting: TakeoverElection[],
   begin: (each: TakeoverElection) => void,
-  clock: Clock,
+  clock: ElectorClock,
 ): Promise<void> {
   const untilMs = clock.nowMs() + iterationLimits.msMax;
   for (const each of waiting.slice(0, iterationLimits.leadershipsMax)) {

@@ -18,7 +18,7 @@ import {
   type EtcdServer,
 } from '@herald/testbed';
 import { CheckError, healthOf, problemOf } from '../health/health.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import { electorCommand } from './elector-command.ts';
 import { createHealthCheck } from './service-check.ts';
 
@@ -138,7 +138,7 @@ test('late answers over HTTP make a service unhealthy only if there are three in
     nowMs: () => 0,
     sleep: () => Promise.resolve(),
     timeout: () => (limit = new AbortController()),
-  } as unknown as Clock;
+  } as unknown as ElectorClock;
   await using service = new Service((_, response) => {
     if (isLate) limit.abort();
     else response.end('well');
@@ -175,7 +175,7 @@ describe('P5.8: a service hangs only if its checks time out', () => {
       nowMs: () => 0,
       sleep: () => Promise.resolve(),
       timeout: () => (limit = new AbortController()),
-    } as unknown as Clock;
+    } as unknown as ElectorClock;
     const checked = () => ({ election: parseElectionName('payments'), address: '' });
     const health = healthOf(check, checked, { clock }, new AbortController().signal);
     return {

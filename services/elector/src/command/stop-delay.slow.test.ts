@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   etcdctl,
   eventually,
@@ -12,6 +11,7 @@ import {
   startHerald,
   type EtcdServer,
 } from '@herald/testbed';
+import { monotonicNowMs } from '@herald/wire/clock';
 
 describe('P12: --stop-delay', { concurrency: 2 }, () => {
   let etcd: EtcdServer;

@@ -9,7 +9,7 @@
  */
 import { assert } from '@herald/core';
 import { ElectorError } from '../errors.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import type { EtcdAddresses } from './addresses.ts';
 import type { EtcdConnection } from './connection.ts';
 
@@ -21,7 +21,7 @@ const spareIdleMs = 3_000;
 export class Connections implements Disposable {
   readonly #endpoints: readonly string[];
   readonly #addresses: Pick<EtcdAddresses, 'countMembers'>;
-  readonly #clock: Clock;
+  readonly #clock: ElectorClock;
   readonly #dial: (endpoint: string) => EtcdConnection;
   /**
    * Slot `i` connects to `endpoints[i % endpoints.length]`. An endpoint with several etcd members has several slots.
@@ -35,7 +35,7 @@ export class Connections implements Disposable {
     endpoints: readonly string[],
     addresses: Pick<EtcdAddresses, 'countMembers'>,
     first: number,
-    clock: Clock,
+    clock: ElectorClock,
     dial: (endpoint: string) => EtcdConnection,
   ) {
     this.#endpoints = endpoints;
@@ -123,7 +123,7 @@ export class Connections implements Disposable {
     // etcd.
     connection.invalidateRaftLog();
     this.#cancelIdleTimer();
-    this.#cancelIdleTimer = this.#clock.after(spareIdleMs, () => {
+    this.#cancelIdleTimer = this.#clock.startTimer(spareIdleMs, () => {
       for (const each of this.#open.keys()) if (each !== this.#index) this.#close(each);
     });
     return connection;

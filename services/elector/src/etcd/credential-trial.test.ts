@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Conditions } from '@herald/wire';
-import { processClock, type Clock } from '../time/clock.ts';
+import { processClock, type ElectorClock } from '../time/clock.ts';
 import type { EtcdChannel, OpenChannel } from './channel.ts';
 import { CredentialTrial } from './credential-trial.ts';
 
@@ -14,7 +14,7 @@ const read = { header, succeeded: true, responses: [{ response_range: { header, 
  */
 function trialWith(failure: (cert: string, endpoint: string) => string | undefined) {
   const state = { cert: 'old', aheadMs: 0, dialled: [] as string[], failure };
-  const clock = Object.create(processClock) as Clock;
+  const clock = Object.create(processClock) as ElectorClock;
   clock.nowMs = () => processClock.nowMs() + state.aheadMs;
   const openChannel: OpenChannel = (endpoint, tls) => {
     const cert = tls?.cert ?? '';

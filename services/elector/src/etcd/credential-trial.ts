@@ -13,7 +13,7 @@ import type { EtcdTls } from './channel.ts';
 import { Etcd } from './etcd.ts';
 import type { EtcdSessionOptions } from './session.ts';
 import type { EtcdUser } from './sign-in.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 
 /**
  * The back-off is a compromise: each sign-in costs etcd up to 100 ms of CPU, but an operator is waiting for the result.
@@ -31,7 +31,7 @@ interface TrialOptions extends Pick<EtcdSessionOptions, 'endpoints' | 'openChann
   /** A key that every elector may read. */
   readonly markKey: string;
   readonly conditions: Pick<Conditions, 'clear' | 'set'>;
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly random: () => number;
   readonly closing: AbortSignal;
 }

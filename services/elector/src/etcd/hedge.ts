@@ -1,5 +1,5 @@
 /** Request hedging: a slow call is sent again while the first attempt is still pending, and the first response wins. */
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 
 /**
  * The hedging delay spans at least this many event loop iterations, because a round trip can take three in a busy
@@ -8,7 +8,7 @@ import type { Clock } from '../time/clock.ts';
 const turnsMin = 4;
 
 interface Hedging {
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   /** With 0, all attempts start at once. */
   readonly delayMs: number;
   readonly isFinal: (error: unknown, index: number) => boolean;
@@ -36,7 +36,7 @@ export function hedge<Answer>(
     // The delay is split into several timers, so a pause of this process uses up only one of them.
     const wait = (turnsLeft: number): void => {
       if (turnsLeft === 0 || delayMs === 0) startNext();
-      else cancelTimer = clock.after(delayMs / turnsMin, () => wait(turnsLeft - 1));
+      else cancelTimer = clock.startTimer(delayMs / turnsMin, () => wait(turnsLeft - 1));
     };
     const startNext = (): void => {
       cancelTimer();

@@ -8,7 +8,7 @@
  * program sets limits every call.
  */
 import { assert, type Random } from '@herald/core';
-import { processClock, type Clock } from '../time/clock.ts';
+import { processClock, type ElectorClock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { EtcdAddresses } from './addresses.ts';
@@ -60,7 +60,7 @@ export interface EtcdSessionOptions {
   readonly ttlMs?: number;
   readonly random: Random;
   /** Default: the clock of this process. */
-  readonly clock?: Clock | undefined;
+  readonly clock?: ElectorClock | undefined;
   /** Default: gRPC. */
   readonly openChannel?: OpenChannel | undefined;
   /** See `SignInOptions`. */
@@ -107,7 +107,7 @@ function withDnsDetail(
 }
 
 export class EtcdSession implements Disposable {
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly addresses: EtcdAddresses;
   /** `EtcdConnection.hasTokenAtProxy` of the connection that last answered a call about a lease. */
   hasTokenAtProxy = false;

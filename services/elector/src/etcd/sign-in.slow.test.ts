@@ -6,13 +6,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventually, startEtcd } from '@herald/testbed';
-import { Clock, processClock } from '../time/clock.ts';
+import { ElectorClock, processClock } from '../time/clock.ts';
 import { Etcd } from './etcd.ts';
 
 const user = { username: 'herald', password: 'secret' };
 const tokenTtlSeconds = 4;
 
-class SkippingClock extends Clock {
+class SkippingClock extends ElectorClock {
   skippedMs = 0;
 
   nowMs(): number {
@@ -23,8 +23,8 @@ class SkippingClock extends Clock {
     return processClock.dayMs();
   }
 
-  after(delayMs: number, then: () => void): () => void {
-    return processClock.after(delayMs, then);
+  startTimer(delayMs: number, then: () => void): () => void {
+    return processClock.startTimer(delayMs, then);
   }
 }
 

@@ -8,9 +8,9 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff, type Random } from '@herald/core';
-import type { Clock } from '../time/clock.ts';
+import { Changes } from '@herald/wire/wait';
+import type { ElectorClock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
-import { Changes } from '../time/wait.ts';
 import { refusalKindOf } from './etcd-errors.ts';
 
 export interface EtcdUser {
@@ -28,7 +28,7 @@ export interface SignInOptions {
    * a password change in etcd the elector has to sign in again before its lease ends.
    */
   readonly refresh?: (() => Promise<void>) | undefined;
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly random: Random;
   /** Called after each sign-in, with false if etcd has authentication switched off. */
   readonly onSignIn?: ((isNeeded: boolean) => void) | undefined;

@@ -4,7 +4,7 @@ import type { Logger } from '@herald/program/log';
 import { connectionFailureOf } from '@herald/wire';
 import { forgetAddresses, whyNoAddress } from '@herald/wire/look-up-host';
 import { untilAborted } from '@herald/wire/wait';
-import { processClock, type Clock } from '../time/clock.ts';
+import { processClock, type ElectorClock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { reasonOf } from './etcd-errors.ts';
@@ -22,7 +22,7 @@ interface WaitForEtcdOptions {
   readonly signal: AbortSignal;
   readonly logger: Logger;
   /** Default: the clock of this process. */
-  readonly clock?: Clock;
+  readonly clock?: ElectorClock;
 }
 
 /** @throws ElectorError `ETCD_UNREACHABLE` after `waitMs`, or the reason of `signal`. */
@@ -40,7 +40,7 @@ export async function waitForEtcd<Found>(
   let last: { readonly error: unknown; readonly reason: string } | undefined;
   const dnsProblem = (): string | undefined =>
     endpoints.map(hostOf).map(whyNoAddress).find(Boolean);
-  const cancelWarning = clock.after(warnAfterMs, () => {
+  const cancelWarning = clock.startTimer(warnAfterMs, () => {
     logger.warn(
       { endpoints, reason: last?.reason ?? dnsProblem() ?? 'no answer yet' },
       'waiting for etcd',

@@ -4,7 +4,7 @@
  */
 import type { Logger } from '@herald/program/log';
 import type { Conditions } from '@herald/wire';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import type { Etcd } from './etcd.ts';
 
 /** The pause between two requests (P6.1), and the time limit of each. */
@@ -29,7 +29,7 @@ const alarms = [
 ] as const;
 
 interface AlarmContext {
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly conditions: Conditions;
   readonly etcd: Pick<Etcd, 'alarms'>;
   readonly logger: Logger;

@@ -3,10 +3,9 @@
  * `canceled`, and hides how long it was disconnected. This one throws at the first error, cancellation or compaction,
  * and its caller reads again and watches from there.
  */
+import { isAborted, onAbort } from '@herald/wire/wait';
 import type { IWatchResponse } from 'etcd3';
-import { onAbort } from '@herald/wire/wait';
 import { ElectorError } from '../errors.ts';
-import { isAborted } from '../time/wait.ts';
 import { fromBytes } from './bytes.ts';
 import { editedReason, refusalKindOf } from './etcd-errors.ts';
 import type { EtcdSession } from './session.ts';
@@ -44,7 +43,7 @@ export async function* watchPrefixes(
   // timeout.
   const watchAbort = new AbortController();
   const stopListening = onAbort(signal, () => watchAbort.abort());
-  const cancelTimer = session.clock.after(session.callTimeoutMs, () => {
+  const cancelTimer = session.clock.startTimer(session.callTimeoutMs, () => {
     watchAbort.abort(
       new ElectorError('ETCD_TIMEOUT', `${what}: etcd did not create a watch in time`),
     );

@@ -31,7 +31,7 @@ import {
 } from '@herald/testbed';
 import { dialledHeader } from '@herald/wire';
 import Fastify from 'fastify';
-import { Clock, processClock } from '../time/clock.ts';
+import { ElectorClock, processClock } from '../time/clock.ts';
 import { abandonedMs } from '../term/term.ts';
 import { election, newContestant, type ContestantOptions } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
@@ -57,11 +57,11 @@ function it(title: string, body: () => Promise<void>): void {
 }
 
 /** The process's clock, on which the time of abandoned work passes at once. */
-class ForgetfulClock extends Clock {
+class ForgetfulClock extends ElectorClock {
   nowMs = () => processClock.nowMs();
   dayMs = () => processClock.dayMs();
-  after = (delayMs: number, then: () => void) =>
-    processClock.after(delayMs === abandonedMs ? 0 : delayMs, then);
+  startTimer = (delayMs: number, then: () => void) =>
+    processClock.startTimer(delayMs === abandonedMs ? 0 : delayMs, then);
 }
 
 /** A leader with its guard. By default no limit ends a wait before the test has failed. */

@@ -5,7 +5,7 @@
  * and `herald status` shows a note. So does one whose command has not passed its check within 5 s.
  */
 import type { Campaign } from '../campaign/campaign.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
@@ -19,7 +19,7 @@ const problems = {
 
 export class LeadershipLoops {
   readonly #campaign: Pick<Campaign, 'openTerm' | 'terms'>;
-  readonly #clock: Clock;
+  readonly #clock: ElectorClock;
   readonly #warn: (text: string) => void;
   /** The program's loops, each with the term in which its body is running. */
   readonly #loops = new Set<{ term: Term | undefined }>();
@@ -27,7 +27,7 @@ export class LeadershipLoops {
 
   constructor(
     campaign: Pick<Campaign, 'openTerm' | 'terms'>,
-    clock: Clock,
+    clock: ElectorClock,
     warn: (text: string) => void,
   ) {
     this.#campaign = campaign;

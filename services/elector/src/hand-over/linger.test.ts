@@ -26,9 +26,9 @@ function lingerMs({
   };
   const token = { lineage: 0, epoch: 7n };
   announce({ lineage: 0, epoch: knownEpoch });
-  clock.after(successorAtMs, () => announce(successor));
-  clock.after(hurryAtMs, () => hurry.abort());
-  clock.after(stall.atMs, () => clock.stall(stall.forMs));
+  clock.startTimer(successorAtMs, () => announce(successor));
+  clock.startTimer(hurryAtMs, () => hurry.abort());
+  clock.startTimer(stall.atMs, () => clock.stall(stall.forMs));
   const calledAtMs = (): number => Math.min(clock.nowMs(), calledUntilMs);
   const released = [{ election, token, calledAtMs }];
   return clock.runUntil(linger(released, { clock, gossip }, hurry.signal));

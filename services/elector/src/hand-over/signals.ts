@@ -14,8 +14,8 @@
 import { constants } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import type { Warn } from '@herald/core';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { processLimits } from '@herald/program/embedding';
+import { monotonicNowMs } from '@herald/wire/clock';
 
 /**
  * Copies of Herald in one process call each other through this interface, so only optional members

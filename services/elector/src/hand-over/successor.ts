@@ -1,12 +1,12 @@
 /** Waits until the successor of a leadership is known. */
 import type { ElectionName, FencingToken, NodeId } from '@herald/core';
 import { hasSuccessor } from '../campaign/decide.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import type { Gossip } from '../gossip.ts';
 
 export interface SuccessorContext {
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly gossip: Pick<Gossip, 'held'>;
 }
 

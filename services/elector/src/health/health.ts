@@ -5,8 +5,8 @@
  */
 import { isInstance, tryRead, type ElectionName } from '@herald/core';
 import type { Conditions } from '@herald/wire';
-import { untilAborted } from '@herald/wire/wait';
-import type { Clock } from '../time/clock.ts';
+import { isAborted, untilAborted } from '@herald/wire/wait';
+import type { ElectorClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage, ElectorError, publicFactsOf, restInLog } from '../errors.ts';
 import type { Trouble } from '../report/trouble.ts';
@@ -19,7 +19,6 @@ import {
   type Health,
 } from './after-check.ts';
 import type { Cause } from '../term/cause.ts';
-import { isAborted } from '../time/wait.ts';
 
 export interface CheckedService {
   readonly election: string;
@@ -90,7 +89,7 @@ export class CheckError extends ElectorError {
 }
 
 interface HealthContext {
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly trouble?: Trouble;
   readonly conditions?: Conditions;
   /** While this returns true and no regular check has passed, extra checks run between the regular checks. */
@@ -189,7 +188,7 @@ async function passesBefore(
 
 export function checkerOf(
   check: HealthCheck,
-  clock: Clock,
+  clock: ElectorClock,
   { intervalMs, timeoutMs }: CheckPace,
 ): Checker {
   return {

@@ -8,7 +8,7 @@
 import type { ElectionName } from '@herald/core';
 import type { Conditions } from '@herald/wire';
 import { describeCause, isUnplanned, timedOutExitCode, type Cause } from '../term/cause.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import type { Entry } from './entries.ts';
 import { causeOf } from './list.ts';
 
@@ -34,11 +34,11 @@ export function unplannedChanges(entries: readonly Entry[], awaited: readonly En
 
 export class Flapping {
   readonly #conditions: Conditions;
-  readonly #clock: Pick<Clock, 'dayMs' | 'nowMs'>;
+  readonly #clock: Pick<ElectorClock, 'dayMs' | 'nowMs'>;
   /** The time of the last change that each reported election has had. */
   readonly #reported = new Map<ElectionName, number>();
 
-  constructor(conditions: Conditions, clock: Pick<Clock, 'dayMs' | 'nowMs'>) {
+  constructor(conditions: Conditions, clock: Pick<ElectorClock, 'dayMs' | 'nowMs'>) {
     this.#conditions = conditions;
     this.#clock = clock;
   }

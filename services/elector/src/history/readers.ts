@@ -1,9 +1,9 @@
 /** P6.1: limits what the readers of histories cost etcd, however many clients ask this elector. */
 import { limits, Semaphore, TokenBucket, type ElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
+import { SerialQueue } from '@herald/wire/wait';
 import { ElectorError } from '../errors.ts';
-import type { Clock } from '../time/clock.ts';
-import { SerialQueue } from '../time/wait.ts';
+import type { ElectorClock } from '../time/clock.ts';
 
 /** How long an answer is reused. A change is written only after a longer delay (P16.4). */
 const reuseMs = 250;
@@ -15,7 +15,7 @@ const atOnceMax = 200;
 const waitMsMax = 30_000;
 
 export class HistoryReaders {
-  readonly #clock: Clock;
+  readonly #clock: ElectorClock;
   readonly #read: (election: ElectionName) => Promise<History>;
   readonly #budget: TokenBucket;
   readonly #semaphore = new Semaphore(atOnceMax);
@@ -24,7 +24,7 @@ export class HistoryReaders {
   /** The reads that wait, run, or have just ended. */
   readonly #shared = new Map<ElectionName, { answer: Promise<History>; untilMs: number }>();
 
-  constructor(clock: Clock, read: (election: ElectionName) => Promise<History>) {
+  constructor(clock: ElectorClock, read: (election: ElectionName) => Promise<History>) {
     this.#clock = clock;
     this.#read = read;
     this.#budget = new TokenBucket(reads, clock.nowMs());

@@ -10,9 +10,9 @@ import {
 } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
 import { optionCheck } from '@herald/wire';
+import { SerialQueue } from '@herald/wire/wait';
 import { electorLimits } from '../config.ts';
 import { checked, oneLineMessage, invalidArgument } from '../errors.ts';
-import { SerialQueue } from '../time/wait.ts';
 import type { JobContext } from './job-context.ts';
 import type { DueRun, JobState } from './job-plan.ts';
 import { Job } from './job.ts';

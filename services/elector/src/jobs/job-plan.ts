@@ -1,8 +1,8 @@
 /** What a schedule or `herald once` asks of a job. */
 import type { Logger } from '@herald/program/log';
+import type { SerialQueue } from '@herald/wire/wait';
 import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
-import type { SerialQueue } from '../time/wait.ts';
 import type { JobLeader } from './decide-run.ts';
 import type { JobContext } from './job-context.ts';
 import type { EndedRun, JobSnapshot } from './job-snapshot.ts';

@@ -1,6 +1,6 @@
 /** When a job is due next, and the wait for that time. */
 import { pace } from '../config.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import { noOrders } from './orders.ts';
 import type { JobRecord } from './record.ts';
 import { storedSchedule, type DueTimes } from './schedule.ts';
@@ -29,7 +29,11 @@ export function nextDueMs(
  * Sleeps in short steps, because the clock may be set, or the machine suspended. If the clock is
  * set back, `dueMs` no longer follows from it, so the sleep ends.
  */
-export async function untilDue(clock: Clock, dueMs: number, signal: AbortSignal): Promise<void> {
+export async function untilDue(
+  clock: ElectorClock,
+  dueMs: number,
+  signal: AbortSignal,
+): Promise<void> {
   const fromMs = clock.dayMs();
   const isBefore = (nowMs: number): boolean => fromMs <= nowMs && nowMs < dueMs;
   while (!signal.aborted && isBefore(clock.dayMs())) {

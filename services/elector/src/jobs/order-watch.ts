@@ -4,10 +4,10 @@
  * polling, because a claim fails if the orders have changed (`etcd-job-store.ts`).
  */
 import type { ElectionName } from '@herald/core';
+import { isAborted } from '@herald/wire/wait';
 import type { ElectorContext } from '../campaign/context.ts';
 import { pace } from '../config.ts';
 import { markKey } from '../lineage/index.ts';
-import { isAborted } from '../time/wait.ts';
 import type { JobRef } from './etcd-job-store.ts';
 import { ordersKey, ordersPrefix } from './orders.ts';
 

@@ -15,7 +15,7 @@ import {
 import { formatTime } from '@herald/core/wording';
 import { silentLogger } from '@herald/program/embedding';
 import type { Logger } from '@herald/program/log';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import { CommandFailed } from './command-outcome.ts';
 import type { DueRun } from './job-plan.ts';
 
@@ -84,7 +84,7 @@ function cut(value: unknown, budget = { left: 65_536 }, depth = 4): unknown {
 }
 
 interface Reporting {
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly logger: Logger;
   readonly retry: boolean;
 }
@@ -128,9 +128,9 @@ function watchForStall(run: DueRun, { clock, logger, retry }: Reporting): () => 
   const tick = (): void => {
     lastGapMs = clock.nowMs() - tickAtMs;
     tickAtMs = clock.nowMs();
-    cancel = clock.after(tickMs, tick);
+    cancel = clock.startTimer(tickMs, tick);
   };
-  let cancel = clock.after(tickMs, tick);
+  let cancel = clock.startTimer(tickMs, tick);
   let isOver = false;
   const end = (): void => {
     if (isOver) return;

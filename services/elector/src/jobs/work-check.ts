@@ -7,10 +7,9 @@
  * hang, they lead in turn, and the first whose check answers begins the run.
  */
 import type { Logger } from '@herald/program/log';
-import { untilAborted } from '@herald/wire/wait';
+import { isAborted, untilAborted } from '@herald/wire/wait';
 import { pace } from '../config.ts';
-import type { Clock } from '../time/clock.ts';
-import { isAborted } from '../time/wait.ts';
+import type { ElectorClock } from '../time/clock.ts';
 
 /** A replica that has left a run, or that cron has started too, is a standby within this time. */
 const rejoinedMs = 5_000;
@@ -40,7 +39,7 @@ interface Check extends Pick<CheckedRun, 'begunDueMs'> {
 interface WorkCheckOptions {
   readonly obstacle: Obstacle;
   readonly hasStandby: () => boolean;
-  readonly clock: Pick<Clock, 'nowMs' | 'sleep' | 'timeout'>;
+  readonly clock: Pick<ElectorClock, 'nowMs' | 'sleep' | 'timeout'>;
   readonly logger: Logger;
 }
 

@@ -55,13 +55,13 @@ export const lists = [
       [
         'P1.10',
         "the guardian's deadline lies after the end of the lease",
-        'untilMs - systemClock.suspendedMs',
-        'untilMs + 1_000 - systemClock.suspendedMs',
+        'untilMs - leaseClock.suspendedMs',
+        'untilMs + 1_000 - leaseClock.suspendedMs',
       ],
       [
         'P1.3',
         'earlier suspensions postpone the deadline of the guardian',
-        ' - systemClock.suspendedMs',
+        ' - leaseClock.suspendedMs',
         '',
       ],
       [

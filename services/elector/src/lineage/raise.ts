@@ -11,7 +11,7 @@ import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
 import { ElectorError, isElectorError } from '../errors.ts';
 import type { Etcd, LineageRead } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import { lineageAfter, stampIn } from './stamp.ts';
 import { replaceMark, type LineageTracker } from './tracker.ts';
 import { lineageMax, readMark } from './judge.ts';
@@ -23,7 +23,7 @@ export interface RaiseContext {
   /** Opens a new client for each of the elector's endpoints. */
   readonly openEach: () => readonly Etcd[];
   readonly gossip: Pick<Gossip, 'held' | 'nowMs'>;
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly logger: Logger;
 }
 

@@ -19,7 +19,7 @@ import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Conditions } from '@herald/wire';
 import { untilAborted } from '@herald/wire/wait';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { oneLineMessage } from '../errors.ts';
 import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
@@ -32,7 +32,7 @@ export interface StateFileOptions {
   /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly id: NodeId;
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   readonly logger: Logger;
   readonly conditions: Conditions;
   /** Default: the real file system. */

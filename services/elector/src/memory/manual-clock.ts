@@ -4,9 +4,9 @@
  */
 import { MessageChannel } from 'node:worker_threads';
 import type { Timeout } from '@herald/wire/clock';
-import { Clock, processClock } from '../time/clock.ts';
+import { ElectorClock, processClock } from '../time/clock.ts';
 
-export class ManualClock extends Clock {
+export class ManualClock extends ElectorClock {
   readonly #sleepers = new Set<() => void>();
   #dayMs = 0;
 
@@ -31,7 +31,7 @@ export class ManualClock extends Clock {
     for (const wake of [...this.#sleepers]) wake();
   }
 
-  after(delayMs: number, then: () => void): () => void {
+  startTimer(delayMs: number, then: () => void): () => void {
     let isOver = false;
     const cancel = (): void => {
       isOver = true;

@@ -1,5 +1,6 @@
 /** In-memory replacements for etcd, its lineage and the gossip member. None of them can fail. */
 import { parseClusterName, type Address, type NodeId } from '@herald/core';
+import { Changes } from '@herald/wire/wait';
 import type { ElectorContext } from '../campaign/context.ts';
 import type { Profile } from '../candidates/candidate.ts';
 import type { PauseKeyOptions } from '../admission/pause-key.ts';
@@ -8,7 +9,6 @@ import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import type { ElectorJobsOptions } from '../jobs/index.ts';
 import { StandaloneGossip } from '../standalone-gossip.ts';
-import { Changes } from '../time/wait.ts';
 
 type KeyValue = Pick<EtcdKey, 'key' | 'value'> & { readonly leaseId?: bigint };
 

@@ -8,7 +8,7 @@ import { forOperator, type History } from '@herald/wire';
 import { aborted } from '@herald/wire/wait';
 import type { Candidacy } from '../candidacy.ts';
 import { describeCause, timedOutExitCode } from '../term/cause.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 
 /** A program in Java or Rails can take this long to find that it cannot start. */
 export const startsWithinMs = 10_000;
@@ -29,7 +29,7 @@ export function isFailedStart({ detail = '', exitCode }: End, ledMs: number): bo
 }
 
 interface Watching {
-  readonly clock: Pick<Clock, 'nowMs' | 'sleep'>;
+  readonly clock: Pick<ElectorClock, 'nowMs' | 'sleep'>;
   readonly history: () => Promise<History>;
   readonly signal: AbortSignal;
 }

@@ -9,7 +9,7 @@ import { closeSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { Logger } from '@herald/program/log';
-import { untilAborted } from '@herald/wire/wait';
+import { SerialQueue, untilAborted } from '@herald/wire/wait';
 import {
   failedCheck,
   type CheckedService,
@@ -20,7 +20,6 @@ import type { FailedCheck } from '../health/after-check.ts';
 import { oneLineMessage } from '../errors.ts';
 import { ProcessSession, Sweeper } from '../last-will/index.ts';
 import { processClock } from '../time/clock.ts';
-import { SerialQueue } from '../time/wait.ts';
 import { shellProgram } from './exact-environment.ts';
 import { ProbeOutput, shellArguments } from './probe-output.ts';
 import { openPipe } from './probe-pipe.ts';

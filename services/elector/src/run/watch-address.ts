@@ -8,7 +8,7 @@
 import { splitAddress } from '@herald/core';
 import type { Candidacy } from '../candidacy.ts';
 import type { Term } from '../term/term.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 
 /** Each accepted connection can leave a line in the server's log, so those are rare. */
 const everyMs = { usual: 5_000, suspecting: 1_000, starting: 250 } as const;
@@ -23,7 +23,7 @@ export interface Accepted {
 }
 
 interface Watching {
-  readonly clock: Pick<Clock, 'nowMs' | 'sleep'>;
+  readonly clock: Pick<ElectorClock, 'nowMs' | 'sleep'>;
   readonly connect: (address: string) => Promise<Accepted | 'refused' | 'unknown'>;
   readonly signal: AbortSignal;
 }

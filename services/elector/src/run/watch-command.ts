@@ -3,7 +3,7 @@
  * installed, or its disk mounted, by then.
  */
 import type { Candidacy } from '../candidacy.ts';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import type { ProgramProblem } from './find-program.ts';
 
 const lookEveryMs = { found: 60_000, missing: 10_000 } as const;
@@ -12,7 +12,7 @@ interface Watching {
   /** The result of the look at the start. */
   readonly problem: ProgramProblem | undefined;
   readonly look: () => Promise<ProgramProblem | undefined>;
-  readonly clock: Pick<Clock, 'sleep'>;
+  readonly clock: Pick<ElectorClock, 'sleep'>;
   readonly signal: AbortSignal;
 }
 

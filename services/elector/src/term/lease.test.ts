@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { fc } from '@herald/testbed/properties';
-import { Clock, processClock } from '../time/clock.ts';
+import { ElectorClock, processClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { Lease } from './lease.ts';
 import { Ticket } from './ticket.ts';
@@ -9,11 +9,11 @@ import { Ticket } from './ticket.ts';
 const key = { createRevision: 7n, modRevision: 7n };
 
 /** A clock whose time is set by the test, but whose timers are real. */
-class SettableClock extends Clock {
+class SettableClock extends ElectorClock {
   atMs = 0;
   nowMs = () => this.atMs;
   dayMs = () => this.atMs;
-  after = (delayMs: number, then: () => void) => processClock.after(delayMs, then);
+  startTimer = (delayMs: number, then: () => void) => processClock.startTimer(delayMs, then);
 }
 
 function newLease(t: TestContext | undefined, ttlMs = 3_000) {

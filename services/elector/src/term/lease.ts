@@ -8,7 +8,7 @@
  * so a successor can lead only after the deadline. A margin covers clocks of different speed.
  */
 import { assert } from '@herald/core';
-import type { Clock } from '../time/clock.ts';
+import type { ElectorClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import type { GrantedLease } from '../etcd/lease-calls.ts';
 import type { Cause } from './cause.ts';
@@ -29,7 +29,7 @@ export class Lease {
   readonly id: bigint;
   /** The TTL that etcd granted. */
   readonly ttlMs: number;
-  readonly clock: Clock;
+  readonly clock: ElectorClock;
   /** Reports why this lease is not being renewed. The renewer replaces this default. */
   whyLate = (): Cause => ({ code: 'etcd-unreachable' });
   readonly #tickets = new Set<AttachedTicket>();
@@ -42,7 +42,7 @@ export class Lease {
   #cancelTimer = (): void => undefined;
 
   /** @param sentAtMs When the grant request was sent. */
-  constructor({ leaseId, ttlMs }: GrantedLease, sentAtMs: number, clock: Clock) {
+  constructor({ leaseId, ttlMs }: GrantedLease, sentAtMs: number, clock: ElectorClock) {
     this.id = leaseId;
     this.ttlMs = ttlMs;
     this.clock = clock;
@@ -154,7 +154,7 @@ export class Lease {
   /** Ends the lease at its deadline even if `isHeld` is not called, so that signals abort in time. */
   #armTimer(): void {
     const delayMs = Math.max(1, Math.ceil(this.remainingMs()));
-    this.#cancelTimer = this.clock.after(delayMs, () => {
+    this.#cancelTimer = this.clock.startTimer(delayMs, () => {
       if (this.isHeld()) this.#armTimer();
     });
   }

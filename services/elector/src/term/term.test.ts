@@ -37,7 +37,7 @@ function lead(stopTimeoutMs = 1_000, waitMsMax = stopTimeoutMs, ttlMs = 600_000)
   }
   const begin = (kind: WorkKind, lastsMs: number, options?: WorkOptions) => {
     const work = term.begin(kind, options);
-    clock.after(lastsMs, work.end);
+    clock.startTimer(lastsMs, work.end);
     return work;
   };
   const handOver = (request: Partial<HandOverRequest> = {}): Promise<void> =>
@@ -157,7 +157,7 @@ test('if leadership is lost during a hand-over, the hand-over returns without ca
   for (const kind of ['run', 'call'] as const) {
     const { begin, clock, handOver, ticket, warnings } = lead();
     begin(kind, 9_000);
-    clock.after(100, () => ticket.end('key-lost'));
+    clock.startTimer(100, () => ticket.end('key-lost'));
     const prepare = () => (ticket.isLeader() ? Promise.resolve() : assert.fail('prepared'));
     const { signal } = new AbortController();
     assert.equal(await clock.runUntil(handOver({ prepare, signal })), 100);
@@ -169,7 +169,7 @@ test('the leadership continues if a hand-over is aborted or its prepare() reject
   const { begin, clock, handOver, term } = lead();
   begin('run', 500);
   const caller = new AbortController();
-  clock.after(100, () => caller.abort());
+  clock.startTimer(100, () => caller.abort());
   assert.equal(await clock.runUntil(handOver({ signal: caller.signal })), 100);
   assert.equal(await clock.runUntil(handOver({ signal: caller.signal })), 100);
   await clock.runUntil(

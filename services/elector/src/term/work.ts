@@ -6,7 +6,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { printableText } from '@herald/wire';
-import { Changes } from '../time/wait.ts';
+import { Changes } from '@herald/wire/wait';
 
 /** How the log and `herald status` name each kind of work, in the singular and the plural. */
 const kinds = {

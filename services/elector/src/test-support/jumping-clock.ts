@@ -1,8 +1,8 @@
 /** A clock for tests that jumps to its next timer whenever nothing else is left to do. */
 import assert from 'node:assert/strict';
-import { Clock, processClock } from '../time/clock.ts';
+import { ElectorClock, processClock } from '../time/clock.ts';
 
-export class JumpingClock extends Clock {
+export class JumpingClock extends ElectorClock {
   #atMs = 0;
   readonly #timers = new Set<{ readonly dueMs: number; readonly then: () => void }>();
   nowMs = (): number => this.#atMs;
@@ -12,7 +12,7 @@ export class JumpingClock extends Clock {
     return this.#timers.size;
   }
 
-  after(delayMs: number, then: () => void): () => void {
+  startTimer(delayMs: number, then: () => void): () => void {
     const timer = { dueMs: this.#atMs + delayMs, then };
     this.#timers.add(timer);
     return () => this.#timers.delete(timer);

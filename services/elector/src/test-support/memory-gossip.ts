@@ -8,7 +8,8 @@ import {
   type LeaderRecord,
   type NodeId,
 } from '@herald/core';
-import { Acceptance, type LeaseClock } from '@herald/member';
+import { Acceptance } from '@herald/member';
+import type { Clock } from '@herald/wire/clock';
 import { StandaloneGossip } from '../standalone-gossip.ts';
 import { processClock } from '../time/clock.ts';
 
@@ -24,7 +25,7 @@ export class MemoryGossip extends StandaloneGossip {
   /** Called with each new record that the elector of this gossip publishes. */
   onPublish: (record: LeaderRecord) => void = () => undefined;
 
-  constructor(nodeId: NodeId, clock: LeaseClock = processClock) {
+  constructor(nodeId: NodeId, clock: Clock = processClock) {
     super(parseClusterName('test'), nodeId, clock);
     this.observers.add({ applied: ({ sealed }) => void this.published.push(sealed.record) });
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners, once } from 'node:events';
 import { test } from 'node:test';
+import { Changes } from '@herald/wire/wait';
 import { processClock as clock } from './clock.ts';
 
 test('a sleep ends when its signal aborts, and leaves no listener', async () => {
@@ -56,4 +57,17 @@ test('items get as much time as the rest of the event loop has taken, from 5 to 
     slicesMs.push(slicesMs.pop()! + tookMs);
   });
   assert.deepEqual(slicesMs, [5, 5, 20, 50, 5]);
+});
+
+test('a sleep ends at a change, and leaves neither its timer nor a listener behind', async (t) => {
+  const cancel = t.mock.fn();
+  t.mock.method(clock, 'startTimer', () => cancel, { times: 1 });
+  const changes = new Changes();
+  const { signal } = new AbortController();
+  const sleeping = clock.sleep(60_000, signal, changes);
+  changes.notify();
+  changes.notify();
+  assert.equal(cancel.mock.callCount(), 1);
+  assert.deepEqual(getEventListeners(signal, 'abort'), []);
+  await sleeping;
 });

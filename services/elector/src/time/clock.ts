@@ -2,15 +2,21 @@
  * The source of all time in an elector. The campaign, the etcd client, the history and the jobs
  * have no timers of their own, so the simulator can run them unchanged in virtual time.
  */
-import { systemClock, type LeaseClock } from '@herald/member';
-import { startProcessTimer, timeLimit, timeOfDayMs, type Timeout } from '@herald/wire/clock';
-import { firstOf } from '@herald/wire/wait';
-import type { Changes } from './wait.ts';
+import {
+  systemClock,
+  timeLimit,
+  timeOfDayMs,
+  type CancelTimer,
+  type Clock,
+  type Timeout,
+} from '@herald/wire/clock';
+import { leaseClock } from '@herald/wire/lease-clock';
+import { firstOf, type Changes } from '@herald/wire/wait';
 
 /** How long `inSlices` may block the event loop at a time. */
 const sliceMs = { min: 5, max: 50 } as const;
 
-export abstract class Clock implements LeaseClock {
+export abstract class ElectorClock implements Clock {
   /** Monotonic time in milliseconds, including time during which the machine was suspended. */
   abstract nowMs(): number;
 
@@ -20,26 +26,21 @@ export abstract class Clock implements LeaseClock {
    */
   abstract dayMs(): number;
 
-  /**
-   * Calls `then` after the delay. With a delay of 0, it is called in the next turn of the event
-   * loop.
-   *
-   * @returns a function that cancels the call
-   */
-  abstract after(delayMs: number, then: () => void): () => void;
+  /** With a delay of 0, it calls back in the next turn of the event loop. */
+  abstract startTimer(delayMs: number, callback: () => void): CancelTimer;
 
   /**
    * Resolves after the delay, or as soon as `signal` aborts or `changes` is notified. It never
    * rejects, so the caller must check the signal.
    */
   sleep(delayMs: number, signal?: AbortSignal, changes?: Changes): Promise<void> {
-    const timer = (then: () => void): (() => void) => this.after(delayMs, then);
+    const timer = (then: () => void): CancelTimer => this.startTimer(delayMs, then);
     return firstOf(changes === undefined ? [timer] : [timer, changes.listen], signal);
   }
 
   /** Aborts after the delay by this clock, or with `signal`. */
   timeout(delayMs: number, signal?: AbortSignal): Timeout {
-    return timeLimit(delayMs, signal, (ms, then) => this.after(ms, then));
+    return timeLimit(delayMs, signal, this);
   }
 
   /**
@@ -70,22 +71,20 @@ export abstract class Clock implements LeaseClock {
   }
 }
 
-class ProcessClock extends Clock {
+class ProcessClock extends ElectorClock {
   nowMs(): number {
-    return systemClock.nowMs();
+    return leaseClock.nowMs();
   }
 
   dayMs(): number {
     return timeOfDayMs();
   }
 
-  after(delayMs: number, then: () => void): () => void {
-    if (delayMs <= 0) {
-      const immediate = setImmediate(then);
-      return () => clearImmediate(immediate);
-    }
-    return startProcessTimer(delayMs, then);
+  startTimer(delayMs: number, callback: () => void): CancelTimer {
+    if (delayMs > 0) return systemClock.startTimer(delayMs, callback);
+    const immediate = setImmediate(callback);
+    return () => clearImmediate(immediate);
   }
 }
 
-export const processClock: Clock = new ProcessClock();
+export const processClock: ElectorClock = new ProcessClock();

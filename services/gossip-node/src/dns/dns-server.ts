@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { joinAddress, TokenBucket } from '@herald/core';
-import { systemClock, type LeaseClock } from '@herald/member';
+import type { Clock } from '@herald/wire/clock';
 import {
   addressesFor,
   limitConnections,
@@ -13,6 +13,7 @@ import {
   type ListenAddress,
 } from '@herald/program';
 import type { Logger } from '@herald/program/log';
+import { leaseClock } from '@herald/wire/lease-clock';
 import { lookUpIPv4First } from '@herald/wire/look-up-host';
 import { setNewest } from '@herald/wire';
 import { answerQuestion, zoneOf, type DnsSource, type ResolveHost } from './answer.ts';
@@ -56,7 +57,7 @@ export interface DnsServerOptions {
   /** Finds the addresses of a leader that has a host name. Default: `lookUpIPv4First`. */
   readonly resolveHost?: ResolveHost;
   /** The clock of the rate limits. Default: that of this machine. */
-  readonly clock?: LeaseClock;
+  readonly clock?: Pick<Clock, 'nowMs'>;
 }
 
 /**
@@ -66,7 +67,7 @@ export interface DnsServerOptions {
  * in DNS.
  */
 export async function startDnsServer(options: DnsServerOptions): Promise<DnsServer> {
-  const { source, listen, logger, resolveHost = lookUpIPv4First, clock = systemClock } = options;
+  const { source, listen, logger, resolveHost = lookUpIPv4First, clock = leaseClock } = options;
   const zone = zoneOf(source.cluster);
   if (zone === undefined) {
     const message = `--dns-listen: the name of cluster ${source.cluster} cannot be part of a name in DNS`;
@@ -153,11 +154,11 @@ async function bind({ host, port }: ListenAddress, receive: Receive, triesLeft =
 }
 
 class QuestionLimiter {
-  readonly #clock: LeaseClock;
+  readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #all: TokenBucket;
   readonly #byAddress = new Map<string, TokenBucket>();
 
-  constructor(clock: LeaseClock) {
+  constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
     this.#all = new TokenBucket(dnsLimits.questions, clock.nowMs());
   }

@@ -5,7 +5,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf, parseAddress, parseElectionName } from '@herald/core';
 import type { Member } from '@herald/member';
-import { monotonicNowMs } from '@herald/wire/clock';
 import {
   answered,
   silent,
@@ -16,6 +15,7 @@ import {
   type ElectorAnswer,
 } from '@herald/program/verdict';
 import { connectionFailureOf, isElectorStarting, readableReason } from '@herald/wire';
+import { monotonicNowMs } from '@herald/wire/clock';
 import type { AskElector } from './ask-elector.ts';
 
 /** The time between two looks grows with what they cost. */

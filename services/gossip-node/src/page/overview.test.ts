@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import { monotonicNowMs } from '@herald/wire/clock';
 import { eventually } from '@herald/testbed';
 import type { StatusResponse } from '@herald/wire';
 import type { ElectionReport, VerdictFacts } from '@herald/page/contract';
+import { monotonicNowMs } from '@herald/wire/clock';
 import { ClusterWatch, type WatchedMember } from './cluster-watch.ts';
 import { Overview, type OverviewSource } from './overview.ts';
 import { Timeline } from './timeline.ts';

@@ -5,8 +5,8 @@
 import { formatVersion, type Address } from '@herald/core';
 import type { AnsweringMember, Member } from '@herald/member';
 import { leaderReply, type ServerEvent } from '@herald/program/http';
-import { monotonicNowMs, timeOfDayMs } from '@herald/wire/clock';
 import type { MemberInfo } from '@herald/wire';
+import { monotonicNowMs, timeOfDayMs } from '@herald/wire/clock';
 import { knownLeaderIn, type LeaderSource } from '../http/index.ts';
 import type { ClusterWatch, Look } from './cluster-watch.ts';
 import { noVerdict, pageVerdictOn, type PageVerdict } from './page-verdict.ts';
