@@ -16,7 +16,7 @@ import {
   type ParsedOptions,
 } from '@herald/program';
 import { countWarnings, verdictOn } from '@herald/program/verdict';
-import { KeyFiles, WireError } from '@herald/wire';
+import { KeyFiles, WireError, type ConditionCode } from '@herald/wire';
 import { timeLimit } from '@herald/wire/clock';
 import {
   askCommand,
@@ -39,7 +39,7 @@ import { pasteable } from '../status/pasteable.ts';
 import { checkFiles, checkPeerCertificate } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd } from './etcd.ts';
 import { finding, skipped, type Finding } from './finding.ts';
-import { checkMember } from './members.ts';
+import { checkMember, type CheckedMember } from './members.ts';
 import { checkListenNames, checkNames } from './names.ts';
 import { findOwnListeners } from './own-members.ts';
 import { checkLimits, checkPort } from './system.ts';
@@ -176,12 +176,7 @@ async function members(context: CheckContext): Promise<readonly Finding[]> {
     timeoutMs,
   };
   const ask: AskMembers = (addresses) =>
-    Promise.all(
-      addresses.map(async (address) => ({
-        address,
-        findings: await checkMember(address, questions),
-      })),
-    );
+    Promise.all(addresses.map((address) => checkMember(address, questions)));
   const found =
     options.join.length > 0
       ? await ask(options.join)
@@ -195,21 +190,19 @@ async function members(context: CheckContext): Promise<readonly Finding[]> {
   return seeds.length === 0 ? ofMembers : [...ofMembers, ...(await checkCluster(seeds, context))];
 }
 
-interface AskedMember {
-  readonly address: Address;
-  readonly findings: readonly Finding[];
-}
+type AskMembers = (addresses: readonly Address[]) => Promise<readonly CheckedMember[]>;
 
-type AskMembers = (addresses: readonly Address[]) => Promise<readonly AskedMember[]>;
+const hasAnswered = (member: CheckedMember): boolean => member.hasAnswered;
 
-const hasAnswered = ({ findings }: AskedMember): boolean => findings[0]?.state === 'ok';
-
-/** The members that answer. Without any, the processes on a member's port, which may hang or have other keys. */
+/**
+ * Returns the members on this machine that answer. If none does, it returns the processes that listen on a member's port,
+ * because those may hang or have other keys.
+ */
 async function askOwnMembers(
   ask: AskMembers,
   connection: Connection,
   { io, options }: CheckContext,
-): Promise<readonly AskedMember[]> {
+): Promise<readonly CheckedMember[]> {
   const usual = (await localMembers(io, options, connection)).map((each) => parseAddress(each));
   const onLoopback = await ask(usual);
   if (onLoopback.some(hasAnswered)) return onLoopback.filter(hasAnswered);
@@ -219,6 +212,12 @@ async function askOwnMembers(
   if (answering !== undefined) return [answering];
   return [...onLoopback, ...further].filter(({ address }) => expected.includes(address));
 }
+
+/** The table's remedy for these conditions is to run this command with `--etcd`, so such a run prints `afterEtcdCheck` instead. */
+const etcdConditions = new Set<string | undefined>([
+  'ETCD_REFUSED',
+  'ETCD_UNREACHABLE',
+] satisfies ConditionCode[]);
 
 const afterEtcdCheck =
   'see the lines about etcd. If they show no problem, compare the options, the user and the machine of this command with those of the elector';
@@ -247,9 +246,9 @@ async function checkCluster(
     : pasteable(verdict, { connection, flags, options });
   const found = `${counted(elections.length, 'election')} with a leader and somebody to take over`;
   return [
-    ...problems.map(({ problem, remedy }) => {
-      const isCircle = options.etcd.length > 0 && remedy.includes('herald doctor --etcd');
-      return finding('cluster', cluster, problem, isCircle ? afterEtcdCheck : remedy);
+    ...problems.map(({ code, problem, remedy }) => {
+      const isEtcdChecked = options.etcd.length > 0 && etcdConditions.has(code);
+      return finding('cluster', cluster, problem, isEtcdChecked ? afterEtcdCheck : remedy);
     }),
     ...(problems.length === 0 ? [finding('cluster', cluster, found)] : []),
     ...infos.map(({ text }) => finding('cluster', cluster, text)),
@@ -260,7 +259,7 @@ async function checkCluster(
   ];
 }
 
-/** The cluster's notes on certificates would repeat what the check of this machine's files and peers has found. */
+/** Drops the cluster's notes on certificates if the check of this machine's files and peers has already found one wrong. */
 function withoutRepeats(findings: readonly Finding[]): readonly Finding[] {
   const isEnding = findings.some(
     ({ check, state }) => check === 'certificate' && state === 'wrong',
@@ -272,10 +271,10 @@ function withoutRepeats(findings: readonly Finding[]): readonly Finding[] {
 
 async function etcd({ options, signal }: CheckContext): Promise<readonly Finding[]> {
   const { etcd: urls, etcdUsername, join, timeoutMs } = options;
-  // The etcd on this machine may not belong to the cluster that `--join` names.
+  // Skip the etcd on this machine, because it may not belong to the cluster that `--join` names.
   if (urls.length === 0 && join.length > 0)
     return [skipped('etcd', 'name the etcd of the cluster with --etcd')];
-  // The password goes only to an etcd to which an elector would send it.
+  // Leave out the password if an elector would refuse to send it to this etcd.
   const objections =
     etcdUsername === undefined ? [] : [...etcdProblems(options), ...unreadablePassword(options)];
   const user = objections.length > 0 ? undefined : etcdUsername;
@@ -296,7 +295,7 @@ async function etcd({ options, signal }: CheckContext): Promise<readonly Finding
   }
 }
 
-/** An operator may have the service's variables, but no right to read its secret. */
+/** Reports a password file that this user cannot read. An operator may have the service's variables, but not its rights. */
 function unreadablePassword({ etcdPasswordFile: file }: DoctorOptions): readonly OptionProblem[] {
   try {
     if (file !== undefined) accessSync(file, constants.R_OK);

@@ -3,7 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { counted, hostOf, messageOf, parseElectionName, type Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { connectionFailureOf, limitAdviceFor, missingUsages } from '@herald/wire';
-import { monotonicNowMs, systemClock, timeLimit, type CancelTimer, type Timeout } from '@herald/wire/clock';
+import {
+  monotonicNowMs,
+  systemClock,
+  timeLimit,
+  type CancelTimer,
+  type Timeout,
+} from '@herald/wire/clock';
 import { whyNoAddress } from '@herald/wire/look-up-host';
 import type { CallLimits, CommandIo, Connection } from '../ask/command-io.ts';
 import type { StalledStage } from '../ask/stalled-stage.ts';
@@ -19,7 +25,18 @@ export interface Questions extends Pick<Connection, 'tls' | 'transport'>, CallLi
 /** Any election name will do, because every answer to a lookup carries the member's clock. */
 const anyElection = parseElectionName('any');
 
-export async function checkMember(address: Address, questions: Questions): Promise<Finding[]> {
+export interface CheckedMember {
+  readonly address: Address;
+  readonly hasAnswered: boolean;
+  readonly findings: readonly Finding[];
+}
+
+export async function checkMember(address: Address, questions: Questions): Promise<CheckedMember> {
+  const failed = (why: Finding): CheckedMember => ({
+    address,
+    hasAnswered: false,
+    findings: [why],
+  });
   const { signal, timeoutMs, tls, transport } = questions;
   using limit = pagedLimit(questions);
   using probe = stageProbe(address, questions, limit.signal);
@@ -30,11 +47,12 @@ export async function checkMember(address: Address, questions: Questions): Promi
     const tookMs = monotonicNowMs() - startedAtMs;
     const own = members.find(({ self }) => self)?.contact.nodeId ?? 'a member';
     const found = `${own} of cluster ${cluster} answers in ${formatSpan(tookMs)}, and knows ${counted(members.length, 'member')}`;
-    return [finding('member', address, found), await checkClock(address, questions)];
+    const findings = [finding('member', address, found), await checkClock(address, questions)];
+    return { address, hasAnswered: true, findings };
   } catch (error) {
     signal.throwIfAborted();
     const cause = whyNoAddress(hostOf(address));
-    if (cause !== undefined) return [failedMember(address, cause, 'slow-name')];
+    if (cause !== undefined) return failed(failedMember(address, cause, 'slow-name'));
     const reason = messageOf(error);
     const isSilent = limit.signal.aborted;
     const found = isSilent ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
@@ -44,8 +62,8 @@ export async function checkMember(address: Address, questions: Questions): Promi
     // A member that refuses a certificate ends the connection, and gives no reason.
     const isEnded = failure === 'ended' || (failure === 'handshake' && !isSilent);
     if (isEnded && tls && (await missingUsages(tls.serverContext())).includes('clientAuth'))
-      return [failedMember(address, found, 'no-client-auth')];
-    return [failedMember(address, found, failure, limitAdviceFor(code, tls !== undefined))];
+      return failed(failedMember(address, found, 'no-client-auth'));
+    return failed(failedMember(address, found, failure, limitAdviceFor(code, tls !== undefined)));
   }
 }
 
@@ -55,8 +73,8 @@ interface StageProbe extends Disposable {
 }
 
 /**
- * Probes beside a request that is slow, and within its time limit, so that a silent member is awaited only once. A member
- * that answers quickly gets no second connection.
+ * Finds the stage at which a connection stalls, once a request has used a quarter of its time limit. So a silent member is
+ * awaited only once, and a member that answers quickly gets no second connection.
  */
 function stageProbe(address: Address, questions: Questions, limit: AbortSignal): StageProbe {
   const ended = new AbortController();
@@ -77,6 +95,7 @@ function stageProbe(address: Address, questions: Questions, limit: AbortSignal):
   };
 }
 
+/** Returns a time limit that each page of an answer restarts, until `pagingMs` have passed. */
 function pagedLimit({
   pagingMs,
   signal,

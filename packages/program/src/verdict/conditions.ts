@@ -22,7 +22,7 @@ export function conditionNotes(state: ClusterState, nowMs: number): readonly Not
   return (['info', 'warning'] as const).flatMap((severity) =>
     groupsOf(state, severity, nowMs).map((group) => {
       const { problem, remedy, ...subject } = describe(group, state);
-      return { ...subject, severity, text: `${problem}; ${remedy}`, code: group.code };
+      return { ...subject, severity, text: `${problem}; ${remedy}` };
     }),
   );
 }
@@ -59,7 +59,12 @@ function describe(group: ConditionGroup, state: ClusterState): Problem {
   const remedy = remedyFor(group, state, elector?.address);
   const more = otherTexts === 0 ? '' : ` (and ${otherTexts} similar reports)`;
   const subject = election === undefined ? { members } : { elections: group.elections };
-  return { ...subject, problem: visibleText(`${problem}${more}`), remedy: visibleText(remedy) };
+  return {
+    ...subject,
+    code,
+    problem: visibleText(`${problem}${more}`),
+    remedy: visibleText(remedy),
+  };
 }
 
 /** A member cannot know which election this line names first, so a remedy with arguments is written here. */

@@ -8,6 +8,8 @@ export interface Subject {
 export interface Problem extends Subject {
   readonly problem: string;
   readonly remedy: string;
+  /** The code of the condition, if a member has reported this fault. */
+  readonly code?: string;
 }
 
 /** A fact that is worth knowing, but does not change the exit code. */
