@@ -73,7 +73,7 @@ async function call(send: Send, id: string): Promise<void> {
     record({ is: 'succeeded', atMs: monotonicNowMs(), id });
   } catch (error) {
     const { code, name } = error as NodeJS.ErrnoException;
-    const reason = typeof code === 'string' ? `${name}: ${code}` : String(error);
+    const reason = code === undefined ? String(error) : `${name}: ${code}`;
     record({ is: 'failed', atMs: monotonicNowMs(), id, reason });
   }
 }
