@@ -1,7 +1,13 @@
 /** As `by-hand.ts`, over gRPC. `node --conditions=grpc` gives the recipes this file in its place. */
-import { EventEmitter, once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Client, credentials, Server, status, type ServiceError } from '@grpc/grpc-js';
+import {
+  Client,
+  connectivityState,
+  credentials,
+  Server,
+  status,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { listen, pay } from './grpc.ts';
 import { port, report, timeoutMs, type Answer, type Handler } from './recipe.ts';
 
@@ -28,18 +34,22 @@ export function serveWhile(leads: () => boolean, resign: () => unknown, handle: 
   return accepts;
 }
 
-/** Keeps one stub for each replica, and repeats a call only if it was refused or never sent. */
+/**
+ * Keeps one stub for each replica, and repeats a call only if it was refused or never sent. Waiting calls share one promise,
+ * and skip a channel that is down, because thousands of failing attempts a second would use up the caller's core.
+ */
 export function follower() {
   const stubs = new Map<string, Client>();
   const open = (host: string) =>
     new Client(`${host}:${port}`, credentials.createInsecure(), redial);
-  const changes = new EventEmitter().setMaxListeners(0);
+  let change = Promise.withResolvers();
   let leader: string | undefined;
 
   function follow(host: string | undefined): void {
-    const former = leader;
+    if (host === leader) return;
     leader = host;
-    if (host !== former) changes.emit('change');
+    change.resolve(host);
+    change = Promise.withResolvers();
   }
 
   async function send(path: string): Promise<Answer> {
@@ -51,10 +61,12 @@ export function follower() {
     ) {
       const tried = leader;
       const stub = tried && stubs.getOrInsertComputed(tried, open);
-      const answer = stub && (await pay(stub, path, deadline).catch(throwIfSent));
+      const isDown =
+        stub &&
+        stub.getChannel().getConnectivityState(true) === connectivityState.TRANSIENT_FAILURE;
+      const answer = stub && !isDown && (await pay(stub, path, deadline).catch(throwIfSent));
       if (answer) return answer;
-      const pause = { signal: AbortSignal.timeout(pauseMs) };
-      if (tried === leader) await once(changes, 'change', pause).catch(() => undefined);
+      if (tried === leader) await Promise.race([change.promise, delay(pauseMs)]);
     }
     throw new Error('no leader in time');
   }
