@@ -66,7 +66,7 @@ export function stateOf(kept: Watch | undefined): State {
   return kept.isOverdue ? 'doubting' : 'settled';
 }
 
-/** The caller has to send the request, because it is already counted against its rate limit. */
+/** Decides the next step. The caller has to send a returned request, because it is already counted against its rate limit. */
 export function nextStep(view: View): Step {
   const { kept } = view;
   if (kept === undefined || kept.isSilent) return firstDue(view, [findMember, retrySeed]);
@@ -99,7 +99,7 @@ export function bestMember(
     if (exclude.includes(address)) return undefined;
     if (ejectedUntilMs > nowMs) return 9;
     if (address === endpoints.home) return 1;
-    // After one failure, the spare may only have stalled, with its connection still open.
+    // Keep the spare after one failure, because it may only have stalled, with its connection still open.
     if (address === endpoints.spare && failures < 2) return 2;
     const isPreferred = isSeed && unanswered > 0;
     if (!isElector) return isPreferred ? 3 : 6;
@@ -112,7 +112,7 @@ export function bestMember(
 export function isBetter(other: Watch, kept: Watch | undefined, endpoints: EndpointPool): boolean {
   if (kept === undefined || kept.isSilent) return true;
   const knowsMore = other.version !== undefined && isNewer(other.version, kept.version);
-  // News reaches the members one after another, so being first does not beat a good watch.
+  // Leave only an overdue watch for a member that knows more, because news reaches healthy members one after another.
   if (knowsMore && (kept.isOverdue || kept.answer?.behind === true)) return true;
   if (other.outcome === 'behind') return false;
   if (other.outcome !== 'current' && kept.answer?.status === 'current') return false;
@@ -128,7 +128,7 @@ function isBetterPlace(address: Address, { endpoint }: Watch, endpoints: Endpoin
 }
 
 /**
- * Slow requests stay open beside the next one. A member that has failed is asked only after a back-off, and every other
+ * Chooses the next member to watch. Slow requests stay open beside the next one. A member that has failed is asked only after a back-off, and every other
  * time for a lookup, which also works if it has reached its limit of watches.
  */
 function findMember(view: View): Step {
@@ -136,11 +136,11 @@ function findMember(view: View): Step {
   const waiting = open.filter((each) => search.includes(each));
   const asked = waiting.map(({ endpoint }) => endpoint);
   const other = bestMember(endpoints, nowMs, [...asked, kept?.endpoint], search.length);
-  // If another election has reached the home meanwhile, there is no reason to wait.
+  // Wait for the open requests until they are late, unless another election has reached the home meanwhile.
   const isHomeBack = other !== undefined && other === endpoints.home && endpoints.isSound(other);
   if (!isHomeBack && waiting.some(({ isLate }) => !isLate)) return Infinity;
   const isRefused = nowMs < pace.refusedUntilMs;
-  // Another election's refusals eject members that are better than a silent one.
+  // Try once a member that another election's refusals have ejected, because it is still better than a silent one.
   const isFirstTry = isRefused && kept !== undefined && search.length === 0;
   // If no sound member is left, a silent one is asked again, because a request can get lost.
   const endpoint =
@@ -149,7 +149,7 @@ function findMember(view: View): Step {
       : (bestMember(endpoints, nowMs, asked, search.length) ?? bestMember(endpoints, nowMs, []));
   const pushbacksMs = endpoint ? [0] : endpoints.all.map((each) => each.pushedBackUntilMs);
   const freeAtMs = Math.max(pace.busyUntilMs, Math.min(...pushbacksMs));
-  // The jitter lets one election find out for all that the members are still busy.
+  // Wait with jitter, so that one election finds out for all whether the members are still busy.
   if (!endpoint || nowMs < freeAtMs) return freeAtMs + (random() * (freeAtMs - nowMs)) / 2;
   const hasFailed =
     isRefused || !endpoints.isSound(endpoint) || endpoints.isEjected(endpoint, nowMs);
@@ -163,7 +163,7 @@ function findMember(view: View): Step {
   return { endpoint, how: isLookup ? 'lookup' : 'watch', reason };
 }
 
-/** P5.10: other members may be unroutable or gone for good, whereas a seed usually comes back. */
+/** P5.10: asks a seed again from time to time, because it usually comes back, whereas other members may be gone for good. */
 function retrySeed({ endpoints, nowMs, open, pace, searchedSinceMs }: View): Step {
   const atMs = Math.max(searchedSinceMs, pace.seedRetriedAtMs) + searchTuning.seedRetryMs;
   if (nowMs < atMs) return atMs;
@@ -214,7 +214,7 @@ function serveCalls(view: KeptView): Step {
     const mayHedge = pending.isLate && hedges.length < 2 && !hedges.includes(pending);
     return mayHedge ? lookUp(next, 'hedge') : Infinity;
   }
-  // P13.3: if a second member is busy or behind too, a third connection would only add to the load.
+  // P13.3: stop if a second member is busy or behind too, because a third connection would only add to the load.
   return search.length === 1 || last.error?.retryAfterMs === 0 ? lookUp(next, 'retry') : otherwise;
 }
 
@@ -243,7 +243,7 @@ function doubt(view: KeptView): Step {
   const { pauseMaxMs, pauseMinMs, pauseShare, pauseSpread } = checkTuning;
   const grownMs = pauseShare * (pace.checkedAtMs - doubtedSinceMs - pauseMinMs);
   const pauseMs = Math.min(pauseMaxMs, Math.max(pauseMinMs, grownMs));
-  // The jitter also decides which election gets the turn.
+  // Add jitter, which also decides which election gets the turn.
   const turnAtMs = pace.checkedAtMs + pauseMs * (1 + pauseSpread * random());
   const atMs = Math.max(turnAtMs, kept.leaderlessAtMs + watchTuning.changeMs);
   if (nowMs < atMs && !isCheckDue) return atMs;
@@ -263,7 +263,7 @@ function scout(view: KeptView): Address | undefined {
   const isElectorDue = scouts % 4 === (hasResigned ? 3 : 2);
   const seedlessMs = nowMs - Math.max(doubtedSinceMs, pace.seedScoutedAtMs);
   const isSeedDue = (scouts > 4 && scouts % 4 === 1) || seedlessMs > checkTuning.seedAfterMs;
-  // If only the seeds can be reached, all checks are slow. So their cooldown must not hold a seed back.
+  // Let a seed skip the cooldown of slow checks, because all checks are slow if only the seeds can be reached.
   if (nowMs < pace.dialAtMs && !isSeedDue) return undefined;
   const endpoint =
     newMember(view, ({ isSeed }) => isSeed && isSeedDue) ??
