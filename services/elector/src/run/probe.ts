@@ -86,7 +86,7 @@ export class Probe implements Checker, AsyncDisposable {
   async #run(service: CheckedService, signal: AbortSignal): Promise<FailedCheck | undefined> {
     const { command, timeoutMs, variablesOf } = this.#options;
     const tookLong = `took longer than ${timeoutMs} ms (--check-timeout)`;
-    if (!(await this.#isKilledGone(signal)))
+    if (!(await this.#awaitKilled(signal)))
       return failedCheck('timeout', `${tookLong}, and has outlasted SIGKILL`);
 
     using late = processClock.timeout(timeoutMs, signal);
@@ -159,8 +159,8 @@ export class Probe implements Checker, AsyncDisposable {
     return exit;
   }
 
-  /** A process outlasts SIGKILL while it waits for a disk, or if it belongs to another user. */
-  async #isKilledGone(signal: AbortSignal): Promise<boolean> {
+  /** Resolves to whether the killed check has ended in time. It outlasts SIGKILL while it waits for a disk, or if it belongs to another user. */
+  async #awaitKilled(signal: AbortSignal): Promise<boolean> {
     using late = processClock.timeout(this.#options.timeoutMs, signal);
     while (this.#killed?.isAlive() === true) {
       if (late.signal.aborted) return false;
