@@ -2,7 +2,7 @@
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { monotonicNowMs } from '@herald/wire/clock';
-import { grouped, median } from './figures.ts';
+import { grouped, median, unknown } from './figures.ts';
 
 export const busyRates = { posts: 500, grpc: 2_000 } as const;
 
@@ -63,7 +63,7 @@ export function backlogOf(
   return { waiting: waiting.length, answeredMs: lastMs - startMs, connections };
 }
 
-export const backlogTitles = ['failed', 'waiting', 'answered after', 'connections'];
+export const backlogTitles = ['failed', 'waited and succeeded', 'answered after', 'connections'];
 
 /** The medians of some events, in the order of `backlogTitles`. */
 export function backlogCells(
@@ -74,7 +74,7 @@ export function backlogCells(
   return [
     grouped(median(events.map(({ failed }) => failed))),
     grouped(middle('waiting')),
-    `${(middle('answeredMs') / 1_000).toFixed(2)} s`,
+    middle('waiting') === 0 ? unknown : `${(middle('answeredMs') / 1_000).toFixed(2)} s`,
     grouped(middle('connections')),
   ];
 }
