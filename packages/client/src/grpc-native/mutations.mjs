@@ -30,6 +30,11 @@ export const lists = [
   },
   {
     file: 'resolver.ts',
+    tests: ['../work/backlog'],
+    edits: [['P5.15', 'each new call picks all held calls again', 'isDue && !', '!']],
+  },
+  {
+    file: 'resolver.ts',
     tests: ['./resolver'],
     edits: [
       [

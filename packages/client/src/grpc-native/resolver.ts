@@ -42,6 +42,12 @@ const reasonKey = 'herald-reason';
 const finalReasons = ['CLOSED', 'REJECTED', 'UNTRUSTED'];
 
 /**
+ * How soon an unchanged answer is repeated, to refresh the age in its text. While nobody leads, grpc-js asks again for each
+ * new call, and each answer makes it pick all held calls again.
+ */
+export const repeatAfterMs = 500;
+
+/**
  * The arguments of `registerHeraldResolver`. They apply to channels that were created without
  * `leaderChannelOptions`.
  */
@@ -73,6 +79,7 @@ class LeaderResolver implements experimental.Resolver {
   #following: { readonly election: Election; readonly stopping: AbortController } | undefined;
   #lookupError: HeraldClientError | undefined;
   #cancelWait: CancelTimer = () => undefined;
+  #reportedAtMs = -Infinity;
 
   /** @throws HeraldClientError `INVALID_ARGUMENT`, out of the constructor of the user's stub. */
   constructor(
@@ -99,15 +106,17 @@ class LeaderResolver implements experimental.Resolver {
     this.#following ??= this.#follow();
     const { election, stopping } = this.#following;
     if (election.leader === undefined) void this.#ask(election, stopping.signal);
-    // grpc-js expects the listener to be called after `updateResolution`, but not synchronously.
+    // Answer in the next tick, because grpc-js forbids a synchronous call. `#follow` reports changes at once.
     process.nextTick(() => {
-      if (!stopping.signal.aborted) this.#report(election);
+      const isDue = systemClock.nowMs() >= this.#reportedAtMs + repeatAfterMs;
+      if (isDue && !stopping.signal.aborted) this.#report(election);
     });
   }
 
   destroy(): void {
     if (this.#following !== undefined) abort(this.#following.stopping);
     this.#following = undefined;
+    this.#reportedAtMs = -Infinity;
   }
 
   #follow(): { readonly election: Election; readonly stopping: AbortController } {
@@ -148,6 +157,7 @@ class LeaderResolver implements experimental.Resolver {
 
   #report(followed: Election): void {
     const { isClosed, leader } = followed;
+    this.#reportedAtMs = systemClock.nowMs();
     this.#cancelWait();
     const { election } = this.#target;
     const explained = (usual: string): string =>

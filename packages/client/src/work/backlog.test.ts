@@ -6,6 +6,8 @@ import { eventually, patienceMs } from '@herald/testbed';
 import { Backlog } from '../base/backlog.ts';
 import { clientLimits } from '../base/tuning.ts';
 import { leaderChannel } from '../grpc-native/leader-channel.ts';
+import { HeldCalls } from '../grpc-native/leader-wait.ts';
+import { repeatAfterMs } from '../grpc-native/resolver.ts';
 import { VirtualClock } from '../memory/index.ts';
 import { draw, newStub, startTicketServer, startWorld } from '../test-support/tickets.ts';
 
@@ -43,4 +45,28 @@ test("P5.15: a stub's held calls are not sent in one turn, and all are answered"
   assert.equal((await Promise.all(calls)).length, count);
   await draw(stub);
   assert.equal(mock.callCount(), count, 'each held call took its turn, and the later one none');
+});
+
+test('P5.15: a call that begins while nobody leads does not have all held calls picked again', async (t) => {
+  await using server = await startTicketServer('a');
+  await using world = startWorld({ timeoutMs: patienceMs });
+  const { target, options } = leaderChannel(world.client);
+  const stub = newStub(target, options);
+  t.after(() => stub.close());
+  world.elect(1, server.address);
+  await draw(stub);
+  world.resign(1);
+  await eventually('the vacancy', () => world.client.leader?.status === 'vacant');
+
+  const { mock } = t.mock.method(HeldCalls.prototype, 'publish');
+  const beganMs = performance.now();
+  const calls = [];
+  while (calls.length < 200) {
+    calls.push(draw(stub));
+    await nextTurn();
+  }
+  const allowed = 1 + (performance.now() - beganMs) / repeatAfterMs;
+  assert.ok(mock.callCount() <= allowed, `${mock.callCount()} new pickers`);
+  world.elect(2, server.address);
+  assert.equal((await Promise.all(calls)).length, 200);
 });
