@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { describe, test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fastifyCompress from '@fastify/compress';
-import { eventually, patienceMs, portOf } from '@herald/testbed';
+import { eventually, portOf } from '@herald/testbed';
 import { getRequestListener, serve } from '@hono/node-server';
 import Fastify, { type FastifyReply } from 'fastify';
 import { FencedError, leaderGuard, type LeaderGuard } from 'herald';
@@ -73,7 +73,7 @@ const answers: Record<string, Start> = {
   'Fastify, a Response': fastify(() => new Response('a')),
 };
 
-describe('P12.12: guard.respond', { timeout: patienceMs }, () => {
+describe('P12.12: guard.respond', () => {
   for (const [name, start] of Object.entries(answers)) {
     test(`${name}: a call whose caller has gone counts until its promise has settled`, async (t) => {
       let gate = Promise.resolve();

@@ -7,7 +7,7 @@ import { eventually, temporaryFolder } from '@herald/testbed';
 import { processLimits } from '../limits.ts';
 import { openLogDestination, type LogDestination } from './log-sink.ts';
 
-/** The lines of a log after `use` wrote to it and it was flushed. */
+/** The lines of a log after `use` wrote to it and it was drained. A flush would give up after its time limit. */
 async function logged(use: (log: LogDestination) => void | Promise<void>): Promise<string[]> {
   const { path: directory } = await temporaryFolder('herald-log');
   const path = join(directory, 'log');
@@ -15,7 +15,7 @@ async function logged(use: (log: LogDestination) => void | Promise<void>): Promi
   try {
     const log = openLogDestination(descriptor);
     await use(log);
-    await log.flush();
+    await log.drained();
     return readFileSync(path, 'utf8').split('\n').slice(0, -1);
   } finally {
     closeSync(descriptor);
