@@ -76,14 +76,8 @@ const STEP = new RegExp(
 /** A guide for the choices that the samples of KEYS-AND-ETCD.md do not take. */
 const UNPRINTED = 'scripts/pages/guides/setup-choices.md';
 
-/** TOUR.md includes all blocks of the README, and RUN.md those of the others, which make or need its cluster. */
-const INCLUDED = [
-  'README.md',
-  'docs/KEYS-AND-ETCD.md',
-  'docs/ROLLOUT.md',
-  'docs/SIDECAR.md',
-  'docs/STANDBY.md',
-];
+/** RUN.md includes all blocks of these pages, which make or need its cluster. */
+const INCLUDED = ['docs/KEYS-AND-ETCD.md', 'docs/ROLLOUT.md', 'docs/SIDECAR.md', 'docs/STANDBY.md'];
 
 export const documents = [...pages.filter((path) => !INCLUDED.includes(path)), UNPRINTED]
   .map(readDocument)

@@ -1,4 +1,4 @@
-/** The README and the tour's first section in a fresh clone of the last commit, with each command as printed. */
+/** The README in a fresh clone of the last commit, with each command as printed. */
 import assert from 'node:assert/strict';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ const startLimits = { timeoutMs: 10 * 60_000 };
 /** What the reader is told to do besides pasting commands. */
 const instructions = {
   wait: 'Wait until `npm start` prints `The cluster stays up`, and open a second terminal',
-  kill: 'click **Kill** beside the leader',
+  kill: 'click _Kill_ beside the leader',
   end: 'End both programs with Ctrl-C',
 };
 const composeDown = 'docker compose down --volumes';
@@ -74,7 +74,7 @@ function untilPrinted(program: Program, pattern: RegExp): Promise<RegExpExecArra
   return eventually(`${program.name} to print ${pattern}`, printed, startLimits);
 }
 
-it('the README and the tour lead from a clone to a failover', async (t) => {
+it('the README leads from a clone to a failover', async (t) => {
   await using browser = await launchBrowser();
   assert.ok(browser, howToGetBrowser);
   await using home = await temporaryFolder('herald-readme');
@@ -82,17 +82,17 @@ it('the README and the tour lead from a clone to a failover', async (t) => {
   const cloned = await runProgram(['git', 'clone', ownBuild.folder, join(home.path, 'herald')]);
   assert.equal(cloned.exit, 0, cloned.stderr);
   const readme = await readFile(join(home.path, 'herald/README.md'), 'utf8');
-  const [start, fastTests, ...others] = readme.match(/(?<=^```sh\n)[^`]+/gm) ?? [];
-  assert.equal(start, 'npm start\n', 'the README uses the same cluster as the tour');
+  const blocksOf = (text: string): string[] => text.match(/(?<=^```sh\n)[^`]+/gm) ?? [];
+  const [head = '', screen = '', ...laterSections] = readme.split(/^## /m);
+  const [start = '', fastTests] = blocksOf(head);
+  const others = blocksOf(laterSections.join(''));
   assert.equal(fastTests, 'npm test\n', '.ci/run runs this command in a fresh clone');
   assert.ok(readme.includes(composeDown));
   await writeFile(join(home.path, 'herald/leader.mjs'), ownScript);
-  const tour = await readFile(join(home.path, 'herald/docs/TOUR.md'), 'utf8');
-  const [, screen = ''] = tour.split(/^## /m);
   for (const each of Object.values(instructions)) assert.ok(screen.includes(each), each);
 
   const first = openTerminal(home.path, 'first');
-  const running: Program[] = [];
+  const running = [first(start.trim())];
   let terminal = first;
   try {
     for (const [part, language, text = ''] of screen.matchAll(
