@@ -3,7 +3,7 @@ import Fastify, { type FastifyBaseLogger } from 'fastify';
 import { createElector, shutDownOnSignal } from 'herald';
 import pg from 'pg';
 import { pino } from 'pino';
-import { register } from '@prometheus-io/client';
+import { collectDefaultMetrics, register } from '@prometheus-io/client';
 import { addService } from './service.ts';
 import { createStore } from './store.ts';
 
@@ -20,6 +20,9 @@ const logger = pino({ level: setting('LOG_LEVEL', 'info') });
 const loggerInstance: FastifyBaseLogger = logger;
 // While the server closes, late callers need the guard's 421, because they do not repeat a 503.
 const app = Fastify({ loggerInstance, return503OnClosing: false });
+
+// Herald's alerts need the process's start time to notice a failure before the first scrape.
+collectDefaultMetrics();
 
 function openPool(max: number): pg.Pool {
   const pool = new pg.Pool({
