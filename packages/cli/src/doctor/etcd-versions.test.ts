@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { etcdBugs, judgeVersion } from './etcd-versions.ts';
 
@@ -25,16 +24,4 @@ test('the remedy is the release that the manual recommends', () => {
   for (const old of ['3.3.27', '3.4.23'])
     assert.equal(remedyOf(old), `upgrade it to 3.5.33 or later, ${step}`);
   assert.deepEqual(judgeVersion('3.4.45')?.[0], 'version 3.4.45 gets no more fixes');
-});
-
-test('docs/ETCD.md lists the same faults', async () => {
-  const page = new URL('../../../../docs/ETCD.md', import.meta.url);
-  const rows = (await readFile(page, 'utf8'))
-    .split('\n## ')
-    .find((section) => section.startsWith('Supported versions'))
-    ?.matchAll(/^\| (.+?) +\| (3\..+?) +\|$/gm);
-  assert.deepEqual(
-    Array.from(rows ?? [], ([, does, fixedIn]) => [does, fixedIn]),
-    etcdBugs.map(({ does, fixedIn }) => [does, fixedIn.join(', ')]),
-  );
 });

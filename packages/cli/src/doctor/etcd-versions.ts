@@ -1,6 +1,6 @@
 /**
  * The known bugs of etcd releases that harm an elector. They come from etcd's change logs (github.com/etcd-io/etcd,
- * CHANGELOG/CHANGELOG-3.*.md). docs/ETCD.md shows the same table.
+ * CHANGELOG/CHANGELOG-3.*.md).
  */
 
 /**

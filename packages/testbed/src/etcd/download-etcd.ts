@@ -8,7 +8,7 @@ import { timeLimit } from '../time-limit.ts';
 /** Enough for a package, an archive or an image on a slow connection. */
 export const downloadTimeoutMs = 10 * 60_000;
 
-/** The newest 3.6, which has none of the bugs that docs/ETCD.md lists. */
+/** The newest 3.6, which has none of the bugs that `herald doctor` knows. */
 export const release = 'v3.6.18';
 const officialReleaseUrl = `https://github.com/etcd-io/etcd/releases/download/${release}`;
 

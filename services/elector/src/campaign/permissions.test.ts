@@ -29,7 +29,7 @@ after(async () => {
 const role = (change: string, ...words: string[]) =>
   asRoot('role', `${change}-permission`, 'leading', ...words);
 
-/** These versions do not check a nested transaction (docs/ETCD.md), unless a distribution has patched them. */
+/** These versions do not check a nested transaction, unless a distribution has patched them. */
 function mayAllowAnyWrite(): boolean {
   const [, minor = 0, patch = 0] = server.version.split('.').map(Number);
   return patch < ({ 4: 42, 5: 28, 6: 9 }[minor] ?? 0);
