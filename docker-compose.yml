@@ -13,7 +13,7 @@
 # before anything else starts, and each service gets its files in its own volume.
 # Running `docker compose up --detach` again renews certificates that expire soon. They are valid for a year.
 #
-#   NODE_IMAGE           what the images are built on (node:26-bookworm-slim)
+#   NODE_IMAGE           what the images are built on, with apt-get or apk (node:26-bookworm-slim)
 #   ETCD_IMAGE           any etcd from 3.4 on (an official 3.6)
 #   HERALD_PORT          where the published node answers gRPC on this machine (7410)
 #   HERALD_HTTP_PORT     where it serves the web UI, /readyz and /metrics on this machine (9410)
