@@ -14,7 +14,7 @@ import {
   type Client,
   type ServiceError,
 } from '@grpc/grpc-js';
-import { eventually, listenOnLoopback, needsLinux } from '@herald/testbed';
+import { eventually, listenOnLoopback, needsLinux, takeFreePorts } from '@herald/testbed';
 import { channelOptions } from './channel-options.ts';
 import { NodeClient } from '../services.ts';
 
@@ -80,6 +80,17 @@ function call(client: Client): Promise<ServiceError | null> {
     client.makeUnaryRequest('/a/b', same, same, Buffer.alloc(0), resolve),
   );
 }
+
+test('a channel that shares a failed dial of another is told the cause', async (t) => {
+  const [port] = await takeFreePorts(1);
+  const options = { ...channelOptions.query, 'grpc.initial_reconnect_backoff_ms': 60_000 };
+  const security = credentials.createInsecure();
+  for (const turn of ['first', 'second']) {
+    const client = new NodeClient(`127.0.0.1:${port}`, security, options);
+    t.after(() => client.close());
+    assert.match((await call(client))?.details ?? '', /ECONNREFUSED/, turn);
+  }
+});
 
 const skip = needsLinux('a dial that hangs because the queue of the listener is full');
 
