@@ -8,13 +8,13 @@ interface PageVerdict {
   readonly findings: readonly { severity: string; text: string; remedy?: string }[];
 }
 
-/** The page's first verdict after it has asked the electors, in the form in which `herald status` prints one. */
+/** The page's first verdict after it has asked the electors and the members, in the form in which `herald status` prints one. */
 export async function askPage(url: string): Promise<Omit<Answer, 'answeredMs' | 'askedMs'>> {
   const response = await fetch(`${url}/v1/overview`, { signal: AbortSignal.timeout(patienceMs) });
   let text = '';
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     text += chunk;
-    const [, data] = /^event: verdict\ndata: (?!.*"Asking the electors)(.*)\n/m.exec(text) ?? [];
+    const [, data] = /^event: verdict\ndata: (?!.*"Asking the )(.*)\n/m.exec(text) ?? [];
     if (data === undefined) continue;
     const { findings, headline, kind } = JSON.parse(data) as PageVerdict;
     const lines = findings.map(({ remedy, text }) =>

@@ -120,7 +120,8 @@ it('has a button that kills the leader, which is replaced, and one that restarts
   const change = await lab.awaitChange(epoch, limits);
   assert.equal(change.reached, nodes);
   assert.notEqual(change.leaderId, electorId);
-  assert.deepEqual((await targetOf(electorId))?.actions, ['start']);
+  const { kill, start } = (await targetOf(electorId))?.refusals ?? {};
+  assert.deepEqual([kill, start], [`${electorId} is dead`, undefined]);
   await press('start', electorId);
   assert.equal((await targetOf(electorId))?.state, 'running');
 });

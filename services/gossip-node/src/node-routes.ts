@@ -13,12 +13,12 @@ export type HttpMember = AnsweringMember & PageMember;
 export function addNodeRoutes(
   routes: HttpRoutes,
   member: HttpMember,
-  { streams = new EventStreams(), isLab = false, askElector }: Partial<PageOptions> = {},
+  { streams = new EventStreams(), ...page }: Partial<PageOptions> = {},
 ): void {
   // Called before connections are closed, so that readers see the end of their stream instead of a reset.
   routes.addHook('preClose', () => streams.close());
   addLeaderRoutes(routes, member);
   addWatchRoute(routes, member, streams);
   addMemberRoutes(routes, member);
-  addPageRoutes(routes, member, { streams, isLab, askElector });
+  addPageRoutes(routes, member, { streams, ...page });
 }

@@ -1,7 +1,7 @@
 /** The lab's page in a real browser, under the content security policy that the node sends. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { Route } from 'playwright-core';
+import type { Locator, Route } from 'playwright-core';
 import { createLogger } from '@herald/program/log';
 import { startLab } from '../lab.ts';
 import { howToGetBrowser, launchBrowser } from '../test-support/browser.ts';
@@ -107,7 +107,7 @@ describe('the page in a browser', { timeout: 8 * timeout }, () => {
         .waitFor();
       await history.getByText(/^May be out of date/).waitFor();
       assert.equal(await history.getByText('now', { exact: true }).count(), 0);
-      assert.equal(await page.getByText(/members know|This node has seen/).count(), 0);
+      assert.equal(await page.getByText(/members know/).count(), 0);
       assert.deepEqual(troubles, []);
 
       await lab.close();
@@ -119,40 +119,79 @@ describe('the page in a browser', { timeout: 8 * timeout }, () => {
     }
   });
 
-  it('has buttons that stay in place, keep the focus, and report truly', async (t) => {
+  it('tells that a lab is starting, has buttons that do one thing, and notices frozen nodes', async (t) => {
     await using browser = await launchBrowser();
     if (browser === undefined) {
       t.skip(`NOT RUN, since ${howToGetBrowser}`);
       return;
     }
     const served = new LabPage();
+    const page = await browser.newPage();
+    page.setDefaultTimeout(timeout);
+    const verdict = page.getByLabel('Verdict');
     await using lab = await startLab({
       nodes: 6,
       nodesPerProcess: 3,
       electors: 2,
       insecure: true,
-      startGuest: (place) => served.start(place, createLogger({ name: 'test', level: 'fatal' })),
+      startGuest: async (place) => {
+        const guest = await served.start(place, createLogger({ name: 'test', level: 'fatal' }));
+        await page.goto(served.url);
+        await verdict.getByText('The lab is starting.').waitFor();
+        return guest;
+      },
     });
-    const controls = new Controls(lab);
-    served.enable(controls);
-    const page = await browser.newPage();
-    page.setDefaultTimeout(timeout);
+    assert.equal(await page.locator('.problem, .election.bad').count(), 0);
+    served.announce('3. The leader is killed');
+    await verdict.getByText('Step 3. The leader is killed').waitFor();
+    served.enable(new Controls(lab));
     await page.goto(`${served.url}wrong`);
     await page.getByText('This page lacks the token').waitFor();
     await page.goto(served.url);
     await page.getByText('9 of 9 members know').waitFor();
 
     const id = lab.electors.leading?.id ?? '';
-    const button = (label: string) => page.getByRole('button', { name: label, disabled: false });
-    const place = await button(`Stop ${id}`).boundingBox();
-    await button(`Stop ${id}`).dblclick({ delay: 100 });
-    await page.getByLabel('Verdict').getByText(`${id} at`).waitFor();
-    assert.deepEqual(await button(`Continue ${id}`).boundingBox(), place);
-    assert.equal(await page.locator(':focus').getAttribute('aria-label'), `Continue ${id}`);
-    assert.equal(await page.getByText(/^[1-7] of 9 members know/).count(), 0);
-    await assert.rejects(controls.act('heal', id), { message: `${id} is stopped` });
-    await button(`Continue ${id}`).click();
-    await page.getByText('All is well.').waitFor();
+    const button = (name: string, disabled = false): Locator =>
+      page.getByRole('button', { name, disabled });
+    const said = page.getByLabel('Break something').getByRole('status');
+
+    await t.test('a second Enter does not undo the first, and is told why', async () => {
+      const place = await button(`Stop ${id}`).boundingBox();
+      await button(`Stop ${id}`).press('Enter');
+      await button(`Continue ${id}`).waitFor();
+      await page.keyboard.press('Enter');
+      await said.getByText(`${id} is stopped`, { exact: true }).waitFor();
+      await verdict.getByText(`${id} at`).waitFor();
+      assert.deepEqual(await button(`Stop ${id}`, true).boundingBox(), place);
+      assert.equal(
+        await button('Step down worker-1', true).getAttribute('title'),
+        'worker-1 (3 nodes) does not lead',
+      );
+      assert.equal(await page.getByText(/^[1-7] of 9 members know/).count(), 0);
+      await button(`Continue ${id}`).click();
+      await verdict.getByText('All is well.', { exact: true }).waitFor();
+    });
+
+    await t.test('a phone has room for a finger', async () => {
+      await page.setViewportSize({ width: 390, height: 800 });
+      const kill = await button(`Kill ${id}`).boundingBox();
+      const stop = await button(`Stop ${id}`).boundingBox();
+      assert.ok(kill && stop);
+      assert.ok(Math.min(kill.width, kill.height) >= 44, `${kill.width} by ${kill.height} px`);
+      assert.ok(stop.x - kill.x - kill.width >= 7.9);
+    });
+
+    await t.test('P9.8: the count has an age, and frozen nodes end the good news', async () => {
+      await verdict.getByText(/members were last counted \d+\ss ago/).waitFor();
+      await page.getByText(/^Asked \d+\ss ago/).waitFor();
+      await button('Stop worker-1').click();
+      // The others take ten seconds longer to declare these nodes unreachable.
+      await verdict.getByText(/could not be counted in time/).waitFor();
+      assert.equal(await page.getByText('9 of 9 members know').count(), 0);
+      await button('Continue worker-1').click();
+      await verdict.getByText('All is well.', { exact: true }).waitFor();
+      await page.getByText('9 of 9 members know').waitFor();
+    });
 
     for (const name of ['worker-1', 'worker-2']) await button(`Kill ${name}`).click();
     await page.getByText('3 of 9 members know').waitFor();

@@ -26,7 +26,8 @@ export interface Target {
   readonly name: string;
   readonly members?: readonly string[];
   readonly state: ProcessCondition;
-  readonly actions: readonly ActionName[];
+  /** For each action that is not possible now, why not. */
+  readonly refusals: Readonly<Partial<Record<ActionName, string>>>;
 }
 
 const possible: Readonly<Record<ProcessCondition, readonly ActionName[]>> = {
@@ -81,14 +82,8 @@ export class Controls {
       const problem = id === undefined ? 'name a target' : `there is no process ${id}`;
       throw new TestbedError('bad-input', problem);
     }
-    const { actions, name, state } = this.#targetOf(subject);
-    if (!actions.includes(action)) {
-      const why =
-        action === 'step-down' && state === 'running'
-          ? 'does not lead'
-          : `is ${state.replace('-', ' ')}`;
-      throw new TestbedError('bad-input', `${name} ${why}`);
-    }
+    const { name, refusals } = this.#targetOf(subject);
+    if (refusals[action] !== undefined) throw new TestbedError('bad-input', refusals[action]);
     return `${name} ${await this.#do(action, subject)}`;
   }
 
@@ -129,9 +124,23 @@ export class Controls {
 
   #targetOf({ id, role, name, members, isRunning }: ControlledProcess): Target {
     const state = isRunning ? (this.#conditions.get(id) ?? 'running') : 'dead';
-    const leads = state === 'running' && this.#lab.electors.leading?.id === id;
-    const actions = [...possible[state], ...(leads ? (['step-down'] as const) : [])];
-    return { id, role, name, ...(members && { members }), state, actions };
+    const why = (action: ActionName): string | undefined => {
+      if (action !== 'step-down' || state !== 'running')
+        return possible[state].includes(action) ? undefined : `is ${state.replace('-', ' ')}`;
+      return this.#lab.electors.leading?.id === id ? undefined : 'does not lead';
+    };
+    const refusals = actionNames.flatMap((action) => {
+      const reason = why(action);
+      return reason === undefined ? [] : [[action, `${name} ${reason}`] as const];
+    });
+    return {
+      id,
+      role,
+      name,
+      ...(members && { members }),
+      state,
+      refusals: Object.fromEntries(refusals),
+    };
   }
 
   /**

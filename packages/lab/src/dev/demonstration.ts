@@ -43,33 +43,35 @@ interface DemonstrationOptions {
   /** Whether a worker process is killed at the end, with all its nodes. */
   readonly losesNodes: boolean;
   readonly terminal: Terminal;
+  /** Is told the heading of each step. */
+  readonly announce: (step: string) => void;
   readonly signal: AbortSignal;
 }
 
 export async function demonstrate(
   options: DemonstrationOptions,
 ): Promise<{ readonly report: LabReport; readonly findings: readonly PromiseCheck[] }> {
-  const { lab, losesNodes, terminal, signal } = options;
+  const { announce, lab, losesNodes, terminal, signal } = options;
   const { leaderships } = lab.electors;
   const changes: ChangeReport[] = [];
   const calls: ProbeCall[] = [];
 
-  terminal.heading('1. The electors elect a leader, and every node hears of it');
+  announce('1. The electors elect a leader, and every node hears of it');
   changes.push(showChange(options, 'elected', lab.elected, undefined));
   await lab.untilMembersAgree(0, { timeoutMs: agreeTimeoutMs, signal });
   const allKnownMs = monotonicNowMs() - lab.allUpMs;
 
-  terminal.heading('2. A client asks any node who leads');
+  announce('2. A client asks any node who leads');
   calls.push(await showQuestion(options));
 
-  terminal.heading(`3. The leader is killed: kill -9 ${String(lab.electors.leading?.pid)}`);
+  announce(`3. The leader is killed: kill -9 ${String(lab.electors.leading?.pid)}`);
   calls.push(
     ...(await withClient(options, async () => {
       changes.push(await showCrash(options));
     })),
   );
 
-  terminal.heading('4. The leader steps down, as for a deploy');
+  announce('4. The leader steps down, as for a deploy');
   await lab.settle({ timeoutMs: settleTimeoutMs, signal });
   calls.push(
     ...(await withClient(options, async () => {
@@ -78,7 +80,7 @@ export async function demonstrate(
     })),
   );
 
-  terminal.heading('5. Nothing happens');
+  announce('5. Nothing happens');
   const idle = await showIdle(options);
   const clientConnections = await countLastingConnections(lab, signal);
   const clients = clientConnections ?? 'an unknown number of';
@@ -87,7 +89,7 @@ export async function demonstrate(
   const massFailure = losesNodes ? await showMassFailure(options) : null;
 
   // This scene comes last, so that its node and its change of leader disturb no measurement.
-  terminal.heading(
+  announce(
     `${massFailure === null ? 6 : 7}. A node misses a change of leader, and redirects its client`,
   );
   const redirect = await showRedirect(lab, terminal, changeLimits(options));
@@ -196,11 +198,11 @@ async function countLastingConnections(lab: Lab, signal: AbortSignal): Promise<n
 
 /** Kills many nodes at once. The others must notice, and still learn of the next leader. */
 async function showMassFailure(options: DemonstrationOptions): Promise<MassFailureReport | null> {
-  const { lab, terminal, signal } = options;
+  const { announce, lab, terminal, signal } = options;
   const group = lab.nodes.groups.at(-1);
   if (group === undefined || lab.nodes.groups.length < 2) return null;
   const killed = group.nodes.length;
-  terminal.heading(
+  announce(
     `6. ${counted(killed, 'node')} vanish at once (kill -9 ${group.worker.pid}), then the leader steps down`,
   );
   const killedMs = monotonicNowMs();

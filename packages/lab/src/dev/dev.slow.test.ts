@@ -65,9 +65,15 @@ describe('herald dev', { skip }, () => {
     });
   }
 
-  it('leaves no process and no file when it is killed', async () => {
+  it('tells its page the step of the demonstration, and leaves no process and no file when it is killed', async () => {
     await using dev = startDev();
     await untilPrinted(dev, '2. A client asks');
+    const page = /http:\S+(?=\/#token=)/.exec(dev.stdout)?.[0] ?? '';
+    const { body } = await fetch(`${page}/v1/overview`);
+    let events = '';
+    for await (const text of body?.pipeThrough(new TextDecoderStream()) ?? [])
+      if ((events += text).includes('event: reports')) break;
+    assert.match(events, /"headline":"Step \d\. /);
     dev.signal('SIGKILL');
     assert.equal(await dev.ended(), 'SIGKILL');
   });

@@ -173,6 +173,10 @@ export const devCommand = defineCommand({
         ttlSeconds,
         losesNodes,
         terminal,
+        announce: (step) => {
+          terminal.heading(step);
+          page.announce(step);
+        },
         signal,
       });
       if (json !== undefined) await writeJsonFile(json, report);

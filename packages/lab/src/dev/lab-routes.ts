@@ -26,7 +26,9 @@ const targetSchema = z.object({
   name: z.string().describe('For people'),
   members: z.array(z.string()).optional().describe('The nodes of a process'),
   state: z.enum(conditions),
-  actions: z.array(z.enum(actionNames)).describe('What can be done to it now'),
+  refusals: z
+    .partialRecord(z.enum(actionNames), z.string())
+    .describe('What cannot be done to it now, and why'),
 });
 
 export type AskedControls = Pick<Controls, 'act' | 'targets'>;

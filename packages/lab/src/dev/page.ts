@@ -3,7 +3,12 @@
  * survives whatever the user breaks.
  */
 import { randomBytes } from 'node:crypto';
-import { addNodeRoutes, createAskElector, createGossipNode } from '@herald/gossip-node';
+import {
+  addNodeRoutes,
+  createAskElector,
+  createGossipNode,
+  type LabStep,
+} from '@herald/gossip-node';
 import { startOperationsServer } from '@herald/program/http';
 import type { Logger } from '@herald/program/log';
 import type { MemberPlace } from '../lab.ts';
@@ -14,6 +19,10 @@ import { addLabRoutes, refuseOtherHosts, type AskedControls } from './lab-routes
 export class LabPage {
   readonly #token = randomBytes(16).toString('base64url');
   #controls: AskedControls | undefined;
+  #step: ReturnType<LabStep> = {
+    headline: 'The lab is starting.',
+    note: 'It starts etcd, the nodes and the electors. A short demonstration follows.',
+  };
   #origin = '';
   #memberAddress = '';
 
@@ -26,8 +35,15 @@ export class LabPage {
     return this.#memberAddress;
   }
 
+  /** Shows a step of the demonstration in place of the verdict. */
+  announce(step: string): void {
+    this.#step = { headline: `Step ${step}`, note: 'The demonstration is running.' };
+  }
+
+  /** Ends the demonstration, and hands the lab to the user. */
   enable(controls: AskedControls): void {
     this.#controls = controls;
+    this.#step = undefined;
   }
 
   async start({ keys: folder, seeds }: MemberPlace, logger: Logger): Promise<AsyncDisposable> {
@@ -40,7 +56,7 @@ export class LabPage {
       register: async (routes) => {
         refuseOtherHosts(routes);
         addNodeRoutes(routes, node.member, {
-          isLab: true,
+          labStep: () => this.#step,
           askElector: createAskElector(keys?.tls),
         });
         await routes.register((scope, _options, done) => {

@@ -74,7 +74,7 @@ async function checkLayout(page: Page, name: string): Promise<void> {
   for (const width of [390, 920, 1280]) {
     await page.setViewportSize({ width, height: 800 });
     const overflowing = await page.evaluate(`
-      [...document.querySelectorAll('html, section, .election, .election > *, .table, .tools')]
+      [...document.querySelectorAll('html, section, .timeline, .election, .election > *, .table, .tools')]
         .filter((box) => box.scrollWidth > box.clientWidth + 1 || (box.matches('section') && box.scrollHeight > box.clientHeight + 1))
         .map((box) => box.tagName + '.' + box.className)`);
     const folder = process.env['PAGE_PICTURES'];
@@ -83,6 +83,35 @@ async function checkLayout(page: Page, name: string): Promise<void> {
     assert.deepEqual(overflowing, [], `${name} at ${width} px`);
   }
 }
+
+/** From now on, keeps each state of the page in which `condition` holds. The function returns their texts. */
+async function recordStates(page: Page, condition: string): Promise<() => Promise<unknown>> {
+  const seen = await page.evaluateHandle(`(() => {
+    const seen = new Set();
+    new MutationObserver(() => {
+      const text = document.querySelector('.top').innerText;
+      if (${condition}) seen.add(text);
+    }).observe(document.body, { subtree: true, childList: true, characterData: true });
+    return seen;
+  })()`);
+  return () => seen.evaluate((texts) => [...(texts as Set<string>)]);
+}
+
+/** The lowest contrast of any text with its ground, as WCAG defines it. Nothing may be translucent. */
+const lowestContrast = `(() => {
+  const luminance = (colour) => colour.match(/[\\d.]+/g).slice(0, 3)
+    .map((part) => part / 255).map((part) => part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4)
+    .reduce((sum, part, index) => sum + part * [0.2126, 0.7152, 0.0722][index], 0.05);
+  const groundOf = (box) => {
+    const { backgroundColor } = getComputedStyle(box);
+    return backgroundColor === 'rgba(0, 0, 0, 0)' ? groundOf(box.parentElement) : backgroundColor;
+  };
+  return Math.min(...[...document.querySelectorAll('body *')].map((box) => {
+    const { color, opacity } = getComputedStyle(box);
+    const ratio = luminance(color) / luminance(groundOf(box));
+    return opacity < 1 ? 0 : box.innerText ? Math.max(ratio, 1 / ratio) : Infinity;
+  }));
+})()`;
 
 const electing = (...names: string[]): string[] => [
   '--check',
@@ -121,7 +150,25 @@ test('P9.8: the page shows hidden trouble, and states nothing false', async (t) 
     await page.getByRole('row', { name: /^Late up .* the others/ }).waitFor();
     await page.getByLabel('Find a member').fill('127.0.0.1');
     await page.getByText('5 members', { exact: true }).waitFor();
+    await page.getByRole('button', { name: 'Table' }).click();
+    await page.getByLabel('Find a member').fill('nobody');
+    await page.getByText('No member matches “nobody”.').waitFor();
+    await page.getByLabel('Find a member').clear();
   });
+
+  await t.test(
+    'a new leader is never its own next, and only the history times the gaps',
+    async () => {
+      const ownNext = await recordStates(page, '/^(\\w)$[^]*next: \\1/m.test(text)');
+      for (const next of ['c', 'a', 'b']) {
+        await order('step-down', 'payments');
+        await row('payments').getByText(`next: ${next}`).waitFor();
+        await verdict.getByText('All is well.', { exact: true }).waitFor();
+      }
+      assert.deepEqual(await ownNext(), []);
+      assert.doesNotMatch(await page.getByLabel('What happened').innerText(), /\d\sm?s\b/);
+    },
+  );
 
   await t.test('paused standbys', async () => {
     for (const id of ['b', 'c']) await order('pause', id);
@@ -136,15 +183,24 @@ test('P9.8: the page shows hidden trouble, and states nothing false', async (t) 
   await t.test('a freeze of the node marks the page as old, and blames no leader', async () => {
     await page.setViewportSize({ width: 390, height: 400 });
     await page.getByLabel('What happened').scrollIntoViewIfNeeded();
+    const contradictions = await recordStates(page, '/All is well[^]*No valid leader/.test(text)');
     node.pause();
     await row('payments').getByText('Unknown who leads').waitFor();
     const { y = -1 } = (await page.getByText(/page is out of date/).boundingBox()) ?? {};
     assert.ok(y >= 0, 'the banner stays in view');
     assert.equal(await page.getByText('All is well.', { exact: true }).count(), 0);
+    assert.deepEqual(await contradictions(), []);
+    await eventually('the title', async () => (await page.title()).startsWith('Out of date'));
+    for (const colorScheme of ['dark', 'light'] as const) {
+      await page.emulateMedia({ colorScheme });
+      const contrast = await page.evaluate<number>(lowestContrast);
+      assert.ok(contrast >= 4.5, `the contrast is ${contrast} in the ${colorScheme} scheme`);
+    }
+    await checkLayout(page, 'old');
     node.resume();
     await verdict.getByText('All is well.', { exact: true }).waitFor();
     await page.getByText(/This node was frozen/).waitFor();
-    assert.equal(await page.getByText(/No renewal|nobody led/).count(), 0);
+    assert.equal(await page.getByText(/No renewal/).count(), 0);
   });
 
   await t.test('a job that fails, and is retired, with a wrong clock in the browser', async () => {
@@ -155,7 +211,7 @@ test('P9.8: the page shows hidden trouble, and states nothing false', async (t) 
       .waitFor();
     await order('runs', 'report', '--now');
     await row('report', '.warn')
-      .getByText(/^Job failed/)
+      .getByText(/^Job failed on r\d \(started .* ago\)/)
       .waitFor();
     for (const each of replicas) each.signal('SIGTERM');
     await verdict.getByText(/unless it was retired/).waitFor();
@@ -192,23 +248,46 @@ for (const count of [5, 1_000]) {
     const scene = await sceneOf(t);
     if (scene === undefined) return;
     const { page, row, start, url, verdict } = scene;
-    const long = 'payments_europe_west_1_primary';
+    const long = 'payments_europe_west_1_primary'.padEnd(50, 'x');
     const names = [
       long,
       ...Array.from({ length: count - 1 }, (_, index) => `job-${count - 1 - index}`),
     ];
-    for (const id of ['a', 'b']) await start('elector', id, '--ttl', '30s', ...electing(...names));
+    const standby = 'standby'.padEnd(50, 'x');
+    for (const id of ['a', standby])
+      await start('elector', id, '--ttl', '30s', ...electing(...names));
     await page.goto(url);
     await verdict.getByText('All is well.').waitFor();
     const shown = await page.locator('.election .name').allTextContents();
     assert.deepEqual(shown.slice(0, 4), ['job-1', 'job-2', 'job-3', 'job-4']);
-    await page.getByLabel('Find an election').fill('EUROPE');
+    const heading = (name: string): Locator => page.getByRole('heading', { name });
+    const filter = page.getByLabel('Find an election');
+    await filter.fill('EUROPE');
     await row('job-1').waitFor({ state: 'detached' });
+    await heading(`History of ${long}`).waitFor();
+    await heading(`Who knows the leader of ${long}`).waitFor();
+    await filter.fill('standby');
+    await row('job-1').waitFor();
+    await filter.fill('nosuch');
+    await page.getByText('No election matches.').waitFor();
+    assert.equal(await heading('History').count(), 0);
+    await page.goto(`${url}#election=nosuch`);
+    await page.getByText('This node knows no election named “nosuch”.').waitFor();
+    assert.equal(await heading('History').count(), 0);
+    await filter.fill('EUROPE');
     await page.getByRole('button', { name: long }).click();
     await page.reload();
     await page.getByRole('heading', { name: `History of ${long}` }).waitFor();
     await row(long, '.good').waitFor();
     await checkLayout(page, String(count));
+    const secondsLeft = async (): Promise<number> =>
+      Number(/[\d.]+/.exec(await row(long).locator('.lease').innerText()));
+    let before = Infinity;
+    if (count > 5)
+      await eventually(
+        'a renewal to reach the page',
+        async () => before < (before = await secondsLeft()),
+      );
   });
 }
 

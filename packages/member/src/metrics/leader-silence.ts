@@ -10,8 +10,6 @@ export class LeaderSilence {
   #leader: { readonly id: NodeId; readonly version: Version } | undefined;
   /** When the most recent leader last published a record itself. Undefined if this member has seen no such record. */
   #leaderPublishedAtMs: number | undefined;
-  /** When `isSilent` becomes true. Infinity if the leader retracted its record before it expired. */
-  #silentFromMs = -Infinity;
   #isLastRecordFromOtherElector = false;
   /** When the latest record expires. Undefined until a record arrives. */
   #validUntilMs: number | undefined;
@@ -24,11 +22,6 @@ export class LeaderSilence {
     return this.#leaderPublishedAtMs === undefined
       ? undefined
       : Math.round(nowMs - this.#leaderPublishedAtMs);
-  }
-
-  /** Whether the leader's own record has expired, or another elector had to publish a record on its behalf. */
-  isSilent(nowMs: number): boolean {
-    return nowMs >= this.#silentFromMs;
   }
 
   /**
@@ -51,7 +44,6 @@ export class LeaderSilence {
     if (!isSameLeadership && record.kind === 'leader') {
       this.#leader = { id: record.leader.id, version: record.version };
       this.#leaderPublishedAtMs = undefined;
-      this.#silentFromMs = -Infinity;
     }
     const issuedAtMs = appliedAtMs - ageAtApplyMs;
     const validityMs = record.kind === 'leader' ? record.validityMs : 0;
@@ -60,12 +52,7 @@ export class LeaderSilence {
     // If the leader withdraws its record before the record expires, the leader was working until then. A later
     // withdrawal means that the leader was blocked or has restarted.
     const isTimely = isSameLeadership && !hasExpired && !this.#isLastRecordFromOtherElector;
-    if (isFromLeader && (validityMs > 0 || isTimely)) {
-      this.#leaderPublishedAtMs = issuedAtMs;
-      this.#silentFromMs = validityMs > 0 ? issuedAtMs + validityMs : Infinity;
-    } else if (validityMs > 0) {
-      this.#silentFromMs = Math.min(this.#silentFromMs, issuedAtMs);
-    }
+    if (isFromLeader && (validityMs > 0 || isTimely)) this.#leaderPublishedAtMs = issuedAtMs;
     this.#isLastRecordFromOtherElector = !isFromLeader;
     this.#validUntilMs = Math.max(appliedAtMs, issuedAtMs + validityMs);
   }

@@ -7,7 +7,6 @@ import type { ServerResponse } from 'node:http';
 import { toVisibleJson } from '@herald/core';
 import type { FastifyReply } from 'fastify';
 import { processLimits } from '../limits.ts';
-import { acceptsGzip, Chunk, gzip, identity, type Encoding } from './event-encoding.ts';
 
 export interface ServerEvent {
   /** The last event that a reader has seen, which it sends when it reconnects. One line. */
@@ -24,10 +23,8 @@ const defaults: Readonly<Record<'streamsMax' | 'heartbeatMs' | 'stallTimeoutMs',
   stallTimeoutMs: processLimits.httpStallTimeoutMs,
 };
 
-const greeting = new Chunk(`retry: ${processLimits.httpEventRetryMs}\n\n`);
-const heartbeatChunk = new Chunk(':\n\n');
 /** Keeps each event's bytes, because all readers of the web UI get the same objects. */
-const chunks = new WeakMap<ServerEvent, Chunk>();
+const encoded = new WeakMap<ServerEvent, Buffer>();
 
 export class EventStreams {
   readonly #endings = new Map<AbortController, Promise<void>>();
@@ -45,16 +42,8 @@ export class EventStreams {
    * Sends the events of `source`, each after the previous one was written, until the reader
    * disconnects, the source ends or `close` is called. The signal that `source` was given then
    * aborts, so that the source stops waiting for an event.
-   *
-   * @param isLarge Whether the events are worth compressing.
    */
-  serve(
-    reply: FastifyReply,
-    source: (signal: AbortSignal) => AsyncIterable<ServerEvent>,
-    isLarge = false,
-  ): void {
-    const encoding =
-      isLarge && acceptsGzip(reply.request.headers['accept-encoding']) ? gzip() : identity;
+  serve(reply: FastifyReply, source: (signal: AbortSignal) => AsyncIterable<ServerEvent>): void {
     reply.hijack();
     const ended = new AbortController();
     const { raw } = reply;
@@ -66,10 +55,9 @@ export class EventStreams {
       'cache-control': 'no-store',
       // This header keeps proxies such as nginx from buffering events.
       'x-accel-buffering': 'no',
-      ...encoding.headers,
     });
-    raw.write(Buffer.concat([encoding.start, encoding.bytesOf(greeting)]));
-    const ending = this.#pump(raw, encoding, source, ended.signal).finally(() => {
+    raw.write(`retry: ${processLimits.httpEventRetryMs}\n\n`);
+    const ending = this.#pump(raw, source, ended.signal).finally(() => {
       this.#endings.delete(ended);
     });
     this.#endings.set(ended, ending);
@@ -83,28 +71,27 @@ export class EventStreams {
 
   async #pump(
     raw: ServerResponse,
-    encoding: Encoding,
     source: (signal: AbortSignal) => AsyncIterable<ServerEvent>,
     signal: AbortSignal,
   ): Promise<void> {
     const heartbeat = setInterval(() => {
       // A reader that has unread events needs no heartbeat.
-      if (raw.writableLength === 0) raw.write(encoding.bytesOf(heartbeatChunk));
+      if (raw.writableLength === 0) raw.write(':\n\n');
     }, this.#bounds.heartbeatMs);
     try {
       for await (const event of source(signal)) {
         // Check `destroyed` too, because it is set before the signal aborts. If the source always
         // has an event ready, this loop would keep the abort from ever being delivered.
         if (signal.aborted || raw.destroyed) break;
-        const chunk = chunks.getOrInsertComputed(event, () => new Chunk(textOf(event)));
-        await this.#send(raw, encoding.bytesOf(chunk), signal);
+        const bytes = encoded.getOrInsertComputed(event, () => Buffer.from(textOf(event)));
+        await this.#send(raw, bytes, signal);
       }
     } catch {
       // The reader reconnects when its stream ends. Retrying here would only fail again.
       raw.destroy();
     } finally {
       clearInterval(heartbeat);
-      await end(raw, encoding.end());
+      await end(raw);
     }
   }
 
@@ -132,9 +119,9 @@ function textOf({ id, event, data }: ServerEvent): string {
 }
 
 /** Ends the response, and disconnects a reader that does not read the end in time. */
-async function end(raw: ServerResponse, last: Buffer): Promise<void> {
+async function end(raw: ServerResponse): Promise<void> {
   if (raw.destroyed || raw.writableFinished) return;
   const late = setTimeout(() => raw.destroy(), processLimits.httpEndTimeoutMs);
-  await new Promise<void>((resolve) => raw.once('close', resolve).end(last, resolve));
+  await new Promise<void>((resolve) => raw.once('close', resolve).end(resolve));
   clearTimeout(late);
 }

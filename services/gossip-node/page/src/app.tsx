@@ -3,14 +3,15 @@ import type { VNode } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { formatSpan } from '@herald/core/wording';
 import type { ElectionFacts, ElectionReport, Role } from './contract.ts';
-import { Elections, rowsOf } from './elections.tsx';
+import { Elections, isFound, rowsOf } from './elections.tsx';
+import { Clock } from './clock.tsx';
 import { followNode, noNews, type News } from './feed.ts';
 import { HistoryPanel } from './history-panel.tsx';
 import { LabButtons } from './lab-buttons.tsx';
 import { Timeline } from './timeline.tsx';
 import { TreePanel } from './tree-panel.tsx';
 import { useCensus } from './use-census.ts';
-import { useNow } from './use-now.ts';
+import { standingVerdict, titleOf } from './standing-verdict.ts';
 import { Verdict } from './verdict.tsx';
 
 /** The tree of a cluster up to this size shows little, so the history comes first and the tree is drawn smaller. */
@@ -26,29 +27,29 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
   };
   const { node, dayOffsetMs, elections, electionsAtMs, members, reports, timeline, lostSinceMs } =
     news;
+  const [filter, setFilter] = useState('');
   const rows = useMemo(() => rowsOf(elections, reports), [elections, reports]);
   // The page opens on an election in trouble, and then stays with it.
   const opening = useMemo(
     () => (rows.find(({ facts }) => facts?.status !== 'current') ?? rows[0])?.election,
     [rows.length > 0],
   );
-  const rowOf = (name: unknown) => rows.find(({ election }) => election === name);
-  const { election, facts, report } = rowOf(chosen) ?? rowOf(opening) ?? rows[0] ?? {};
-  const query = useCensus(facts, members);
+  const found = useMemo(() => rows.filter((row) => isFound(row, filter)), [rows, filter]);
+  const rowOf = (name: unknown) => found.find(({ election }) => election === name);
+  const isUnknown = chosen !== null && filter === '' && rowOf(chosen) === undefined;
+  const shown = isUnknown ? undefined : (rowOf(chosen) ?? rowOf(opening) ?? found[0]);
+  const { election, facts, report } = shown ?? {};
+  const query = useCensus(facts, members, news.verdict.isCountOpen === true);
   const isLost = lostSinceMs !== undefined;
-  const verdict = isLost
-    ? { ...noNews.verdict, headline: 'It is unknown whether all is well.' }
-    : news.verdict;
+  const title = titleOf(news);
+  useEffect(() => {
+    document.title = title;
+  }, [title]);
   const roles = useMemo(() => rolesOf(facts, report), [facts?.status, facts?.leader?.id, report]);
   const past = election !== undefined && (
     <HistoryPanel election={election} facts={facts} isLost={isLost} />
   );
   const isSmall = members.filter(({ standing }) => standing !== 'left').length <= smallClusterMax;
-  const trouble = verdict.kind === 'problem' && verdict.findings[0]?.text;
-  const title = [trouble, node?.cluster, 'Herald'].filter(Boolean).join(' – ');
-  useEffect(() => {
-    document.title = title;
-  }, [title]);
   return (
     <>
       <header>
@@ -59,17 +60,29 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
       </header>
       {!news.isConnecting && (
         <main class={isLost ? 'old' : ''}>
-          <div class="top">
-            <Verdict {...verdict} />
-            <Elections
-              rows={rows}
-              isLost={isLost}
-              choose={choose}
-              updatedAtMs={electionsAtMs}
-              dayOffsetMs={dayOffsetMs}
-              chosen={election}
-            />
-          </div>
+          <Clock everyMs={200}>
+            {(nowMs) => (
+              <div class="top">
+                <Verdict {...standingVerdict(news, rows, nowMs)} dayMs={nowMs + dayOffsetMs} />
+                {isUnknown && (
+                  <p class="unknown-election" role="status">
+                    This node knows no election named “{chosen}”.
+                  </p>
+                )}
+                <Elections
+                  count={rows.length}
+                  found={found}
+                  filter={filter}
+                  setFilter={setFilter}
+                  isLost={isLost}
+                  choose={choose}
+                  sinceUpdateMs={nowMs - electionsAtMs}
+                  dayMs={nowMs + dayOffsetMs}
+                  chosen={election}
+                />
+              </div>
+            )}
+          </Clock>
           <div class={isSmall ? 'panels small' : 'panels'}>
             {isSmall && past}
             <TreePanel
@@ -77,13 +90,15 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
               roles={roles}
               query={query}
               facts={facts}
+              election={election}
+              isCountOpen={news.verdict.isCountOpen === true}
               key={election ?? ''}
             />
             {!isSmall && past}
           </div>
           <aside>
             {node?.lab === true && <LabButtons token={token} isLost={isLost} />}
-            <Timeline events={timeline} facts={facts} dayMs={performance.now() + dayOffsetMs} />
+            <Timeline events={timeline} dayMs={performance.now() + dayOffsetMs} />
           </aside>
         </main>
       )}
@@ -106,13 +121,15 @@ function Connection({
   readonly nodeId: string | undefined;
   readonly lostSinceMs: number | undefined;
 }): VNode {
-  const nowMs = useNow(1_000);
   if (lostSinceMs !== undefined) {
-    const forMs = formatSpan(Math.max(1_000, nowMs - lostSinceMs));
+    const since = (nowMs: number): string => formatSpan(Math.max(1_000, nowMs - lostSinceMs));
     return (
       <p class="lost" role="alert">
-        No connection to {nodeId ?? 'the node'} <span aria-live="off">for {forMs}</span>, so this
-        page is out of date
+        No connection to {nodeId ?? 'the node'}{' '}
+        <span aria-live="off">
+          for <Clock everyMs={1_000}>{since}</Clock>
+        </span>
+        , so this page is out of date
       </p>
     );
   }

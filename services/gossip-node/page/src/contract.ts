@@ -37,13 +37,22 @@ export interface ElectionFacts {
   readonly validForMs: number;
 }
 
+/** For each entry of the last `elections`, how old its record is, and for how long it is still valid. */
+export type Leases = readonly (readonly [ageMs: number, validForMs: number])[];
+
 export interface VerdictFacts {
   readonly kind: 'well' | 'warning' | 'problem' | 'unknown';
   readonly headline: string;
   /** The most severe first. */
   readonly findings: readonly Finding[];
-  /** What `herald status` checks, and this node does not. */
-  readonly unchecked?: string | undefined;
+  /** What `herald status` checks and this node does not, or what the lab is doing. */
+  readonly note?: string | undefined;
+  /** How often the node asks the electors. */
+  readonly everyMs?: number;
+  /** When all members last confirmed the newest leader, in milliseconds since 1970. */
+  readonly countedAtMs?: number | undefined;
+  /** Whether the node is waiting for members to confirm that leader. */
+  readonly isCountOpen?: boolean;
 }
 
 export interface Finding {
@@ -77,7 +86,7 @@ export interface JobFacts {
   readonly heldBy?: string | undefined;
   readonly last?:
     | {
-        readonly dueMs: number;
+        readonly begunMs: number;
         readonly electorId: string;
         readonly result: 'running' | 'ok' | 'failed' | 'cut-off';
       }
@@ -109,25 +118,10 @@ export interface PastEvent {
   readonly members?: readonly string[];
   /** How many members share this event. `members` names the first of them. */
   readonly count?: number;
-  /** Counts from the end of the former leader's lease, like `herald_leader_missing_seconds_total`. */
-  readonly withoutLeaderMs?: number;
-  /**
-   * Counts from the former leader's last own record, like `herald_leader_unheard_seconds_total`. After a lost machine
-   * it exceeds the true outage by up to one renewal interval. With `frozen`, it is how long this node was frozen.
-   */
+  /** With `frozen`, for how long this node was frozen. */
   readonly unheardMs?: number;
-  /**
-   * Set if the former leader retracted its record, or was succeeded, before it fell silent, as in a hand-over.
-   * `unheardMs` can then include the ordinary time between two renewals, which is no outage.
-   */
-  readonly endedInTime?: true;
   /** Set if this state began earlier, and `at` is only when the node learnt of it. */
   readonly beganEarlier?: true;
-  /**
-   * Set if this leadership was under way before the node heard of it again. The times above then show how long the node
-   * had no news, and no outage.
-   */
-  readonly wasMissed?: true;
 }
 
 /** The answer of `GET /v1/elections/{election}/history`. */
@@ -184,5 +178,6 @@ export interface LabTarget {
   readonly name: string;
   readonly members?: readonly string[];
   readonly state: 'running' | 'stopped' | 'cut-off' | 'dead';
-  readonly actions: readonly LabAction[];
+  /** For each action that is not possible now, why not. */
+  readonly refusals: Readonly<Partial<Record<LabAction, string>>>;
 }

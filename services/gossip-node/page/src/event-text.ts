@@ -10,25 +10,13 @@ interface EventText {
 }
 
 export function describeEvent(event: PastEvent): EventText {
-  const { kind, election = '', leaderId = 'nobody', epoch = '?', cause, withoutLeaderMs } = event;
+  const { kind, election = '', leaderId = 'nobody', epoch = '?', cause, unheardMs = 0 } = event;
   const { beganEarlier = false } = event;
-  const unheardMs = silenceMs(event);
   const because = cause === undefined ? [] : [cause];
   const earlier = beganEarlier ? ['began before this node heard of it'] : [];
   switch (kind) {
     case 'leader': {
-      const gap =
-        withoutLeaderMs === undefined
-          ? []
-          : [
-              `${formatSpan(withoutLeaderMs)} without a ${unheardMs === undefined ? 'leader' : 'lease'}`,
-            ];
-      const unheard =
-        unheardMs === undefined ? [] : [`former leader last heard ${formatSpan(unheardMs)} before`];
-      const times = event.wasMissed
-        ? [`this node knew no leader for ${formatSpan(withoutLeaderMs ?? 0)}`]
-        : [...unheard, ...gap];
-      const detail = [`epoch ${epoch}`, ...earlier, ...times, ...because].join(' · ');
+      const detail = [`epoch ${epoch}`, ...earlier, ...because].join(' · ');
       return { tone: 'good', headline: `${leaderId} leads ${election}`, detail };
     }
     case 'vacant':
@@ -45,7 +33,7 @@ export function describeEvent(event: PastEvent): EventText {
     case 'frozen':
       return {
         tone: 'plain',
-        headline: `This node was frozen for ${formatSpan(unheardMs ?? 0)}`,
+        headline: `This node was frozen for ${formatSpan(unheardMs)}`,
         detail: '',
       };
     case 'unreachable':
@@ -60,11 +48,6 @@ export function describeEvent(event: PastEvent): EventText {
   }
 }
 
-/** For how long the former leader had been silent. Undefined after a hand-over, because it worked until then. */
-function silenceMs({ endedInTime, unheardMs }: PastEvent): number | undefined {
-  return endedInTime ? undefined : unheardMs;
-}
-
 function membersOf(
   { members = [], count = members.length, cause }: PastEvent,
   what: string,
@@ -77,17 +60,4 @@ function membersOf(
     headline: `${counted(count, 'member')} ${what}${because}`,
     detail: listed(members, count, 5),
   };
-}
-
-/** Counts the leaderships of an election in these events, and adds up the gaps. Empty if there is none. */
-export function describeLeaderships(events: readonly PastEvent[], election: string): string {
-  const changes = events.filter((event) => event.kind === 'leader' && event.election === election);
-  if (changes.length === 0) return '';
-  // A leader whose record has expired can return in the same epoch. After a restore an epoch can recur, but not twice in a row.
-  const count = changes.filter(({ epoch }, index) => epoch !== changes[index - 1]?.epoch).length;
-  const ms = changes
-    .filter(({ wasMissed }) => !wasMissed)
-    .reduce((sum, each) => sum + (silenceMs(each) ?? each.withoutLeaderMs ?? 0), 0);
-  const total = ms > 0 ? ` In total, nobody led for about ${formatSpan(ms)}.` : '';
-  return `This node has seen ${counted(count, 'leadership')} of ${election}.${total}`;
 }

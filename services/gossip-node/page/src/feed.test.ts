@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { followNode } from './feed.ts';
+import type { ElectionFacts } from './contract.ts';
+import { followNode, renewed } from './feed.ts';
 
 test('a silent stream is replaced although the node answers', async (t) => {
   let nowMs = 1_000;
@@ -27,4 +28,16 @@ test('a silent stream is replaced although the node answers', async (t) => {
   stop();
   globalThis.EventSource = before;
   assert.equal(opened, 2);
+});
+
+test('new leases bring all times of the elections up to date', () => {
+  const times = { ageMs: 900, validForMs: 100, sinceMs: 5_000, unheardMs: 900 } as ElectionFacts;
+  const leases = [
+    [20, 980],
+    [1_400, 0],
+  ] as const;
+  assert.deepEqual(renewed([times, times], leases, 500), [
+    { ageMs: 20, validForMs: 980, sinceMs: 5_500 },
+    { ageMs: 1_400, validForMs: 0, sinceMs: 5_500, unheardMs: 1_400 },
+  ]);
 });

@@ -5,6 +5,7 @@
 import type {
   ElectionFacts,
   ElectionReport,
+  Leases,
   MemberSummary,
   NodeFacts,
   PastEvent,
@@ -26,7 +27,7 @@ const tryAgainMs = 2_000;
 const replaceSilentMs = 20_000;
 const asleepMs = 1_000;
 
-const parts = ['node', 'verdict', 'reports', 'elections', 'members', 'timeline'] as const;
+const parts = ['node', 'verdict', 'reports', 'elections', 'leases', 'members', 'timeline'] as const;
 
 export interface News {
   readonly node?: NodeFacts;
@@ -55,6 +56,21 @@ export const noNews: News = {
   timeline: [],
   isConnecting: true,
 };
+
+/** @param passedMs The time since the elections were brought up to date. */
+export function renewed(
+  elections: readonly ElectionFacts[],
+  leases: Leases,
+  passedMs: number,
+): readonly ElectionFacts[] {
+  return elections.map(({ unheardMs, ...facts }, index) => {
+    const [ageMs, validForMs] = leases[index] ?? [facts.ageMs + passedMs, 0];
+    // A leader with a lease may have been heard since. The node tells that when the lease ends.
+    const unheard = validForMs === 0 &&
+      unheardMs !== undefined && { unheardMs: unheardMs + passedMs };
+    return { ...facts, ageMs, validForMs, sinceMs: facts.sinceMs + passedMs, ...unheard };
+  });
+}
 
 export function followNode(onNews: (news: News) => void): () => void {
   let news = noNews;
@@ -85,8 +101,16 @@ export function followNode(onNews: (news: News) => void): () => void {
         // After connecting, the node sends the timeline last, so the page then has everything.
         const isConnecting = news.isConnecting && part !== 'timeline';
         update({
-          [part]: value,
-          ...(part === 'elections' && { electionsAtMs: lastSignMs }),
+          ...(part === 'leases'
+            ? {
+                elections: renewed(
+                  news.elections,
+                  value as Leases,
+                  lastSignMs - news.electionsAtMs,
+                ),
+              }
+            : { [part]: value }),
+          ...((part === 'elections' || part === 'leases') && { electionsAtMs: lastSignMs }),
           ...(part === 'node' && { dayOffsetMs: (value as NodeFacts).nowMs - lastSignMs }),
           isConnecting,
           lostSinceMs: undefined,

@@ -4,9 +4,9 @@ import { jobText } from './job-text.ts';
 
 test('the text of a job says how its last run ended, and when the next one is due', () => {
   const hour = 3_600_000;
-  const last = { dueMs: 3 * hour, electorId: 'db-1', result: 'failed' } as const;
+  const last = { begunMs: 3 * hour, electorId: 'db-1', result: 'failed' } as const;
   const job = { isOverdue: false, last, nextDueMs: 27 * hour };
-  assert.equal(jobText(job, 8 * hour), 'Job failed on db-1, due 5 h ago; next in 19 h');
+  assert.equal(jobText(job, 8 * hour), 'Job failed on db-1 (started 5 h ago); next in 19 h');
   assert.match(jobText(job, 27 * hour + 900), /; next is due$/);
   assert.equal(
     jobText({ isOverdue: true, nextDueMs: hour }, hour + 600_000),

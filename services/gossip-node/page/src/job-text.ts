@@ -9,7 +9,7 @@ export function jobText({ heldBy, isOverdue, last, nextDueMs }: JobFacts, nowMs:
   const ran =
     last === undefined
       ? 'has not run yet'
-      : `${results[last.result]} on ${last.electorId}, due ${formatSpan(Math.max(0, nowMs - last.dueMs))} ago`;
+      : `${results[last.result]} on ${last.electorId} (started ${formatSpan(Math.max(0, nowMs - last.begunMs))} ago)`;
   if (heldBy !== undefined) return `Job ${ran}; held by ${heldBy}`;
   if (nextDueMs === undefined) return `Job ${ran}`;
   const waitMs = nextDueMs - nowMs;

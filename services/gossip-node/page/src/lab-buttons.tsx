@@ -1,6 +1,6 @@
 /** The lab's buttons, which break and repair processes. */
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LabAction, LabTarget } from './contract.ts';
 
 const askEveryMs = 1_000;
@@ -15,13 +15,17 @@ const labels: Readonly<Record<LabAction, string>> = {
   start: 'Start',
 };
 
-/** Each button keeps its place and its focus, whatever the state. It shows the action that is possible, or else the first. */
-const places = [
-  ['kill', 'start'],
-  ['stop', 'continue'],
-  ['cut-off', 'heal'],
-  ['step-down'],
-] as const;
+/**
+ * Each button keeps its place and its focus, whatever the state. The repairs have a place of their own, so that pressing a
+ * button twice cannot undo its action.
+ */
+const faults = ['kill', 'stop', 'cut-off', 'step-down'] as const;
+const repairs = {
+  running: 'start',
+  dead: 'start',
+  stopped: 'continue',
+  'cut-off': 'heal',
+} as const;
 
 const wrongToken =
   'This page lacks the token of this lab. Open the address that the lab has printed.';
@@ -36,23 +40,26 @@ export function LabButtons({ token, isLost }: LabButtonsProps): VNode {
   const [targets, setTargets] = useState<readonly LabTarget[]>([]);
   const [trouble, setTrouble] = useState<string>();
   const [message, setMessage] = useState('');
-  const look = (): void => {
-    void ask<readonly LabTarget[]>(token, 'lab/targets').then((answer) => {
-      setTrouble(typeof answer === 'string' ? answer : undefined);
-      if (typeof answer !== 'string') setTargets(answer);
-    });
+  const pending = useRef(new Set<string>()).current;
+  const look = async (): Promise<void> => {
+    const answer = await ask<readonly LabTarget[]>(token, 'lab/targets');
+    setTrouble(typeof answer === 'string' ? answer : undefined);
+    if (typeof answer !== 'string') setTargets(answer);
   };
   useEffect(() => {
-    look();
-    const timer = setInterval(look, askEveryMs);
+    void look();
+    const timer = setInterval(() => void look(), askEveryMs);
     return () => clearInterval(timer);
   }, [token]);
   const act = async (action: LabAction, target: string): Promise<void> => {
-    setMessage(`${labels[action]}: ${target} …`);
     const body = JSON.stringify({ action, target });
+    if (pending.has(body)) return;
+    pending.add(body);
+    setMessage(`${labels[action]}: ${target} …`);
     const answer = await ask<{ readonly text: string }>(token, 'lab/actions', body);
     setMessage(typeof answer === 'string' ? `${labels[action]} failed: ${answer}` : answer.text);
-    look();
+    await look();
+    pending.delete(body);
   };
   const obstacle = isLost ? noConnection : trouble;
   const waiting = targets.length === 0 ? 'The buttons come when the demonstration has ended.' : '';
@@ -60,21 +67,21 @@ export function LabButtons({ token, isLost }: LabButtonsProps): VNode {
     <section class="lab" aria-label="Break something">
       <h2>Break something</h2>
       <ul>
-        {targets.map(({ id, name, state, actions }) => (
+        {targets.map(({ id, name, state, refusals }) => (
           <li key={id} class={state}>
             <span class="target">{name}</span>
-            {actions.includes('step-down') && <span class="leads">leads</span>}
+            {refusals['step-down'] === undefined && <span class="leads">leads</span>}
             {state !== 'running' && <span class="state">{state.replace('-', ' ')}</span>}
             <span class="actions">
-              {places.map((place) => {
-                const action = place.find((each) => actions.includes(each)) ?? place[0];
-                const isPossible = obstacle === undefined && actions.includes(action);
+              {[...faults, repairs[state]].map((action) => {
+                const refusal = obstacle ?? refusals[action];
                 return (
                   <button
-                    aria-disabled={!isPossible}
+                    aria-disabled={refusal !== undefined}
                     aria-label={`${labels[action]} ${name}`}
-                    // The second click of a double click would undo the first.
-                    onClick={({ detail }) => isPossible && detail < 2 && void act(action, id)}
+                    title={refusal}
+                    // A finger or a keyboard shows no title, so pressing the button tells the reason too.
+                    onClick={() => (refusal ? setMessage(refusal) : void act(action, id))}
                   >
                     {labels[action]}
                   </button>

@@ -12,4 +12,9 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'standing-verdict.ts',
+    tests: ['./standing-verdict'],
+    edits: [['P9.8', 'all is well above a lease that has ended', 'hasLapsed ?', 'false ?']],
+  },
 ];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { describeEvent, describeLeaderships } from './event-text.ts';
+import { describeEvent } from './event-text.ts';
 import { keepUnits, listed, parseVisible } from './texts.ts';
 import { describeReplay, describeWave, waveOf } from './wave.ts';
 
@@ -16,7 +16,7 @@ describe('texts of the page', () => {
     assert.equal(listed(['a', 'b'], 1_002), 'a, b and 1,000 more');
   });
 
-  it('describe a change with the time without a leader and its cause', () => {
+  it('describe a change with its cause', () => {
     const change = {
       at,
       kind: 'leader',
@@ -24,45 +24,8 @@ describe('texts of the page', () => {
       leaderId: 'a',
       epoch: '17',
     } as const;
-    const event = { ...change, withoutLeaderMs: 62, cause: 'b left' };
-    const detail = 'epoch 17 · 62 ms without a leader · b left';
-    assert.deepEqual(describeEvent(event), { tone: 'good', headline: 'a leads payments', detail });
-    const other = { ...event, election: 'nightly' };
-    const first = { ...change, epoch: '12' };
-    const two =
-      'This node has seen 2 leaderships of payments. In total, nobody led for about 62 ms.';
-    assert.equal(describeLeaderships([first, event, other], 'payments'), two);
-    const again = describeLeaderships([first, change, event], 'payments');
-    assert.equal(again, two, 'a leader that returns in its epoch is counted once');
-  });
-
-  it('do not call it an outage if only this node was cut off', () => {
-    const first = { at, kind: 'leader', election: 'payments', leaderId: 'a', epoch: '17' } as const;
-    const back = { ...first, withoutLeaderMs: 47_000, wasMissed: true } as const;
-    assert.equal(describeEvent(back).detail, 'epoch 17 · this node knew no leader for 47 s');
-    const summary = describeLeaderships([first, back], 'payments');
-    assert.equal(summary, 'This node has seen 1 leadership of payments.');
-  });
-
-  it('count an outage from when the former leader was last heard', () => {
-    const event = {
-      at,
-      kind: 'leader',
-      election: 'payments',
-      epoch: '17',
-      withoutLeaderMs: 200,
-      unheardMs: 13_000,
-    } as const;
-    const detail = 'epoch 17 · former leader last heard 13 s before · 200 ms without a lease';
-    assert.equal(describeEvent(event).detail, detail);
-    assert.match(describeLeaderships([event], 'payments'), /about 13 s/);
-  });
-
-  it('do not count the time between two renewals as an outage after a hand-over', () => {
-    const times = { withoutLeaderMs: 30, unheardMs: 1_500, endedInTime: true } as const;
-    const event = { at, kind: 'leader', election: 'payments', epoch: '17', ...times } as const;
-    assert.equal(describeEvent(event).detail, 'epoch 17 · 30 ms without a leader');
-    assert.match(describeLeaderships([event, event], 'payments'), /about 60 ms/);
+    const text = { tone: 'good', headline: 'a leads payments', detail: 'epoch 17 · b left' };
+    assert.deepEqual(describeEvent({ ...change, cause: 'b left' }), text);
   });
 
   it('do not date a leadership or a member from the start of the node', () => {

@@ -1,4 +1,5 @@
 /** Formats numbers, lists and texts from other processes for display. */
+import { formatSpan } from '@herald/core/wording';
 
 /**
  * Matches invisible characters. Joiners after a non-ASCII character are exempt, because emoji and
@@ -23,6 +24,13 @@ function escaped(character: string): string {
 /** Keeps each number on one line with its unit. */
 export function keepUnits(text: string): string {
   return text.replace(/(?<=\d) (?=(?:ms|s|min|h|days)\b)/g, '\u00a0');
+}
+
+/** An age in whole seconds, which would otherwise flicker. */
+export function ago(ms: number): string {
+  return ms < 1_000
+    ? 'just now'
+    : `${ms < 10_000 ? `${Math.floor(ms / 1_000)} s` : formatSpan(ms)} ago`;
 }
 
 export function counted(count: number, what: string): string {

@@ -1,11 +1,12 @@
 /** Which members know the newest change, and the path of the news. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { Clock } from './clock.tsx';
 import type { ElectionFacts, MemberSummary, Role } from './contract.ts';
 import { dotsOf, type Dot } from './dots.ts';
 import { changeOf, holds, knowledgeOf, type Knowledge } from './knowledge.ts';
 import { MemberTable } from './member-table.tsx';
-import { counted, listed, matches } from './texts.ts';
+import { ago, counted, keepUnits, listed, matches } from './texts.ts';
 import { TreeCanvas } from './tree-canvas.tsx';
 import type { CensusQuery } from './use-census.ts';
 import { describeReplay, describeWave, waveOf } from './wave.ts';
@@ -20,12 +21,16 @@ interface TreePanelProps {
   readonly members: readonly MemberSummary[];
   readonly roles: ReadonlyMap<string, Role>;
   readonly query: CensusQuery;
-  /** The election whose change is shown. Undefined while none is known. */
+  /** The election whose change is shown. Without one, the panel only shows the members. */
+  readonly election: string | undefined;
   readonly facts: ElectionFacts | undefined;
+  /** Whether the node's own count, which is newer than the page's, lacks members. */
+  readonly isCountOpen: boolean;
 }
 
-export function TreePanel({ members, roles, query, facts }: TreePanelProps): VNode {
-  const { census, earlier, problem = '', ask } = query;
+export function TreePanel(props: TreePanelProps): VNode {
+  const { members, roles, query, election, facts, isCountOpen } = props;
+  const { census, atMs = 0, earlier, problem = '', ask } = query;
   const [search, setSearch] = useState('');
   const [isTable, setIsTable] = useState(false);
   const [replays, setReplays] = useState(0);
@@ -54,20 +59,29 @@ export function TreePanel({ members, roles, query, facts }: TreePanelProps): VNo
   const news = `${facts?.status === 'vacant' ? 'the end of ' : ''}epoch ${facts?.version.epoch}`;
   return (
     <section class="tree" aria-label="Who knows">
+      <h2>{election === undefined ? 'Members' : `Who knows the leader of ${election}`}</h2>
       <div class="summary">
         {facts !== undefined &&
           (census === undefined || isOld ? (
             <p class="muted">{problem || `Asking all members whether they know ${news} …`}</p>
           ) : (
-            <KnowledgeSummary news={news} hasLeader={hasLeader} {...knowledgeOf(census, members)} />
+            <KnowledgeSummary
+              news={news}
+              hasLeader={hasLeader}
+              isCountOpen={isCountOpen}
+              {...knowledgeOf(census, members)}
+            />
           ))}
-        {census !== undefined && !isOld && problem !== '' && (
-          <p class="muted">Could not ask again: {problem}</p>
+        {census !== undefined && !isOld && (
+          <p class="muted">
+            Asked <Clock everyMs={1_000}>{(nowMs) => ago(nowMs - atMs)}</Clock>
+            {problem !== '' && `. Could not ask again: ${problem}`}
+          </p>
         )}
         {census !== undefined && !isOld && (
           <p class="wave">
             {waveMs === undefined ? (
-              `The update spread: ${describeWave(wave)}`
+              keepUnits(`The update spread: ${describeWave(wave)}`)
             ) : (
               <span aria-hidden="true">{describeReplay(wave, waveMs)}</span>
             )}
@@ -85,11 +99,20 @@ export function TreePanel({ members, roles, query, facts }: TreePanelProps): VNo
         <button onClick={() => setReplays(replays + 1)} disabled={census === undefined || isTable}>
           Replay
         </button>
-        <button onClick={ask}>Ask again</button>
+        <button onClick={ask} disabled={facts === undefined}>
+          Ask again
+        </button>
         <button aria-pressed={isTable} onClick={() => setIsTable(!isTable)}>
           Table
         </button>
       </div>
+      {search !== '' && (
+        <p class="matches" role="status">
+          {matching.length === 0
+            ? `No member matches “${search}”.`
+            : `Found: ${listed(matching.map(({ id }) => id))}`}
+        </p>
+      )}
       {isTable ? (
         <MemberTable members={matching} roles={roles} census={census} />
       ) : (
@@ -174,16 +197,18 @@ function Legend({ dots, zones, hasLeader }: LegendProps): VNode | null {
 function KnowledgeSummary({
   news,
   hasLeader,
+  isCountOpen,
   knowing,
   all,
   missing,
-}: Knowledge & { news: string; hasLeader: boolean }): VNode {
+}: Knowledge & { news: string; hasLeader: boolean; isCountOpen: boolean }): VNode {
   const isAll = missing.length === 0;
   const reasons = [...new Set(missing.map(({ why }) => why))];
   // A frozen member hides the answers of all that are behind it in the tree, although they may know.
-  const count = reasons.includes('no answer')
-    ? `Not all members have answered whether they know ${news}`
-    : `${isAll ? '✓ ' : ''}${knowing.toLocaleString('en')} of ${counted(all, 'member')} know ${news}`;
+  const count =
+    reasons.includes('no answer') || (isAll && isCountOpen)
+      ? `Not all members have answered whether they know ${news}`
+      : `${isAll ? '✓ ' : ''}${knowing.toLocaleString('en')} of ${counted(all, 'member')} know ${news}`;
   return (
     <div role="status" class={hasLeader ? '' : 'muted'}>
       {hasLeader ? <strong>{count}</strong> : <p>The last update was {news}.</p>}

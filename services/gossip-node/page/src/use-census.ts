@@ -21,6 +21,8 @@ const againMs = { min: 2_000, max: 32_000 } as const;
 interface ElectionCensus {
   readonly election: string;
   readonly census?: Census;
+  /** When the census arrived, by this machine's monotonic clock. */
+  readonly atMs?: number;
   readonly earlier?: readonly CensusEntry[];
   readonly problem?: string;
 }
@@ -29,10 +31,14 @@ export interface CensusQuery extends Omit<ElectionCensus, 'election'> {
   readonly ask: () => void;
 }
 
-/** @param facts The election. Undefined while none is known. */
+/**
+ * @param facts The election. Undefined while none is known.
+ * @param isCountOpen Whether the node's own count lacks members.
+ */
 export function useCensus(
   facts: ElectionFacts | undefined,
   members: readonly MemberSummary[],
+  isCountOpen: boolean,
 ): CensusQuery {
   const { election, version } = facts ?? {};
   const [answer, setAnswer] = useState<ElectionCensus>();
@@ -46,7 +52,7 @@ export function useCensus(
     return () => clearTimeout(timer);
   };
   const change = version && changeOf(version);
-  useEffect(askIn(afterChangeMs), [election, change]);
+  useEffect(askIn(afterChangeMs), [election, change, isCountOpen]);
   const present = members.map(({ id, standing }) => `${id} ${standing}`).join();
   useEffect(askIn(afterMembersMs), [election, present]);
   useEffect(() => {
@@ -85,7 +91,7 @@ async function askAll(election: string): Promise<ElectionCensus> {
     // A replay of the spread shows the members that came later at its end.
     const { allMs } = waveOf(answer.entries);
     const entries = answer.entries.map((each) => (each.isLate ? { ...each, ageMs: allMs } : each));
-    return { election, census: { ...answer, entries } };
+    return { election, census: { ...answer, entries }, atMs: performance.now() };
   } catch {
     return { election, problem: 'the node does not answer' };
   }

@@ -1,12 +1,19 @@
-/** The top of the page: the verdict that the node has found. The page judges nothing itself. */
+/** The top of the page: the verdict that the node has found. */
 import type { VNode } from 'preact';
+import { formatSpan } from '@herald/core/wording';
 import type { VerdictFacts } from './contract.ts';
-import { counted } from './texts.ts';
+import { ago, counted, keepUnits } from './texts.ts';
 
 /** More would push the elections off the screen. */
 const unfoldedMax = 6;
 
-export function Verdict({ kind, headline, findings, unchecked }: VerdictFacts): VNode {
+/** @param props.dayMs The node's time of day. */
+export function Verdict(props: VerdictFacts & { readonly dayMs: number }): VNode {
+  const { kind, headline, findings, note = '', everyMs, countedAtMs, dayMs } = props;
+  const age =
+    everyMs === undefined || countedAtMs === undefined
+      ? ''
+      : `Electors are asked every ${formatSpan(everyMs)}, and all members were last counted ${ago(dayMs - countedAtMs)}. `;
   const shown = findings.filter(({ severity }) => severity !== 'info').slice(0, unfoldedMax);
   const folded = findings.slice(shown.length);
   const more = folded.every(({ severity }) => severity === 'info')
@@ -22,7 +29,7 @@ export function Verdict({ kind, headline, findings, unchecked }: VerdictFacts): 
           <Findings findings={folded} />
         </details>
       )}
-      {kind === 'well' && unchecked !== undefined && <p class="muted">{unchecked}</p>}
+      {kind !== 'problem' && <p class="muted">{keepUnits(age + note)}</p>}
     </section>
   );
 }

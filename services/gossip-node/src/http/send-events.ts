@@ -14,13 +14,12 @@ export function sendEvents(
   streams: EventStreams,
   reply: HttpReply,
   source: (signal: AbortSignal) => AsyncIterable<ServerEvent>,
-  { isLarge = false } = {},
 ): HttpReply {
   if (reply.request.method === 'HEAD') return reply.type('text/event-stream; charset=utf-8').send();
   if (streams.isFull) {
     reply.header('retry-after', '1');
     return sendProblem(reply, 503, 'too-many-watches', 'ask another member of the cluster');
   }
-  streams.serve(reply, source, isLarge);
+  streams.serve(reply, source);
   return reply;
 }

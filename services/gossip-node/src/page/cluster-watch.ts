@@ -3,7 +3,7 @@
  * the electors does not depend on their number.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { messageOf, parseAddress, parseElectionName } from '@herald/core';
+import { messageOf, parseAddress } from '@herald/core';
 import type { Member } from '@herald/member';
 import {
   answered,
@@ -11,29 +11,29 @@ import {
   surveyCluster,
   type AskedElector,
   type ClusterState,
-  type ElectionState,
   type ElectorAnswer,
 } from '@herald/program/verdict';
 import { connectionFailureOf, isElectorStarting, readableReason } from '@herald/wire';
 import { monotonicNowMs } from '@herald/wire/clock';
 import type { AskElector } from './ask-elector.ts';
+import { NewsCount, type CountFacts } from './news-count.ts';
 
 /** The time between two looks grows with what they cost. */
 const everyMs = { min: 1_000, perElector: 20, perCandidacy: 0.5, perMember: 0.1 } as const;
 /** A look counts for this long after the next was due. An older one dates from the last reader, or from before a freeze. */
 const graceMs = 4_000;
-/** An elector that was silent last time delays a look only this long. */
+/** A count of the members, or an elector that was silent last time, delays a look only this long. */
 const silentWaitMs = 200;
 const starting = { tries: 4, everyMs: 400 } as const;
-/** The whole fleet answers a count, so it is repeated only while a member is behind. */
-const recountMs = 10_000;
 
 export type WatchedMember = Pick<Member, 'convergence' | 'listMembers' | 'members'>;
 
-export interface Look {
+export interface Look extends CountFacts {
   readonly state: ClusterState;
   /** When it began, by `monotonicNowMs`. */
   readonly atMs: number;
+  /** The time until the next is due. */
+  readonly everyMs: number;
 }
 
 export class ClusterWatch {
@@ -44,11 +44,12 @@ export class ClusterWatch {
   #isLooking = false;
   readonly #silences = new Map<string, ElectorAnswer>();
   readonly #asking = new Map<string, Promise<ElectorAnswer>>();
-  #count: { readonly key: string; dueMs: number; news?: ElectionState['news'] } | undefined;
+  #count: NewsCount;
 
   constructor(member: WatchedMember, ask: Pick<AskElector, 'status'>) {
     this.#member = member;
     this.#ask = ask;
+    this.#count = new NewsCount(member);
   }
 
   get last(): Look | undefined {
@@ -57,11 +58,14 @@ export class ClusterWatch {
 
   /** Begins a look if one is due. Returns the last one, unless it is out of date. */
   current(nowMs: number): Look | undefined {
+    const isRecent = nowMs < this.#dueMs + graceMs;
     if (!this.#isLooking && nowMs >= this.#dueMs) {
       this.#isLooking = true;
+      // Nobody has watched for signs of change meanwhile, so the last count is void.
+      if (!isRecent) this.#count = new NewsCount(this.#member);
       void this.#look(nowMs).finally(() => (this.#isLooking = false));
     }
-    return nowMs < this.#dueMs + graceMs ? this.#last : undefined;
+    return isRecent ? this.#last : undefined;
   }
 
   async #look(atMs: number): Promise<void> {
@@ -79,8 +83,9 @@ export class ClusterWatch {
       (ms, { elections }) => ms + everyMs.perElector + everyMs.perCandidacy * elections.length,
       everyMs.perMember * members.total,
     );
-    this.#dueMs = atMs + Math.max(everyMs.min, costMs);
-    this.#last = { atMs, state: this.#withCount(state) };
+    await Promise.race([this.#count.countIfDue(state, list.members), delay(silentWaitMs)]);
+    this.#last = { atMs, everyMs: Math.max(everyMs.min, costMs), ...this.#count.addTo(state) };
+    this.#dueMs = atMs + this.#last.everyMs;
   }
 
   #answerOf(elector: AskedElector): Promise<ElectorAnswer> {
@@ -112,40 +117,5 @@ export class ClusterWatch {
           : `could not be reached: ${readableReason(messageOf(error))}`;
       return silent(elector, silence, { keyFailure });
     }
-  }
-
-  /**
-   * Adds the members that lack the newest leader, once the news has had a second to spread. Members that do not answer
-   * are left out, because one frozen member hides all that are behind it in the tree.
-   */
-  #withCount(state: ClusterState): ClusterState {
-    const newest = state.elections
-      .filter(({ status }) => status === 'current')
-      .sort((a, b) => Number((b.epoch ?? 0n) - (a.epoch ?? 0n)))[0];
-    if (newest === undefined) return state;
-    const key = `${newest.election} ${newest.epoch} ${state.members.live}`;
-    const nowMs = monotonicNowMs();
-    if (this.#count?.key !== key) this.#count = { key, dueMs: nowMs + everyMs.min };
-    const count = this.#count;
-    if (nowMs >= count.dueMs) {
-      count.dueMs = nowMs + recountMs;
-      this.#member.convergence(parseElectionName(newest.election)).then(
-        ({ applied: informed, behind, counted: members, live }) => {
-          count.news = {
-            members,
-            informed,
-            behind: behind.map(({ nodeId }) => nodeId),
-            unanswered: 0,
-          };
-          if (informed >= live) count.dueMs = Infinity;
-        },
-        // The member is busy with the counts of others, so this one is repeated.
-        () => undefined,
-      );
-    }
-    const elections = state.elections.map((each) =>
-      each === newest ? { ...each, news: count.news } : each,
-    );
-    return { ...state, elections };
   }
 }

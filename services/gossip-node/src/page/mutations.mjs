@@ -8,4 +8,12 @@ export const lists = [
       ['P9.8', 'each reader asks the electors', '!this.#isLooking && nowMs >= this.#dueMs', 'true'],
     ],
   },
+  {
+    file: 'news-count.ts',
+    tests: ['./overview'],
+    edits: [
+      ['P9.8', 'a silent link starts no count', 'phi < silentPhi', 'true'],
+      ['P9.8', 'the members are counted at rest', '[Infinity, undefined,', '[0, undefined,'],
+    ],
+  },
 ];

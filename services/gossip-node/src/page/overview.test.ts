@@ -17,28 +17,39 @@ const record = { kind: 'leader', election, version, leader, validityMs: 5_000 };
 const best = { status: 'current', validForMs: 5_000, carried: { sealed: { record }, ageMs: 0 } };
 
 /** The node `n` with the leader `a`, and the standbys `b` and `c`. */
-function sceneOf() {
+function sceneOf(elections = [election]) {
   const scene = {
     asked: [] as string[],
     behind: [] as object[],
     conditions: [] as object[],
+    counts: 0,
+    /** The members that do not answer a count. */
+    frozen: 0,
+    renewal: 0,
     fail: (_id: string): Promise<never> | undefined => undefined,
   };
   const members = ['n', 'a', 'b', 'c'].map((nodeId) => ({
     contact: { nodeId, address: `${nodeId}:1`, role: nodeId === 'n' ? 'node' : 'elector' },
     facts: { status: 'up', reachability: 'reachable' },
     self: nodeId === 'n',
+    phi: 0,
   }));
   const member = {
-    answer: () => best,
-    convergence: () =>
-      Promise.resolve({
-        applied: 4 - scene.behind.length,
-        behind: scene.behind,
-        counted: 4,
-        live: 4,
-      }),
-    elections: () => [election],
+    answer: (name: string) => {
+      const renewed = {
+        ...record,
+        election: name,
+        version: { ...version, renewal: scene.renewal },
+      };
+      return { ...best, carried: { sealed: { record: renewed }, ageMs: 0 } };
+    },
+    convergence: () => {
+      const { behind, frozen } = scene;
+      const counted = 4 - frozen;
+      scene.counts++;
+      return Promise.resolve({ applied: counted - behind.length, behind, counted, live: 4 });
+    },
+    elections: () => elections,
     listMembers: () => ({ conditions: scene.conditions }),
     members: () => ({ cluster: 'prod', members }),
     nowMs: monotonicNowMs,
@@ -61,7 +72,7 @@ function sceneOf() {
       return found === kind && text.test(`${headline} ${findings[0]?.text}`);
     });
   const report = (): ElectionReport | undefined => (part('reports') as ElectionReport[])[0];
-  return Object.assign(scene, { part, report, until, watch });
+  return Object.assign(scene, { members, overview, part, report, until, watch });
 }
 
 test('P9.8: all is well only after a recent look, which all readers share', async () => {
@@ -100,6 +111,44 @@ test('a member that lacks the newest leader is a problem', async () => {
   const scene = sceneOf();
   scene.behind = [{ nodeId: 'b' }];
   await scene.until('problem', /3 of 4 members know the newest leader of payments; behind: b/);
+});
+
+test('P9.8: the members are not counted at rest, but as soon as a link falls silent', async () => {
+  const scene = sceneOf();
+  const lookAgain = async (): Promise<VerdictFacts> => {
+    const { last } = scene.watch;
+    await eventually('another look', () => scene.part('verdict') && scene.watch.last !== last);
+    return scene.part('verdict') as VerdictFacts;
+  };
+  assert.ok((await lookAgain()).countedAtMs);
+  await lookAgain();
+  assert.equal(scene.counts, 1);
+
+  scene.frozen = 1;
+  Object.assign(scene.members[1] ?? {}, { phi: 9 });
+  await lookAgain();
+  assert.equal(scene.counts, 2);
+  await scene.until('problem', /could not be counted in time/);
+  scene.frozen = 0;
+  await scene.until('well');
+});
+
+test('P9.8: all is not well before the members have been counted', async () => {
+  const scene = sceneOf();
+  scene.frozen = 1;
+  await eventually('a look', () => scene.part('verdict') && scene.watch.last);
+  assert.notEqual((scene.part('verdict') as VerdictFacts).kind, 'well');
+});
+
+test('a renewal of many elections is sent as their leases alone', async () => {
+  const scene = sceneOf(Array.from({ length: 100 }, (_, index) => parseElectionName(`e${index}`)));
+  const keyOf = (name: string): unknown =>
+    scene.overview.parts().find(({ event }) => event === name)?.key;
+  const [elections, leases] = [keyOf('elections'), keyOf('leases')];
+  scene.renewal++;
+  await eventually('new leases', () => keyOf('leases') !== leases);
+  assert.equal(keyOf('elections'), elections);
+  assert.deepEqual(scene.part('leases'), Array(100).fill([0, 5_000]));
 });
 
 test('P9.8: a member that reaches nobody says that it cannot tell', async () => {

@@ -9,13 +9,13 @@ import {
   type ServerEvent,
 } from '@herald/program/http';
 import { heraldVersion } from '@herald/program';
-import { timeOfDayMs } from '@herald/wire/clock';
+import { monotonicNowMs, timeOfDayMs } from '@herald/wire/clock';
 import { z } from 'zod';
 import { tooManyStreams, sendEvents } from '../http/index.ts';
 import type { AskElector } from './ask-elector.ts';
 import { ClusterWatch, type WatchedMember } from './cluster-watch.ts';
 import { addHistoryRoute } from './history-route.ts';
-import { updateEveryMs, Overview, type OverviewSource } from './overview.ts';
+import { updateEveryMs, Overview, type LabStep, type OverviewSource } from './overview.ts';
 import { addPageFiles } from './page-files.ts';
 import { tickMs, Timeline } from './timeline.ts';
 
@@ -25,8 +25,8 @@ export type PageMember = OverviewSource &
 
 export interface PageOptions {
   readonly streams: EventStreams;
-  /** Whether the page has buttons that break things. Only the lab has them. */
-  readonly isLab: boolean;
+  /** Only the lab gives it, and its page then has buttons that break things. */
+  readonly labStep?: LabStep | undefined;
   /** Asks electors for their state. Without it, the page has no verdict, no history and no jobs. */
   readonly askElector?: AskElector | undefined;
 }
@@ -34,18 +34,18 @@ export interface PageOptions {
 const eventStream = z
   .string()
   .describe(
-    'Events node, verdict, reports, elections, members and timeline; the data of each is the whole state of that part, as JSON',
+    'Events node, verdict, reports, elections, leases, members and timeline; the data of each is the whole state of that part, as JSON. leases has [ageMs, validForMs] for each entry of elections, and follows renewals',
   );
 
 export function addPageRoutes(
   routes: HttpRoutes,
   member: PageMember,
-  { askElector, isLab, streams }: PageOptions,
+  { askElector, labStep, streams }: PageOptions,
 ): void {
   const watch = askElector && new ClusterWatch(member, askElector);
-  const overview = new Overview(member, observe(member, routes), watch);
+  const overview = new Overview(member, observe(member, routes), watch, labStep);
   const { cluster, nodeId } = member;
-  const node = { cluster, nodeId, version: heraldVersion, lab: isLab };
+  const node = { cluster, nodeId, version: heraldVersion, lab: labStep !== undefined };
   addPageFiles(routes);
   addHistoryRoute(routes, member, askElector, watch);
   addApiRoute(routes, {
@@ -63,7 +63,7 @@ export function addPageRoutes(
       ...tooManyStreams,
     },
     handle: (_asked, reply) =>
-      sendEvents(streams, reply, (signal) => eventsOf(node, overview, signal), { isLarge: true }),
+      sendEvents(streams, reply, (signal) => eventsOf(node, overview, signal)),
   });
 }
 
@@ -100,7 +100,9 @@ async function* eventsOf(
       sent.set(part.event, part.key);
       yield part;
     }
+    // All readers wake together, so that each gets an update while it is fresh.
+    const waitMs = Math.ceil(updateEveryMs - (monotonicNowMs() % updateEveryMs));
     // An abort only cuts the wait short, so that the stream ends normally instead of with an error.
-    await delay(updateEveryMs, undefined, { signal }).catch(() => undefined);
+    await delay(waitMs, undefined, { signal }).catch(() => undefined);
   }
 }

@@ -2,7 +2,7 @@
  * Turns a look at the cluster into the top of the page, and into the colour of each election's row.
  *
  * Rule P9.8: The web UI shows the verdict of `herald status` first. It says "All is well." only after a recent look at all
- * electors.
+ * electors, and a count of the members whose age it shows.
  */
 import {
   headlineOf,
@@ -14,6 +14,7 @@ import {
   type Subject,
 } from '@herald/program/verdict';
 import type { ElectionReport, Finding, VerdictFacts } from '@herald/page/contract';
+import type { Look } from './cluster-watch.ts';
 
 export interface PageVerdict {
   readonly verdict: VerdictFacts;
@@ -29,7 +30,7 @@ export function noVerdict(headline: string): PageVerdict {
  * @param nowMs The time of day.
  */
 export function pageVerdictOn(
-  state: ClusterState,
+  { countedAtMs, everyMs, isCountOpen, state }: Look,
   electionsOf: (member: string) => readonly string[],
   nowMs: number,
 ): PageVerdict {
@@ -52,14 +53,20 @@ export function pageVerdictOn(
     electors.every(({ silence }) => silence !== undefined) &&
     conditions.some(({ code, member }) => code === 'ISOLATED' && member === toldBy);
   const askedCount = new Set([toldBy, ...electors.map(({ electorId }) => electorId)]).size;
+  const doubt = isCutOff
+    ? 'This member reaches no other, so it cannot tell whether all is well.'
+    : isCountOpen && verdict.kind === 'well'
+      ? 'Asking the members …'
+      : undefined;
   return {
     verdict: {
-      kind: isCutOff ? 'unknown' : verdict.kind,
-      headline: isCutOff
-        ? 'This member reaches no other, so it cannot tell whether all is well.'
-        : headlineOf(verdict),
+      kind: doubt === undefined ? verdict.kind : 'unknown',
+      headline: doubt ?? headlineOf(verdict),
+      everyMs,
+      countedAtMs,
+      isCountOpen,
       findings: findings.map(({ remedy, severity, text }) => ({ severity, text, remedy })),
-      unchecked:
+      note:
         members.live > askedCount
           ? 'Only herald status also checks the keys and certificates of the other nodes.'
           : undefined,
@@ -98,7 +105,7 @@ function reportOn(
       nextDueMs: job.nextDueMs,
       isOverdue: isOverdue(job, nowMs),
       heldBy: job.hold?.by,
-      last: last && { dueMs: last.dueMs, electorId: last.electorId, result: last.result },
+      last: last && { begunMs: last.begunMs, electorId: last.electorId, result: last.result },
     },
   };
 }

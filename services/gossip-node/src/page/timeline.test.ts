@@ -70,7 +70,7 @@ const start = (): Timeline => new Timeline((ms) => new Date(ms));
 const dead = { isDead: true };
 
 describe('the timeline', () => {
-  test('lists each leader once despite renewals, with the time without a leader', () => {
+  test('lists each leader once despite renewals', () => {
     const timeline = start();
     timeline.applied(leads(1_000, 'a', 1n));
     timeline.applied(leads(2_000, 'a', 1n));
@@ -80,15 +80,7 @@ describe('the timeline', () => {
     assert.deepEqual(eventsOf(timeline, 3_500), [
       { at: '1000', kind: 'leader', epoch: '1', leaderId: 'a' },
       { at: '3000', kind: 'vacant', epoch: '1', leaderId: 'a' },
-      {
-        at: '3400',
-        kind: 'leader',
-        epoch: '2',
-        leaderId: 'b',
-        withoutLeaderMs: 400,
-        unheardMs: 1_400,
-        endedInTime: true,
-      },
+      { at: '3400', kind: 'leader', epoch: '2', leaderId: 'b' },
     ]);
   });
 
@@ -99,14 +91,7 @@ describe('the timeline', () => {
     const expired = { at: '4000', kind: 'expired', epoch: '1', leaderId: 'a' };
     assert.deepEqual(eventsOf(timeline, 5_000)[1], expired, 'it stands where it belongs');
     timeline.applied(leads(6_000, 'a', 1n));
-    const again = {
-      at: '6000',
-      kind: 'leader',
-      epoch: '1',
-      leaderId: 'a',
-      withoutLeaderMs: 2_000,
-      wasMissed: true,
-    };
+    const again = { at: '6000', kind: 'leader', epoch: '1', leaderId: 'a' };
     assert.deepEqual(eventsOf(timeline, 6_000).at(-1), again);
     assert.equal(timeline.sinceMs(election), 1_000, 'it is the same epoch');
   });
@@ -190,15 +175,6 @@ describe('the timeline', () => {
     );
   });
 
-  test('does not take a crash for a hand-over if a vouched record expires before the own one', () => {
-    const timeline = start();
-    timeline.applied(claim(1_000, 'a', 1n));
-    timeline.applied(claim(3_000, 'a', 1n, { issuer: 'b', validityMs: 960 }));
-    timeline.applied(claim(4_300, 'b', 2n));
-    const { endedInTime, unheardMs } = timeline.events(4_300).at(-1) ?? {};
-    assert.deepEqual([unheardMs, endedInTime], [3_300, undefined]);
-  });
-
   test('does not take a late retraction for the return of its leader', () => {
     const timeline = start();
     timeline.applied(leads(1_000, 'a', 1n));
@@ -207,13 +183,11 @@ describe('the timeline', () => {
     assert.deepEqual(kinds, ['leader', 'expired']);
   });
 
-  test('has the time since the former leader was heard, which vouching does not shorten', () => {
+  test('has the time since the leader was heard, which vouching does not shorten', () => {
     const timeline = start();
     timeline.applied(claim(1_000, 'a', 1n));
     timeline.applied(claim(3_000, 'a', 1n, { issuer: 'b', validityMs: 10_800 }));
-    timeline.applied(claim(14_000, 'b', 2n));
-    const { endedInTime, unheardMs, withoutLeaderMs } = timeline.events(14_000).at(-1) ?? {};
-    assert.deepEqual([withoutLeaderMs, unheardMs, endedInTime], [200, 13_000, undefined]);
+    assert.equal(timeline.unheardMs(election, 14_000), 13_000);
   });
 
   test('does not date a leadership or a vacancy whose start it has missed', () => {
@@ -254,7 +228,7 @@ test('a member that was frozen blames no leader, unless no news follows', () => 
     for (const each of news) timeline.applied(each);
     for (let ms = 20_000; ms <= 26_000; ms += 500) timeline.tick(ms);
     const events = timeline.events(26_000).slice(1);
-    return events.map(({ kind, withoutLeaderMs = '' }) => `${kind}${withoutLeaderMs}`);
+    return events.map(({ kind }) => kind);
   };
   assert.deepEqual(kindsAfter(leads(20_000, 'a', 1n, 10_000)), ['frozen']);
   assert.deepEqual(kindsAfter(leads(20_000, 'b', 2n, 10_000)), ['frozen', 'leader']);

@@ -70,7 +70,7 @@ export function madeUpFleet(size: number, epoch = 17, zones = ['a', 'b', 'c']): 
         job: {
           nextDueMs: nowMs + 40_000_000,
           isOverdue: false,
-          last: { dueMs: nowMs - 46_400_000, electorId: 'elector-2', result: 'ok' },
+          last: { begunMs: nowMs - 46_400_000, electorId: 'elector-2', result: 'ok' },
         },
       },
     ],
@@ -102,8 +102,6 @@ export function madeUpFleet(size: number, epoch = 17, zones = ['a', 'b', 'c']): 
         at: at(134),
         kind: 'leader',
         leaderId: 'elector-1',
-        withoutLeaderMs: 200,
-        unheardMs: 13_000,
         cause: 'elector-2 cannot be reached',
       },
       { at: at(30), kind: 'unreachable', members: ['node-37', 'node-77'], count: 12 },

@@ -1,0 +1,93 @@
+/**
+ * Counts the members that know the newest leader, for the verdict of the page. The whole fleet answers a count, so none is
+ * made at rest, and the verdict tells its age. It is repeated after a sign of change, until all members have confirmed.
+ */
+import { parseElectionName } from '@herald/core';
+import type { Member } from '@herald/member';
+import { monotonicNowMs, timeOfDayMs } from '@herald/wire/clock';
+import type { ClusterState, ElectionState } from '@herald/program/verdict';
+import type { MemberInfo } from '@herald/wire';
+
+/** A link with this score has missed a heartbeat. Its peer is suspected only several seconds later. */
+const silentPhi = 8;
+/** An incomplete count is repeated after as long as the members have failed to confirm, within these bounds. */
+const againMs = { min: 1_000, max: 10_000 } as const;
+/** The time limit of `herald status`. */
+const lateMs = 2_000;
+
+export interface CountFacts {
+  /** The time of day of the last count in which all members confirmed. */
+  readonly countedAtMs?: number | undefined;
+  /** Whether the members have yet to confirm, either for the first time or for unusually long. */
+  readonly isCountOpen: boolean;
+}
+
+export class NewsCount {
+  readonly #member: Pick<Member, 'convergence'>;
+  #key = '';
+  #dueMs = -Infinity;
+  #isAsking = false;
+  /** When the first count began that not all members have confirmed. */
+  #openSinceMs: number | undefined;
+  #countedAtMs: number | undefined;
+  #news: ElectionState['news'];
+
+  constructor(member: Pick<Member, 'convergence'>) {
+    this.#member = member;
+  }
+
+  /** Resolves when the count that this call has begun ends, or at once if none was due. Never rejects. */
+  async countIfDue(state: ClusterState, members: readonly MemberInfo[]): Promise<void> {
+    const newest = newestIn(state);
+    if (newest === undefined) {
+      [this.#key, this.#openSinceMs] = ['', undefined];
+      return;
+    }
+    const { live, suspected } = state.members;
+    const silent = members.flatMap(({ contact, phi = 0 }) =>
+      phi < silentPhi ? [] : contact.nodeId,
+    );
+    const key = [newest.election, newest.epoch, live, suspected, silent].join(' ');
+    const startMs = monotonicNowMs();
+    if (this.#isAsking || (key === this.#key && startMs < this.#dueMs)) return;
+    if (key !== this.#key) this.#news = undefined;
+    [this.#key, this.#isAsking] = [key, true];
+    const openSinceMs = (this.#openSinceMs ??= startMs);
+    this.#dueMs = startMs + Math.min(Math.max(againMs.min, startMs - openSinceMs), againMs.max);
+    try {
+      const count = await this.#member.convergence(parseElectionName(newest.election));
+      const behind = count.behind.map(({ nodeId }) => nodeId);
+      // Members that do not answer are left out, because a frozen one hides all that are behind it in the tree.
+      const news = { members: count.counted, informed: count.applied, behind, unanswered: 0 };
+      this.#news = behind.length > 0 ? news : undefined;
+      if (count.applied >= count.live)
+        [this.#dueMs, this.#openSinceMs, this.#countedAtMs] = [Infinity, undefined, timeOfDayMs()];
+    } catch {
+      // The member is busy with the counts of others, which is no fault of the cluster.
+      this.#openSinceMs = undefined;
+    } finally {
+      this.#isAsking = false;
+    }
+  }
+
+  /** Adds the members that are behind, or else that the count is late, once they have had time to confirm. */
+  addTo(state: ClusterState): CountFacts & { readonly state: ClusterState } {
+    const countedAtMs = this.#countedAtMs;
+    if (this.#openSinceMs === undefined) return { state, countedAtMs, isCountOpen: false };
+    const openMs = monotonicNowMs() - this.#openSinceMs;
+    const newest = openMs < lateMs ? undefined : newestIn(state);
+    const elections = state.elections.map((each) =>
+      each === newest ? { ...each, news: this.#news, isCountLate: true } : each,
+    );
+    const isCountOpen = countedAtMs === undefined || openMs >= againMs.min;
+    return { state: { ...state, elections }, countedAtMs, isCountOpen };
+  }
+}
+
+function newestIn({ elections }: ClusterState): ElectionState | undefined {
+  return elections.reduce<ElectionState | undefined>(
+    (newest, each) =>
+      each.status === 'current' && (each.epoch ?? 0n) > (newest?.epoch ?? -1n) ? each : newest,
+    undefined,
+  );
+}
