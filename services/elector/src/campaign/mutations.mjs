@@ -353,4 +353,16 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'campaign.ts',
+    tests: ['../../simulation/history'],
+    edits: [
+      [
+        'P16.2',
+        'a loop ends before the shutdown is recorded',
+        'await this.#context.recorder?.flush();',
+        '',
+      ],
+    ],
+  },
 ];

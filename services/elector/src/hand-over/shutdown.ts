@@ -11,9 +11,6 @@ import { leave } from './hand-over.ts';
 import { linger } from './linger.ts';
 import { isPlanned, type HandOverMode } from '../term/hand-over-mode.ts';
 
-/** The history is worth a short wait, which is enough for an etcd on another continent. */
-const recordMsMax = 1_000;
-
 /** The elector's server. `herald once` and the simulation have none. */
 export interface Listener {
   /** Makes load balancers go elsewhere. Calls are still answered. */
@@ -73,6 +70,8 @@ export async function shutDown(
     etcd[Symbol.dispose]();
   }
   leftMs -= clock.nowMs() - closeAtMs;
+  // Begin to record the cause, because the program may not await the remaining steps.
+  void recorder?.flush(leftMs);
   await lastWill?.[Symbol.asyncDispose]();
 
   // 4. Callers learn of the successors. Until then the guard refuses them, so they can repeat their calls.
@@ -81,7 +80,7 @@ export async function shutDown(
   if (listener !== undefined) await linger(succeeded, parts, hurry);
 
   // 5. The history gets the cause, in what is left of the time for etcd.
-  await recorder?.close(Math.min(leftMs, recordMsMax));
+  await recorder?.close(leftMs);
   etcd[Symbol.dispose]();
 
   // 6. The member leaves the cluster. The program may now close its server, and end.
