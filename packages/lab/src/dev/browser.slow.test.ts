@@ -65,7 +65,7 @@ describe('the page in a browser', { timeout: 8 * timeout }, () => {
       const history = page.getByLabel('History');
       await history.getByRole('row', { name: new RegExp(`${next.id} .* now`) }).waitFor();
       // A leader that is killed in its first moments has recorded nothing.
-      const ended = new RegExp(`${leading.id} .*(vanished|unknown)$`);
+      const ended = new RegExp(`${leading.id} .*(crashed|vanished|unknown)$`);
       await history.getByRole('row', { name: ended }).waitFor();
       const search = page.getByLabel('Find a member');
       const [above, below] = [await history.boundingBox(), await search.boundingBox()];

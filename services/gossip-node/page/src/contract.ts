@@ -149,7 +149,7 @@ export interface LeadershipEnd {
   /** The leadership ended between these two times. */
   readonly earliestMs?: number;
   readonly latestMs: number;
-  /** For how long nobody led afterwards. */
+  /** For how long nobody took calls afterwards. */
   readonly gap?: { readonly minMs: number; readonly maxMs: number };
 }
 

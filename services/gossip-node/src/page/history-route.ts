@@ -16,7 +16,7 @@ const endSchema = z.object({
   gap: z
     .object({ minMs: z.number(), maxMs: z.number() })
     .optional()
-    .describe('For how long nobody led afterwards'),
+    .describe('For how long nobody took calls afterwards'),
 });
 
 const historySchema = z.object({
