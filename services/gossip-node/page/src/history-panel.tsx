@@ -20,7 +20,7 @@ interface HistoryPanelProps {
 
 export function HistoryPanel({ election, facts, isLost }: HistoryPanelProps): VNode {
   const change = [facts?.version.lineage, facts?.version.epoch, facts?.status].join();
-  const history = useHistory(election, change);
+  const history = useHistory(election, change, facts?.status === 'current');
   // The history can be seconds old, so only a current record shows that its last leader still leads.
   const isLeading =
     facts?.status === 'current' && facts.version.epoch === history?.leaderships.at(-1)?.epoch;

@@ -3,7 +3,9 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ElectionHistory } from './contract.ts';
 import { parseVisible } from './texts.ts';
 
-const askEveryMs = 2_000;
+/** The history of a leader that has led for a while seldom changes. */
+const askEveryMs = { changing: 2_000, settled: 8_000 } as const;
+const settlesAfterMs = 10_000;
 /** The node tries three electors, for 2 s each. */
 const answerWithinMs = 10_000;
 
@@ -11,10 +13,15 @@ const answerWithinMs = 10_000;
  * @param change Differs whenever the leader does, so that the page asks at once.
  * @returns undefined until the node has answered for this election
  */
-export function useHistory(election: string, change: string): ElectionHistory | undefined {
+export function useHistory(
+  election: string,
+  change: string,
+  hasLeader: boolean,
+): ElectionHistory | undefined {
   const [history, setHistory] = useState<ElectionHistory>();
   useEffect(() => {
     let isWanted = true;
+    const settledAtMs = hasLeader ? performance.now() + settlesAfterMs : Infinity;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const ask = async (): Promise<void> => {
       const next = await fetchHistory(election);
@@ -24,7 +31,8 @@ export function useHistory(election: string, change: string): ElectionHistory | 
           ? { ...last, problem: next.problem }
           : next,
       );
-      timer = setTimeout(() => void ask(), askEveryMs);
+      const waitMs = askEveryMs[performance.now() < settledAtMs ? 'changing' : 'settled'];
+      timer = setTimeout(() => void ask(), waitMs);
     };
     void ask();
     return () => {

@@ -19,7 +19,7 @@ import type { AskElector } from './ask-elector.ts';
 import { NewsCount, type CountFacts } from './news-count.ts';
 
 /** The time between two looks grows with what they cost. */
-const everyMs = { min: 1_000, perElector: 20, perCandidacy: 0.5, perMember: 0.1 } as const;
+const everyMs = { min: 1_000, perElector: 20, perCandidacy: 1, perMember: 0.1 } as const;
 /** A look counts for this long after the next was due. An older one dates from the last reader, or from before a freeze. */
 const graceMs = 4_000;
 /** A count of the members, or an elector that was silent last time, delays a look only this long. */
