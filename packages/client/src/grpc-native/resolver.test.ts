@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { status, type ChannelOptions, type experimental } from '@grpc/grpc-js';
 import { eventually } from '@herald/testbed';
+import { systemClock } from '@herald/wire/clock';
 import { revocable } from '../test-support/fixture.ts';
 import { leaderAt, startWorld, type World } from '../test-support/tickets.ts';
 import { leaderChannelOptions } from './leader-channel.ts';
-import { resolverClass } from './resolver.ts';
+import { repeatAfterMs, resolverClass } from './resolver.ts';
 
 interface Report {
   readonly endpoints: experimental.StatusOr<experimental.Endpoint[]>;
@@ -69,7 +70,7 @@ test("P5.4: `port` replaces the port of the leader's address, and a leader that 
     });
 });
 
-test('the resolver calls its listener only asynchronously, between the first record and destroy()', async () => {
+test('the resolver calls its listener only asynchronously, between the first record and destroy()', async (t) => {
   await using world = startWorld();
   const { reports, resolver } = resolve(world);
   resolver.updateResolution();
@@ -79,9 +80,14 @@ test('the resolver calls its listener only asynchronously, between the first rec
   world.elect(1, 'a:1');
   await eventually('a report', () => reports.length > 0);
   const before = reports.length;
+  const skipMs = (skippedMs: number) =>
+    t.mock.method(systemClock, 'nowMs', () => performance.now() + skippedMs);
+  skipMs(repeatAfterMs);
   resolver.updateResolution();
   assert.equal(reports.length, before);
-  await eventually('an answer to the question', () => reports.length > before);
+  await new Promise(setImmediate);
+  assert.ok(reports.length > before);
+  skipMs(2 * repeatAfterMs);
   resolver.updateResolution();
   resolver.destroy();
   const atEnd = reports.length;
