@@ -62,7 +62,7 @@ export function markdownTables(rows: Table): string {
 }
 
 export interface Circumstances {
-  /** As `2 cores, Linux 6.1.0, Node 20.20.2, etcd 3.4.23`. */
+  /** As `2 cores, Linux 7.3.0, Node 26.15.1, etcd 3.7.5`. */
   readonly machine: string;
   /** As `2026-01-31`. */
   readonly date: string;

@@ -1,6 +1,5 @@
 /**
- * The commands of docs/DEPLOY.md under a real systemd. The steps build on each other, and each prints its row of the table in
- * docs/RELIABILITY.md.
+ * The commands of docs/DEPLOY.md under a real systemd. The steps build on each other, and each prints its failed calls.
  */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';

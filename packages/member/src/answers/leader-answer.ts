@@ -26,8 +26,7 @@ export function leaderAnswer(
   const isBare = minVersion?.lineage === 0 && minVersion.sequence === 0n;
   const behind = isBehind(isBare && version ? { ...version, lineage: 0 } : version, minVersion);
   const ask = behind ? suggestedAddresses(engine.links()) : [];
-  // The fields are listed one by one, because an object spread took 3 % of the CPU of an overloaded
-  // member on Node 20.
+  // List the fields one by one, because an object spread costs an overloaded member measurable CPU.
   const { carried, sentAtMs, status, validForMs } = answerFieldsOf(held, nowMs);
   return { status, carried, validForMs, sentAtMs, behind, ask, nodeId: engine.self.nodeId };
 }
