@@ -80,7 +80,7 @@ describe('the timeline', () => {
     assert.deepEqual(eventsOf(timeline, 3_500), [
       { at: '1000', kind: 'leader', epoch: '1', leaderId: 'a' },
       { at: '3000', kind: 'vacant', epoch: '1', leaderId: 'a' },
-      { at: '3400', kind: 'leader', epoch: '2', leaderId: 'b' },
+      { at: '3400', kind: 'leader', epoch: '2', leaderId: 'b', unheardMs: 1_400 },
     ]);
   });
 
@@ -183,11 +183,12 @@ describe('the timeline', () => {
     assert.deepEqual(kinds, ['leader', 'expired']);
   });
 
-  test('has the time since the leader was heard, which vouching does not shorten', () => {
+  test('has the time since the former leader was heard, which vouching does not shorten', () => {
     const timeline = start();
     timeline.applied(claim(1_000, 'a', 1n));
     timeline.applied(claim(3_000, 'a', 1n, { issuer: 'b', validityMs: 10_800 }));
-    assert.equal(timeline.unheardMs(election, 14_000), 13_000);
+    timeline.applied(claim(14_000, 'b', 2n));
+    assert.equal(timeline.events(14_000).at(-1)?.unheardMs, 13_000);
   });
 
   test('does not date a leadership or a vacancy whose start it has missed', () => {
