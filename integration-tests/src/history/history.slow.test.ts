@@ -130,6 +130,8 @@ test('the history has the cause of each end and the gap after it, after a restar
     return (JSON.parse(stdout) as { leaderships: ListedLeadership[] }).leaderships;
   };
   const gaps: number[] = [];
+  /** From each order or fault to the end of the leadership. A hand-over can refuse calls for that long. */
+  const waits: number[] = [];
   let leader = await start();
   await leader.program.logged('leadership started');
   for (const { act, cause, heal } of endings) {
@@ -153,6 +155,7 @@ test('the history has the cause of each end and the gap after it, after a restar
       await eventually('its cause', async () => (await stored()).includes(`"cause":"${cause}"`));
     }
     gaps.push(Math.max(0, Number(started['monotonicMs']) - endedMs));
+    waits.push(endedMs - actedMs);
     if (heal === undefined) {
       const told = await next.program.logged('took over');
       assert.equal(told['level'], 'warn');
@@ -175,9 +178,11 @@ test('the history has the cause of each end and the gap after it, after a restar
     copies.map(({ id }, index) => [id, [...endings.map(({ cause }) => cause), 'shutdown'][index]]),
   );
   for (const [index, { summary }] of endings.entries())
-    assert.match(history[index]!.end!.summary, summary);
-  for (const [index, gapMs] of gaps.entries()) {
-    const { cause, gap } = history[index]!.end!;
+    assert.match(history[index]!.end!.summary.replace(/; refused calls for .* s$/, ''), summary);
+  for (const [index, leaderlessMs] of gaps.entries()) {
+    const { cause, gap, refusedMs } = history[index]!.end!;
+    assert.ok((refusedMs ?? 0) <= Math.max(0, waits[index] ?? Infinity) + toleranceMs, cause);
+    const gapMs = leaderlessMs + (refusedMs ?? 0);
     const text = `${cause}: ${gapMs.toFixed(0)} ms, stated as ${JSON.stringify(gap)}`;
     t.diagnostic(text);
     assert.ok(gap!.minMs - toleranceMs <= gapMs && gapMs <= gap!.maxMs + toleranceMs, text);

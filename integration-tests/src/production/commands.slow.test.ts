@@ -225,7 +225,8 @@ test('step-down hands over, which watch and top show, and history records', asyn
   await untilPrinted(top, /payments: app-2; all is well/);
   await Promise.all([watch.stop(), top.stop()]);
 
-  const recorded = /^\d+ +app-1 .* step-down by \S+: drill\n\d+ +app-2 .* now$/m;
+  const recorded =
+    /^\d+ +app-1 .* step-down by \S+: drill(; refused calls for .*)?\n\d+ +app-2 .* now$/m;
   await untilAnswer(['history'], 0, recorded);
   assert.match(await output(third, 'history', 'payments'), recorded);
 });
