@@ -25,7 +25,12 @@ interface Crash {
 
 interface StoredHistory {
   readonly herald: unknown;
-  readonly leaderships: readonly { readonly lease?: string; end?: object }[];
+  readonly leaderships: readonly {
+    readonly lease?: string;
+    readonly began: string;
+    readonly stopped?: string;
+    end?: object;
+  }[];
 }
 
 /** Never rejects. After a failure, the history shows that the leader has vanished. */
@@ -51,7 +56,9 @@ async function recordIn(key: string, crash: Crash, untilMs: number): Promise<voi
     const history = JSON.parse(value) as StoredHistory;
     const open = history.leaderships.findLast(({ lease = '' }) => revoked.includes(lease));
     if (history.herald !== 1 || open === undefined || open.end !== undefined) return;
-    open.end = { cause: 'vanished', crashed: true, at: diedAt };
+    // Leave open when it stopped taking calls, because it may have hung before it died. Its successor's sighting narrows that.
+    const earliest = open.stopped === undefined ? open.began : undefined;
+    open.end = { cause: 'vanished', crashed: true, earliest, at: diedAt };
     const isUnchanged = field(1, [...ofValue, ...field(3, key), ...field(7, value)]);
     const put = field(2, field(2, [...field(1, key), ...field(2, JSON.stringify(history))]));
     const succeeded = readField(await ask('KV/Txn', [...isUnchanged, ...put]), 2);
