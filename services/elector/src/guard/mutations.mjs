@@ -25,7 +25,7 @@ export const lists = [
       [
         'P12.3',
         'a hand-over does not wait for guarded calls',
-        'if (term !== undefined) this.#awaited',
+        'if (term !== undefined)\n      this.#awaited',
         'if (false) this.#awaited',
       ],
       [
