@@ -26,7 +26,7 @@ const graceMs = 4_000;
 const silentWaitMs = 200;
 const starting = { tries: 4, everyMs: 400 } as const;
 
-export type WatchedMember = Pick<Member, 'convergence' | 'listMembers' | 'members'>;
+export type WatchedMember = Pick<Member, 'convergence' | 'held' | 'listMembers' | 'members'>;
 
 export interface Look extends CountFacts {
   readonly state: ClusterState;

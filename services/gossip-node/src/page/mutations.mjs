@@ -13,6 +13,7 @@ export const lists = [
     tests: ['./overview'],
     edits: [
       ['P9.8', 'a silent link starts no count', 'phi < silentPhi', 'true'],
+      ['P9.8', 'a count of the former leader stands', ' heldEpoch, live,', ' live,'],
       ['P9.8', 'the members are counted at rest', '[Infinity, undefined,', '[0, undefined,'],
     ],
   },

@@ -23,7 +23,7 @@ export interface CountFacts {
 }
 
 export class NewsCount {
-  readonly #member: Pick<Member, 'convergence'>;
+  readonly #member: Pick<Member, 'convergence' | 'held'>;
   #key = '';
   #dueMs = -Infinity;
   #isAsking = false;
@@ -32,7 +32,7 @@ export class NewsCount {
   #countedAtMs: number | undefined;
   #news: ElectionState['news'];
 
-  constructor(member: Pick<Member, 'convergence'>) {
+  constructor(member: Pick<Member, 'convergence' | 'held'>) {
     this.#member = member;
   }
 
@@ -47,7 +47,10 @@ export class NewsCount {
     const silent = members.flatMap(({ contact, phi = 0 }) =>
       phi < silentPhi ? [] : contact.nodeId,
     );
-    const key = [newest.election, newest.epoch, live, suspected, silent].join(' ');
+    const election = parseElectionName(newest.election);
+    // Count again when the leader's record arrives, because a count asks only for the record that this member holds.
+    const heldEpoch = this.#member.held(election)?.sealed.record.version.epoch;
+    const key = [election, newest.epoch, heldEpoch, live, suspected, silent].join(' ');
     const startMs = monotonicNowMs();
     if (this.#isAsking || (key === this.#key && startMs < this.#dueMs)) return;
     if (key !== this.#key) this.#news = undefined;
@@ -55,7 +58,7 @@ export class NewsCount {
     const openSinceMs = (this.#openSinceMs ??= startMs);
     this.#dueMs = startMs + Math.min(Math.max(againMs.min, startMs - openSinceMs), againMs.max);
     try {
-      const count = await this.#member.convergence(parseElectionName(newest.election));
+      const count = await this.#member.convergence(election);
       const behind = count.behind.map(({ nodeId }) => nodeId);
       // Members that do not answer are left out, because a frozen one hides all that are behind it in the tree.
       const news = { members: count.counted, informed: count.applied, behind, unanswered: 0 };

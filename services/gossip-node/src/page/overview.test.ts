@@ -25,6 +25,8 @@ function sceneOf(elections = [election]) {
     counts: 0,
     /** The members that do not answer a count. */
     frozen: 0,
+    /** The epoch of the record that the node holds. */
+    heldEpoch: version.epoch,
     renewal: 0,
     fail: (_id: string): Promise<never> | undefined => undefined,
   };
@@ -50,6 +52,7 @@ function sceneOf(elections = [election]) {
       return Promise.resolve({ applied: counted - behind.length, behind, counted, live: 4 });
     },
     elections: () => elections,
+    held: () => ({ sealed: { record: { version: { epoch: scene.heldEpoch } } } }),
     listMembers: () => ({ conditions: scene.conditions }),
     members: () => ({ cluster: 'prod', members }),
     nowMs: monotonicNowMs,
@@ -111,6 +114,14 @@ test('a member that lacks the newest leader is a problem', async () => {
   const scene = sceneOf();
   scene.behind = [{ nodeId: 'b' }];
   await scene.until('problem', /3 of 4 members know the newest leader of payments; behind: b/);
+});
+
+test('P9.8: a count that was made before the node heard of the leader is repeated', async () => {
+  const scene = sceneOf();
+  scene.heldEpoch = 6n;
+  await eventually('a count', () => scene.part('verdict') && scene.watch.last?.countedAtMs);
+  Object.assign(scene, { heldEpoch: 7n, behind: [{ nodeId: 'b' }] });
+  await scene.until('problem', /behind: b/);
 });
 
 test('P9.8: the members are not counted at rest, but as soon as a link falls silent', async () => {
