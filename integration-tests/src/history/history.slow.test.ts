@@ -178,7 +178,7 @@ test('the history has the cause of each end and the gap after it, after a restar
     copies.map(({ id }, index) => [id, [...endings.map(({ cause }) => cause), 'shutdown'][index]]),
   );
   for (const [index, { summary }] of endings.entries())
-    assert.match(history[index]!.end!.summary.replace(/; refused calls for .* s$/, ''), summary);
+    assert.match(history[index]!.end!.summary.replace(/; refused new work for .* s$/, ''), summary);
   for (const [index, leaderlessMs] of gaps.entries()) {
     const { cause, gap, refusedMs } = history[index]!.end!;
     assert.ok((refusedMs ?? 0) <= Math.max(0, waits[index] ?? Infinity) + toleranceMs, cause);

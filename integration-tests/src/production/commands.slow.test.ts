@@ -226,7 +226,7 @@ test('step-down hands over, which watch and top show, and history records', asyn
   await Promise.all([watch.stop(), top.stop()]);
 
   const recorded =
-    /^\d+ +app-1 .* step-down by \S+: drill(; refused calls for .*)?\n\d+ +app-2 .* now$/m;
+    /^\d+ +app-1 .* step-down by \S+: drill(; refused new work for .*)?\n\d+ +app-2 .* now$/m;
   await untilAnswer(['history'], 0, recorded);
   assert.match(await output(third, 'history', 'payments'), recorded);
 });

@@ -103,7 +103,7 @@ export class ElectorMeter implements Meter {
     // The successor counts, because a leader that shuts down is not scraped again.
     metrics.counter(
       'herald_elector_hand_over_seconds_total',
-      'Time in which the predecessors of this elector refused calls, because their hand-overs waited for work',
+      'Time in which the predecessors of this elector refused new work, because their hand-overs had to wait',
       byElection(elections, ({ election }) => (this.#refusedMs.get(election) ?? 0) / 1_000),
     );
     metrics.counter(

@@ -52,7 +52,7 @@ export function isGateOpen({ electors }: ClusterState, { problems, warnings }: V
 export function headlineOf({ kind, warnings }: Verdict): string {
   if (kind !== 'warning') return kind === 'well' ? 'All is well.' : 'What is wrong:';
   if (warnings.some(({ code }) => code === 'CALLS_REFUSED'))
-    return 'Calls are refused until a hand-over has ended.';
+    return 'New work is refused until a hand-over has ended.';
   return warnings.every(({ code }) => code === 'LEADER_IDLE')
     ? 'A leader is elected, but it might not be working.'
     : `No problem was found, but ${countWarnings(warnings.length)}.`;

@@ -86,7 +86,7 @@ function endOf(known: Known, next: Known | undefined, untilMs: number): Leadersh
   const { by, code, detail = '', exitCode, privateDetail = '' } = cause;
   const own = { ...cause, detail: withoutCredentials(privateDetail) };
   const losses = [
-    refusedMs > pace.quickHandOverMs ? `; refused calls for ${formatSpan(refusedMs)}` : '',
+    refusedMs > pace.quickHandOverMs ? `; refused new work for ${formatSpan(refusedMs)}` : '',
     end?.cut === undefined ? '' : `; cut ${end.cut}`,
   ].join('');
   return {
