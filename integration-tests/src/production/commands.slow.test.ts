@@ -154,7 +154,7 @@ test('elector and node form a cluster, which status shows after use', async () =
   await untilAnswer(
     ['status'],
     0,
-    /^cluster shop,[^]*next to lead[^]*4 members: 4 live\n\nAll is well/,
+    /^cluster shop,[^]*next to lead[^]*4 members: 4 live\s+Note: .*no member answers at retired:7400.*\s+All is well/,
   );
 });
 
