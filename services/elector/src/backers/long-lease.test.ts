@@ -18,7 +18,7 @@ function renew(answers: Record<string, string | Error>) {
     long: { leaseId: 'long', ttlMs: 37_000 },
   };
   const holder = {
-    context: { clock: { nowMs: () => 0, after: () => () => undefined }, etcd },
+    context: { clock: { nowMs: () => 0, startTimer: () => () => undefined }, etcd },
     campaigns: [],
   };
   return new BackedLease(granted as never, 0, holder as never).renew({}, '1');
