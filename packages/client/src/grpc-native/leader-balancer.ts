@@ -101,7 +101,10 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     const current = this.#childPolicy;
     if (current?.key === key) {
       // The same address was elected again, perhaps after a restart, so it is dialled without waiting for the back-off.
-      if (current.version !== version) this.resetBackoff();
+      if (current.version !== version) {
+        this.resetBackoff();
+        this.#heldCalls.endPushbacks();
+      }
       current.version = version;
       return;
     }

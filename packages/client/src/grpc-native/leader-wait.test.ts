@@ -7,7 +7,9 @@ import { LeaderWait } from './leader-wait.ts';
 const obstacle = { code: status.UNAVAILABLE, details: 'nobody leads', metadata: new Metadata() };
 
 test('P5.14: a call is held only until its limit', () => {
-  const waits = [new LeaderWait(patienceMs), new LeaderWait(0)];
+  const waits = [patienceMs, 0].map(
+    (limitMs) => new LeaderWait({ method: 'a', limitMs, pushbackLimitMs: 0 }),
+  );
   const held = waits.map((wait) => wait.hold(obstacle));
   for (const wait of waits) wait.release();
   assert.deepEqual(held, [true, false]);

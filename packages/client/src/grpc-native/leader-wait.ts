@@ -6,8 +6,8 @@
  * since its start. Only that attempt then fails, with the channel's last error, so the limit neither ends a call that was
  * sent, nor defeats a `retryPolicy`.
  *
- * Once the channel has a connection, a call that has waited takes its turn in the backlog (P5.15). With `verify`, every
- * call then has the leader confirmed (P5.13).
+ * Once the channel has a connection, a call waits while that leader pushes back (P5.16). If it has waited, it takes its turn
+ * in the backlog (P5.15). With `verify`, every call then has the leader confirmed (P5.13).
  */
 import { scheduler } from 'node:timers/promises';
 import {
@@ -21,6 +21,7 @@ import { abort } from '@herald/wire/wait';
 import { Backlog, type Place } from '../base/backlog.ts';
 import { quotas } from '../base/quota.ts';
 import { clientLimits } from '../base/tuning.ts';
+import { Pushback, type Pushbacks } from './pushback.ts';
 import { gated } from './send-gate.ts';
 
 /** The key of the wait among the options of a call's metadata, which grpc-js passes to the picker and does not send. */
@@ -35,6 +36,16 @@ const retryAfterMs = (heldCount: number): number => 100 + heldCount / 20;
 /** Has the leader confirmed. Resolves to the call's status if that fails. */
 export type Verifier = (signal: AbortSignal) => Promise<StatusObject | undefined>;
 
+export interface WaitOptions {
+  /** The path of the call's method. */
+  readonly method: string;
+  /** How long the call waits for a leader; 0 if gRPC's own rules decide that. */
+  readonly limitMs: number;
+  /** How long it waits while its leader pushes back. It is sent after that time. */
+  readonly pushbackLimitMs: number;
+  readonly verifier?: Verifier | undefined;
+}
+
 export class LeaderWait {
   /** Why the call is held. `undefined` unless it is. */
   obstacle: StatusObject | undefined;
@@ -44,20 +55,24 @@ export class LeaderWait {
   hasWaited = false;
   readonly beganMs = systemClock.nowMs();
   readonly untilMs: number;
-  readonly #verifier: Verifier | undefined;
+  /** Whether a pushback has used some of the call's time. */
+  wasPushedBack = false;
+  readonly #options: WaitOptions;
+  /** Those of the leader that was picked last. */
+  #pushbacks: Pushbacks | undefined;
+  #wasRefused = false;
   #releaseQuota: (() => void) | undefined;
   #place: Place | undefined;
   #ending: AbortController | undefined;
   #isOver = false;
 
-  /** @param limitMs 0 if gRPC's own rules decide whether the call waits. */
-  constructor(limitMs: number, verifier?: Verifier) {
-    this.untilMs = this.beganMs + limitMs;
-    this.#verifier = verifier;
+  constructor(options: WaitOptions) {
+    this.untilMs = this.beganMs + options.limitMs;
+    this.#options = options;
   }
 
   get needsGate(): boolean {
-    return this.hasWaited || this.#verifier !== undefined;
+    return this.hasWaited || this.#options.verifier !== undefined;
   }
 
   attachTo(metadata: Metadata): void {
@@ -65,23 +80,37 @@ export class LeaderWait {
   }
 
   /** @returns whether the call may still wait. */
-  hold(obstacle: StatusObject): boolean {
-    if (systemClock.nowMs() >= this.untilMs) return false;
+  hold(obstacle: StatusObject, untilMs = this.untilMs): boolean {
+    if (systemClock.nowMs() >= untilMs) return false;
     this.#releaseQuota ??= quotas.calls.take();
     if (this.#releaseQuota === undefined) return false;
     this.obstacle = obstacle;
     return true;
   }
 
+  /** Notes the leader that was picked. The call has to wait if that leader pushes back, unless it is the next probe. */
+  meet(pushbacks: Pushbacks): void {
+    this.#pushbacks = pushbacks;
+    this.hasWaited ||= this.#pushback?.takeProbe() === false;
+  }
+
+  /** Only a call's first refusal counts as pushback, so one call that is refused again and again holds no others. */
+  refused(retryAfterMs: number, details: string): void {
+    this.leaveBacklog();
+    if (!this.#wasRefused && retryAfterMs > 0) {
+      this.#pushbacks
+        ?.getOrInsertComputed(this.#options.method, () => new Pushback())
+        .renew(retryAfterMs, details);
+    }
+    this.#wasRefused = true;
+  }
+
   /** Waits for the call's turn, and then for the confirmation, which is thus never older than that turn. */
   async pass(backlog: Backlog, isCurrent: () => boolean): Promise<void> {
-    if (this.hasWaited) {
-      this.leaveBacklog();
-      this.#place = backlog.enter(this.beganMs);
-      await this.#place.turn;
-    }
-    if (this.#verifier !== undefined && isCurrent() && !this.#isOver)
-      this.failure = await this.#verifier((this.#ending ??= new AbortController()).signal);
+    const { verifier } = this.#options;
+    if (this.hasWaited) await this.#awaitTurn(backlog, isCurrent);
+    if (verifier !== undefined && isCurrent() && !this.#isOver)
+      this.failure = await verifier((this.#ending ??= new AbortController()).signal);
     this.hasWaited = !isCurrent();
     if (this.hasWaited) this.leaveBacklog();
     else this.release();
@@ -104,6 +133,31 @@ export class LeaderWait {
     this.leaveBacklog();
     if (this.#ending !== undefined) abort(this.#ending);
   }
+
+  /** The pushback that applies to this call. A refused call has its own back-off instead. */
+  get #pushback(): Pushback | undefined {
+    const pushback = this.#pushbacks?.get(this.#options.method);
+    return pushback?.isActive === true && !this.#wasRefused ? pushback : undefined;
+  }
+
+  /** Gives up a turn if the leader pushes back by then, so that the backlog does not drain into refusals. */
+  async #awaitTurn(backlog: Backlog, isCurrent: () => boolean): Promise<void> {
+    const untilMs = this.beganMs + this.#options.pushbackLimitMs;
+    this.leaveBacklog();
+    while (isCurrent() && !this.#isOver) {
+      const pushback = this.#pushback;
+      if (pushback !== undefined && this.hold(pushback.obstacle, untilMs)) {
+        this.wasPushedBack = true;
+        this.leaveBacklog();
+        await pushback.pause();
+      } else if (this.#place === undefined) {
+        this.#place = backlog.enter(this.beganMs);
+        await this.#place.turn;
+      } else {
+        return;
+      }
+    }
+  }
 }
 
 /** Publishes a channel's pickers, and publishes one again when the time of a call that it holds is up. */
@@ -116,6 +170,7 @@ export class HeldCalls {
   });
   /** The picker whose choices still hold. */
   #picker: experimental.Picker | undefined;
+  #pushbacks: Pushbacks = new Map();
   /** How many calls the last picker has held. */
   #heldCount = 0;
   #retry: { readonly atMs: number; readonly cancel: CancelTimer } | undefined;
@@ -138,6 +193,7 @@ export class HeldCalls {
       const picked = picker.pick(args);
       const wait = (args.metadata.getOptions() as { [waitKey]?: LeaderWait })[waitKey];
       if (wait?.failure) return { ...picked, ...dropped, status: wait.failure };
+      if (picked.subchannel !== null) wait?.meet(this.#pushbacks);
       if (wait?.needsGate && picked.subchannel !== null) {
         const isCurrent = (): boolean => this.#picker === picker;
         const open = (): Promise<void> => wait.pass(this.#backlog, isCurrent);
@@ -164,9 +220,16 @@ export class HeldCalls {
   /** Withdraws the last picker, so that no call is sent on a connection that it has chosen. */
   stop(): void {
     this.#picker = undefined;
+    this.endPushbacks();
     this.#backlog.restart();
     this.#retry?.cancel();
     this.#retry = undefined;
+  }
+
+  /** Replaces the map too, so that the former leader's late refusals hold no call. */
+  endPushbacks(): void {
+    for (const pushback of this.#pushbacks.values()) pushback.end();
+    this.#pushbacks = new Map();
   }
 
   #retryAt(atMs: number, retry: () => void): void {

@@ -3,7 +3,7 @@ export const lists = [
   {
     file: 'leader-wait.ts',
     tests: ['./leader-wait'],
-    edits: [['P5.14', 'a call waits for ever', 'systemClock.nowMs() >= this.untilMs', 'false']],
+    edits: [['P5.14', 'a call waits for ever', 'systemClock.nowMs() >= untilMs', 'false']],
   },
   {
     file: 'leader-wait.ts',
@@ -18,7 +18,7 @@ export const lists = [
       [
         'P5.13',
         'a call is sent without its confirmation',
-        'this.hasWaited || this.#verifier !== undefined',
+        'this.hasWaited || this.#options.verifier !== undefined',
         'this.hasWaited',
       ],
     ],
@@ -26,7 +26,30 @@ export const lists = [
   {
     file: 'leader-wait.ts',
     tests: ['../work/backlog'],
-    edits: [['P5.15', 'held calls are sent in one turn', 'if (this.hasWaited) {', 'if (false) {']],
+    edits: [
+      ['P5.15', 'held calls are sent in one turn', 'if (this.hasWaited) await', 'if (false) await'],
+    ],
+  },
+  {
+    file: 'leader-wait.ts',
+    tests: ['./pushback'],
+    edits: [
+      ['P5.16', 'every call is sent to a refusing leader', 'retryAfterMs > 0', 'false'],
+      [
+        'P5.16',
+        'a pushback holds all methods',
+        '?.get(this.#options.method)',
+        '?.values().next().value',
+      ],
+      [
+        'P5.16',
+        'a pushback holds a call for ever',
+        'pushback.obstacle, untilMs',
+        'pushback.obstacle, Infinity',
+      ],
+      ['P5.16', 'one refused call holds all others', '!this.#wasRefused && retry', 'retry'],
+      ['P5.16', 'a pushback outlasts its leader', 'pushback.end();', 'void pushback;'],
+    ],
   },
   {
     file: 'resolver.ts',

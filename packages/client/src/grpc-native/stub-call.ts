@@ -105,7 +105,9 @@ export class StubCall implements LowerCall {
     const waits = [waitForReady, metadata.getOptions().waitForReady];
     const limitMs = waits.every((each) => each === undefined) ? source.timeoutMs : 0;
     const verifier = verify ? verifierOf(source, waits.includes(true)) : undefined;
-    this.#wait = new LeaderWait(limitMs, verifier);
+    const pushbackLimitMs = waits.includes(false) ? 0 : source.timeoutMs;
+    const method = this.#options.method_definition.path;
+    this.#wait = new LeaderWait({ method, limitMs, pushbackLimitMs, verifier });
     this.#wait.attachTo(this.#metadata);
     this.#run(this.#attempt);
   }
@@ -234,7 +236,7 @@ export class StubCall implements LowerCall {
         : null;
     const error = new NotLeaderError(ended.details, { retryAfterMs, epoch });
     this.#state = 'refused';
-    this.#wait?.leaveBacklog();
+    this.#wait?.refused(retryAfterMs, ended.details);
     this.#messages.detach();
     const retryLoop = (this.#retryLoop ??= {
       controller: new AbortController(),
@@ -269,7 +271,7 @@ export class StubCall implements LowerCall {
         // soon as the leader changes.
         idempotent: true,
         signal: retryLoop.controller.signal,
-        timeoutMs: hasDeadline ? Math.max(1, leftMs) : undefined,
+        timeoutMs: Math.max(1, hasDeadline ? leftMs : this.#retryLimitMs()),
       });
     } catch {
       // Discard the error of `withLeader`. If an attempt is still in progress, that error would claim that the work may
@@ -285,6 +287,12 @@ export class StubCall implements LowerCall {
       // supply the status.
       if (this.#state === 'refused') this.#end(retryLoop.finalStatusOf(retryLoop.lastRefusal));
     }
+  }
+
+  /** The client's time limit, less the time since the call began if a pushback has held it instead of a refusal. */
+  #retryLimitMs(): number {
+    const heldMs = this.#wait?.wasPushedBack ? systemClock.nowMs() - this.#wait.beganMs : 0;
+    return Math.ceil(this.#settings.source.timeoutMs - heldMs);
   }
 
   #sendAgain(): Promise<void> {

@@ -1,0 +1,102 @@
+/** P5.16: the calls of a stub while its leader refuses them. The clock moves only when a test says so. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { Metadata, status } from '@grpc/grpc-js';
+import { eventually, patienceMs } from '@herald/testbed';
+import { systemClock } from '@herald/wire/clock';
+import {
+  deadlineIn,
+  draw,
+  leaderAt,
+  newStub,
+  refusalWith,
+  startTicketServer,
+  startWorld,
+} from '../test-support/tickets.ts';
+import { leaderChannel } from './leader-channel.ts';
+import { probeEveryMs, Pushback } from './pushback.ts';
+
+const validityMs = 10 * patienceMs;
+
+/** Creates a stub whose leader has just refused the call `first`. */
+async function pushedBack(t: TestContext) {
+  const [world, server] = [startWorld({ timeoutMs: patienceMs }), await startTicketServer('a')];
+  const { options, target } = leaderChannel(world.client);
+  const stub = newStub(target, options);
+  t.after(async () => {
+    stub.close();
+    await world[Symbol.asyncDispose]();
+    await server[Symbol.asyncDispose]();
+  });
+  world.elect(1, server.address, validityMs);
+  await draw(stub);
+  const time = { nowMs: performance.now() };
+  t.mock.method(systemClock, 'nowMs', () => time.nowMs);
+  const { mock: renewals } = t.mock.method(Pushback.prototype, 'renew');
+  const named = (name: string) => Metadata.fromHttp2Headers({ name });
+  const call = (name: string, deadline = deadlineIn(patienceMs)) =>
+    draw(stub, { metadata: named(name), deadline }).catch((error: unknown) => error);
+  const seen = (name: string) => server.seen.filter((each) => each.get('name')[0] === name).length;
+  const refused = async (name: string) => {
+    const before = renewals.callCount();
+    void call(name);
+    await eventually(`${name} to be refused`, () => renewals.callCount() > before);
+  };
+  server.refusal = refusalWith(leaderAt(1, server.address, validityMs), 1_000);
+  await refused('first');
+  return { call, named, refused, seen, server, stub, time, world };
+}
+
+test('P5.16: a refusing leader gets only a probe and calls of other methods, and its successor the rest', async (t) => {
+  const { call, named, refused, seen, stub, time, world } = await pushedBack(t);
+  const held = Array.from({ length: 100 }, () => call('held'));
+  stub.listen('', named('other'), {}).on('error', () => undefined);
+  await eventually('the other method to be called', () => seen('other') > 0);
+  time.nowMs += probeEveryMs;
+  await refused('probe');
+  assert.equal(seen('held'), 0);
+
+  await using next = await startTicketServer('b');
+  world.elect(2, next.address, validityMs);
+  for (const ticket of await Promise.all(held))
+    assert.deepEqual(ticket, { by: 'b', sent: ['one'] });
+});
+
+for (const [event, isElected] of [
+  ['the delay has passed', false],
+  ['the same address is elected again', true],
+] as const) {
+  test(`P5.16: held calls are sent when ${event}`, async (t) => {
+    const { call, server, time, world } = await pushedBack(t);
+    const held = call('held');
+    await new Promise(setImmediate);
+    server.refusal = undefined;
+    if (isElected) world.elect(2, server.address, validityMs);
+    else time.nowMs += 1_000;
+    assert.deepEqual(await held, { by: 'a', sent: ['one'] });
+  });
+}
+
+test('P5.16: one call that is refused again and again holds no others', async (t) => {
+  const { call, seen, time } = await pushedBack(t);
+  time.nowMs += 1_000;
+  const before = seen('first');
+  await eventually('two more refusals', () => seen('first') >= before + 2);
+  for (const name of ['probe', 'later']) void call(name);
+  await eventually('both calls to be sent', () => seen('probe') > 0 && seen('later') > 0);
+});
+
+test('P5.16: a held call names the refusal at its deadline', async (t) => {
+  const { call } = await pushedBack(t);
+  assert.match(String(await call('held', deadlineIn(300))), /DEADLINE_EXCEEDED.*not the leader/);
+});
+
+test("P5.16: a held call without a deadline fails with the refusal at the client's time limit", async (t) => {
+  const { call, refused, time } = await pushedBack(t);
+  const held = call('held', Infinity);
+  await new Promise(setImmediate);
+  time.nowMs += patienceMs - 100;
+  await refused('probe');
+  time.nowMs += 100;
+  assert.partialDeepStrictEqual(await held, { code: status.FAILED_PRECONDITION });
+});
