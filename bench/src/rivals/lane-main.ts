@@ -33,6 +33,9 @@ const settleMs = caller === 'light' ? 1_000 : 5_000;
 /** Restarted replicas join during this pause. It is random, so that events do not keep step with renewals. */
 const settle = () => callsSucceedFor(lane, settleMs + 2_000 * Math.random());
 
+const untilCallsHaveEnded = (sentByMs: number) =>
+  eventually('the last calls to end', () => !traffic.hasCallsFromBefore(sentByMs), limits);
+
 async function measureRest(): Promise<void> {
   // Compilers and garbage collectors are still busy after a start.
   await delay(1_000 * restSeconds);
@@ -52,6 +55,8 @@ async function measureEvent(event: EventName): Promise<void> {
   let failure: string | undefined;
   try {
     await events[event].inject(lane, replica);
+    // Let a backlog drain first, because a replica's start would take the core that a busy caller needs.
+    if (caller !== 'light') await untilCallsHaveEnded(monotonicNowMs());
     await lane.repair();
     await settle();
   } catch (error) {
@@ -59,7 +64,7 @@ async function measureEvent(event: EventName): Promise<void> {
     failure = error.message;
   }
   const endMs = monotonicNowMs();
-  await eventually('the last calls to end', () => !traffic.hasCallsFromBefore(endMs), limits);
+  await untilCallsHaveEnded(endMs);
   const outcome = judge(traffic.takeHistory(), { beginMs, endMs, leader });
   appendResult(file, { system, event, failure, load: loadavg()[0] ?? 0, ...outcome });
   console.log(
