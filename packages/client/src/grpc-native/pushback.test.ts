@@ -1,7 +1,7 @@
 /** P5.16: the calls of a stub while its leader refuses them. The clock moves only when a test says so. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { Metadata, status } from '@grpc/grpc-js';
+import { Metadata } from '@grpc/grpc-js';
 import { eventually, patienceMs } from '@herald/testbed';
 import { systemClock } from '@herald/wire/clock';
 import {
@@ -98,5 +98,5 @@ test("P5.16: a held call without a deadline fails with the refusal at the client
   time.nowMs += patienceMs - 100;
   await refused('probe');
   time.nowMs += 100;
-  assert.partialDeepStrictEqual(await held, { code: status.FAILED_PRECONDITION });
+  assert.match(String(await held), /FAILED_PRECONDITION: not the leader/);
 });

@@ -3,7 +3,7 @@
  * throughout a hand-over. A refusal costs the caller more than an answer, so at thousands of calls a second, sending them
  * all would use up its core.
  *
- * Rule P5.16: For the delay that the leader has asked for, a stub sends it only a few new calls of that method. Their
+ * P5.16: for the delay that the leader has asked for, a stub sends it only a few new calls of that method. Their
  * refusals renew the delay. The other calls wait, until it has passed or another leader is known.
  */
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
