@@ -43,6 +43,7 @@ export interface WaitOptions {
   readonly limitMs: number;
   /** How long it waits while its leader pushes back. It is sent after that time. */
   readonly pushbackLimitMs: number;
+  readonly hasDeadline: boolean;
   readonly verifier?: Verifier | undefined;
 }
 
@@ -54,9 +55,9 @@ export class LeaderWait {
   /** Whether the call could not be sent at its last pick. */
   hasWaited = false;
   readonly beganMs = systemClock.nowMs();
-  readonly untilMs: number;
-  /** Whether a pushback has used some of the call's time. */
-  wasPushedBack = false;
+  untilMs: number;
+  /** When a pushback first held the call. Without it, the call would have been refused then. */
+  pushedBackAtMs: number | undefined;
   readonly #options: WaitOptions;
   /** Those of the leader that was picked last. */
   #pushbacks: Pushbacks | undefined;
@@ -142,12 +143,16 @@ export class LeaderWait {
 
   /** Gives up a turn if the leader pushes back by then, so that the backlog does not drain into refusals. */
   async #awaitTurn(backlog: Backlog, isCurrent: () => boolean): Promise<void> {
-    const untilMs = this.beganMs + this.#options.pushbackLimitMs;
+    const { hasDeadline, pushbackLimitMs } = this.#options;
     this.leaveBacklog();
     while (isCurrent() && !this.#isOver) {
       const pushback = this.#pushback;
+      const sinceMs = this.pushedBackAtMs ?? systemClock.nowMs();
+      const untilMs = sinceMs + pushbackLimitMs;
       if (pushback !== undefined && this.hold(pushback.obstacle, untilMs)) {
-        this.wasPushedBack = true;
+        this.pushedBackAtMs = sinceMs;
+        // Wait for the successor as long as a refused call would, because the hand-over may use up the usual limit.
+        this.untilMs = hasDeadline ? Infinity : untilMs;
         this.leaveBacklog();
         await pushback.pause();
       } else if (this.#place === undefined) {

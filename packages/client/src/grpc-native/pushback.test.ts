@@ -1,7 +1,7 @@
 /** P5.16: the calls of a stub while its leader refuses them. The clock moves only when a test says so. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { Metadata } from '@grpc/grpc-js';
+import { connectivityState, Metadata } from '@grpc/grpc-js';
 import { eventually, patienceMs } from '@herald/testbed';
 import { systemClock } from '@herald/wire/clock';
 import {
@@ -99,4 +99,19 @@ test("P5.16: a held call without a deadline fails with the refusal at the client
   await refused('probe');
   time.nowMs += 100;
   assert.match(String(await held), /FAILED_PRECONDITION: not the leader/);
+});
+
+test("P5.16: a held call with a deadline waits for the successor beyond the client's time limit", async (t) => {
+  const { call, stub, time, world } = await pushedBack(t);
+  const held = call('held');
+  await new Promise(setImmediate);
+  time.nowMs += patienceMs;
+  world.resign(1);
+  await eventually(
+    'the vacancy',
+    () => stub.getChannel().getConnectivityState(false) !== connectivityState.READY,
+  );
+  await using next = await startTicketServer('b');
+  world.elect(2, next.address, validityMs);
+  assert.deepEqual(await held, { by: 'b', sent: ['one'] });
 });

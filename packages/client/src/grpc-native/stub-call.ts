@@ -107,7 +107,8 @@ export class StubCall implements LowerCall {
     const verifier = verify ? verifierOf(source, waits.includes(true)) : undefined;
     const pushbackLimitMs = waits.includes(false) ? 0 : source.timeoutMs;
     const method = this.#options.method_definition.path;
-    this.#wait = new LeaderWait({ method, limitMs, pushbackLimitMs, verifier });
+    const hasDeadline = timeLeftMs(this.#options) <= clientLimits.durationMsMax;
+    this.#wait = new LeaderWait({ method, limitMs, pushbackLimitMs, hasDeadline, verifier });
     this.#wait.attachTo(this.#metadata);
     this.#run(this.#attempt);
   }
@@ -289,9 +290,10 @@ export class StubCall implements LowerCall {
     }
   }
 
-  /** The client's time limit, less the time since the call began if a pushback has held it instead of a refusal. */
+  /** The client's time limit, less the time since a pushback first held the call. */
   #retryLimitMs(): number {
-    const heldMs = this.#wait?.wasPushedBack ? systemClock.nowMs() - this.#wait.beganMs : 0;
+    const sinceMs = this.#wait?.pushedBackAtMs;
+    const heldMs = sinceMs === undefined ? 0 : systemClock.nowMs() - sinceMs;
     return Math.ceil(this.#settings.source.timeoutMs - heldMs);
   }
 
