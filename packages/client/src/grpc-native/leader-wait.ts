@@ -61,6 +61,8 @@ export class LeaderWait {
   readonly #options: WaitOptions;
   /** Those of the leader that was picked last. */
   #pushbacks: Pushbacks | undefined;
+  /** The pushback whose probe this call is. */
+  #probed: Pushback | undefined;
   #wasRefused = false;
   #releaseQuota: (() => void) | undefined;
   #place: Place | undefined;
@@ -92,7 +94,16 @@ export class LeaderWait {
   /** Notes the leader that was picked. The call has to wait if that leader pushes back, unless it is the next probe. */
   meet(pushbacks: Pushbacks): void {
     this.#pushbacks = pushbacks;
-    this.hasWaited ||= this.#pushback?.takeProbe() === false;
+    const pushback = this.#pushback;
+    if (pushback === undefined || this.hasWaited) return;
+    if (pushback.takeProbe()) this.#probed = pushback;
+    else this.hasWaited = true;
+  }
+
+  accepted(): void {
+    this.leaveBacklog();
+    this.#probed?.probeAnswered();
+    this.#probed = undefined;
   }
 
   /** Only a call's first refusal counts as pushback, so one call that is refused again and again holds no others. */
@@ -104,6 +115,7 @@ export class LeaderWait {
         .renew(retryAfterMs, details);
     }
     this.#wasRefused = true;
+    this.#probed = undefined;
   }
 
   /** Waits for the call's turn, and then for the confirmation, which is thus never older than that turn. */

@@ -48,6 +48,8 @@ export const lists = [
         'pushback.obstacle, Infinity',
       ],
       ['P5.16', 'one refused call holds all others', '!this.#wasRefused && retry', 'retry'],
+      ['P5.16', 'a held call gives up before its deadline', 'hasDeadline ? Infinity : ', ''],
+      ['P5.16', 'an answered probe frees no call', 'this.#probed?.probeAnswered();', ''],
       ['P5.16', 'a pushback outlasts its leader', 'pushback.end();', 'void pushback;'],
     ],
   },

@@ -115,3 +115,23 @@ test("P5.16: a held call with a deadline waits for the successor beyond the clie
   world.elect(2, next.address, validityMs);
   assert.deepEqual(await held, { by: 'b', sent: ['one'] });
 });
+
+test('P5.16: a leader that answers a probe gets all calls, until it begins to refuse anew', async (t) => {
+  const { call, refused, seen, server, time } = await pushedBack(t);
+  const { refusal } = server;
+  const held = call('held');
+  await new Promise(setImmediate);
+  server.refusal = undefined;
+  time.nowMs += probeEveryMs;
+  await call('probe');
+  assert.deepEqual(await held, { by: 'a', sent: ['one'] });
+
+  server.refusal = refusal;
+  for (const name of ['second', 'third', 'fourth']) await refused(name);
+
+  time.nowMs += 1_000;
+  await refused('anew');
+  await refused('next probe');
+  await call('held again', deadlineIn(300));
+  assert.equal(seen('held again'), 0);
+});

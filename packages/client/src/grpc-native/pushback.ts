@@ -4,7 +4,8 @@
  * all would use up its core.
  *
  * P5.16: for the delay that the leader has asked for, a stub sends it only a few new calls of that method. Their
- * refusals renew the delay. The other calls wait, until it has passed or another leader is known.
+ * refusals renew the delay. The other calls wait, until it has passed, one of those few is answered, or another leader is
+ * known.
  */
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
 import { systemClock, type CancelTimer } from '@herald/wire/clock';
@@ -18,14 +19,17 @@ export class Pushback {
   /** The last refusal, as the cause for a call that ends while it waits. */
   obstacle: StatusObject = { code: status.UNAVAILABLE, details: '', metadata: new Metadata() };
   #untilMs = -Infinity;
+  /** Whether the leader has answered a probe, and so refuses only some calls of the method. */
+  #isPartial = false;
   #probedAtMs = systemClock.nowMs();
   #pause: (PromiseWithResolvers<void> & { readonly cancel: CancelTimer }) | undefined;
 
   get isActive(): boolean {
-    return systemClock.nowMs() < this.#untilMs;
+    return !this.#isPartial && systemClock.nowMs() < this.#untilMs;
   }
 
   renew(delayMs: number, details: string): void {
+    if (systemClock.nowMs() >= this.#untilMs) this.#isPartial = false;
     this.#untilMs = systemClock.nowMs() + Math.min(delayMs, delayMsMax);
     this.obstacle = { ...this.obstacle, details };
   }
@@ -45,6 +49,12 @@ export class Pushback {
       cancel: systemClock.startTimer(this.#untilMs - systemClock.nowMs(), () => this.#wake()),
     };
     return this.#pause.promise;
+  }
+
+  /** Holds no more calls until the refusals have paused, because the leader may answer any of them. */
+  probeAnswered(): void {
+    this.#isPartial = true;
+    this.#wake();
   }
 
   end(): void {

@@ -208,7 +208,7 @@ export class StubCall implements LowerCall {
   #accept(): void {
     this.#state = 'accepted';
     this.#messages.stopKeeping();
-    this.#wait?.leaveBacklog();
+    this.#wait?.accepted();
     this.#attempt.report?.();
   }
 
