@@ -50,7 +50,7 @@ async function pushedBack(t: TestContext) {
 test('P5.16: a refusing leader gets only a probe and calls of other methods, and its successor the rest', async (t) => {
   const { call, named, refused, seen, stub, time, world } = await pushedBack(t);
   const held = Array.from({ length: 100 }, () => call('held'));
-  stub.listen('', named('other'), {}).on('error', () => undefined);
+  stub.listen('one', named('other'), {}).on('error', () => undefined);
   await eventually('the other method to be called', () => seen('other') > 0);
   time.nowMs += probeEveryMs;
   await refused('probe');
