@@ -93,12 +93,14 @@ test('P5.16: a held call names the refusal at its deadline', async (t) => {
 
 test("P5.16: a held call without a deadline fails with the refusal at the client's time limit", async (t) => {
   const { call, refused, time } = await pushedBack(t);
-  const held = call('held', Infinity);
+  let outcome: unknown;
+  void call('held', Infinity).then((ended) => (outcome = ended));
   await new Promise(setImmediate);
   time.nowMs += patienceMs - 100;
   await refused('probe');
   time.nowMs += 100;
-  assert.match(String(await held), /FAILED_PRECONDITION: not the leader/);
+  await eventually('the held call to end', () => outcome !== undefined);
+  assert.match(String(outcome), /FAILED_PRECONDITION: not the leader/);
 });
 
 test("P5.16: a held call with a deadline waits for the successor beyond the client's time limit", async (t) => {
