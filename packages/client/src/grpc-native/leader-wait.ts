@@ -110,9 +110,9 @@ export class LeaderWait {
   refused(retryAfterMs: number, details: string): void {
     this.leaveBacklog();
     if (!this.#wasRefused && retryAfterMs > 0) {
-      this.#pushbacks
-        ?.getOrInsertComputed(this.#options.method, () => new Pushback())
-        .renew(retryAfterMs, details);
+      const { method } = this.#options;
+      if (this.#pushbacks?.get(method)?.state === 'over') this.#pushbacks.delete(method);
+      this.#pushbacks?.getOrInsertComputed(method, () => new Pushback()).renew(retryAfterMs, details);
     }
     this.#wasRefused = true;
     this.#probed = undefined;
@@ -150,7 +150,7 @@ export class LeaderWait {
   /** The pushback that applies to this call. A refused call has its own back-off instead. */
   get #pushback(): Pushback | undefined {
     const pushback = this.#pushbacks?.get(this.#options.method);
-    return pushback?.isActive === true && !this.#wasRefused ? pushback : undefined;
+    return pushback?.state === 'holding' && !this.#wasRefused ? pushback : undefined;
   }
 
   /** Gives up a turn if the leader pushes back by then, so that the backlog does not drain into refusals. */

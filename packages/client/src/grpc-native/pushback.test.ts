@@ -79,7 +79,9 @@ for (const [event, isElected] of [
 
 test('P5.16: one call that is refused again and again holds no others', async (t) => {
   const { call, seen, time } = await pushedBack(t);
+  const { mock: ends } = t.mock.method(Pushback.prototype, 'end');
   time.nowMs += 1_000;
+  await eventually('the delay to end', () => ends.callCount() > 0);
   const before = seen('first');
   await eventually('two more refusals', () => seen('first') >= before + 2);
   for (const name of ['probe', 'later']) void call(name);
@@ -136,4 +138,13 @@ test('P5.16: a leader that answers a probe gets all calls, until it begins to re
   await refused('next probe');
   await call('held again', deadlineIn(300));
   assert.equal(seen('held again'), 0);
+});
+
+test("P5.16: the caller's own stall does not end a pushback", async (t) => {
+  const { call, refused, seen, time } = await pushedBack(t);
+  time.nowMs += 1_000;
+  const probe = refused('probe');
+  void call('held');
+  await probe;
+  assert.equal(seen('held'), 0);
 });

@@ -8,30 +8,28 @@
  * known.
  */
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
-import { systemClock, type CancelTimer } from '@herald/wire/clock';
+import { startStallTolerantTimer, systemClock, type CancelTimer } from '@herald/wire/clock';
+import { Changes } from '@herald/wire/wait';
 
 /** How often a new call is sent all the same, to find out whether the leader still refuses. */
 export const probeEveryMs = 40;
 /** Caps the leader's delay, as the default back-off does for a refused call. */
 const delayMsMax = 500;
 
+/** One series of refusals. It is `partial` once the leader has answered a probe, and so refuses only some calls. */
 export class Pushback {
+  state: 'holding' | 'partial' | 'over' = 'holding';
   /** The last refusal, as the cause for a call that ends while it waits. */
   obstacle: StatusObject = { code: status.UNAVAILABLE, details: '', metadata: new Metadata() };
+  readonly #checks = new Changes();
   #untilMs = -Infinity;
-  /** Whether the leader has answered a probe, and so refuses only some calls of the method. */
-  #isPartial = false;
   #probedAtMs = systemClock.nowMs();
-  #pause: (PromiseWithResolvers<void> & { readonly cancel: CancelTimer }) | undefined;
-
-  get isActive(): boolean {
-    return !this.#isPartial && systemClock.nowMs() < this.#untilMs;
-  }
+  #cancelCheck: CancelTimer | undefined;
 
   renew(delayMs: number, details: string): void {
-    if (systemClock.nowMs() >= this.#untilMs) this.#isPartial = false;
     this.#untilMs = systemClock.nowMs() + Math.min(delayMs, delayMsMax);
     this.obstacle = { ...this.obstacle, details };
+    if (this.#cancelCheck === undefined) this.#check();
   }
 
   /** Claims the next probe. Returns false if it is not due. */
@@ -42,30 +40,31 @@ export class Pushback {
     return true;
   }
 
-  /** Resolves when the delay that is known now has passed. A refusal may have renewed it by then. */
+  /** Resolves when the state has changed, and at least once for each delay. */
   pause(): Promise<void> {
-    this.#pause ??= {
-      ...Promise.withResolvers(),
-      cancel: systemClock.startTimer(this.#untilMs - systemClock.nowMs(), () => this.#wake()),
-    };
-    return this.#pause.promise;
+    return this.#checks.next();
   }
 
-  /** Holds no more calls until the refusals have paused, because the leader may answer any of them. */
   probeAnswered(): void {
-    this.#isPartial = true;
-    this.#wake();
+    if (this.state === 'holding') this.state = 'partial';
+    this.#checks.notify();
   }
 
   end(): void {
-    this.#untilMs = -Infinity;
-    this.#wake();
+    this.state = 'over';
+    this.#cancelCheck?.();
+    this.#checks.notify();
   }
 
-  #wake(): void {
-    this.#pause?.cancel();
-    this.#pause?.resolve();
-    this.#pause = undefined;
+  /** Lets only this timer end the delay, because a stall of the caller is no sign that the refusals have stopped. */
+  #check(): void {
+    const leftMs = this.#untilMs - systemClock.nowMs();
+    if (leftMs <= 0) {
+      this.end();
+      return;
+    }
+    this.#cancelCheck = startStallTolerantTimer(systemClock, leftMs, () => this.#check());
+    this.#checks.notify();
   }
 }
 
