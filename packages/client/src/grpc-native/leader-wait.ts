@@ -112,7 +112,9 @@ export class LeaderWait {
     if (!this.#wasRefused && retryAfterMs > 0) {
       const { method } = this.#options;
       if (this.#pushbacks?.get(method)?.state === 'over') this.#pushbacks.delete(method);
-      this.#pushbacks?.getOrInsertComputed(method, () => new Pushback()).renew(retryAfterMs, details);
+      this.#pushbacks
+        ?.getOrInsertComputed(method, () => new Pushback())
+        .renew(retryAfterMs, details);
     }
     this.#wasRefused = true;
     this.#probed = undefined;

@@ -133,9 +133,10 @@ test('P5.16: a leader that answers a probe gets all calls, until it begins to re
   server.refusal = refusal;
   for (const name of ['second', 'third', 'fourth']) await refused(name);
 
+  const { mock: ends } = t.mock.method(Pushback.prototype, 'end');
   time.nowMs += 1_000;
+  await eventually('the delay to end', () => ends.callCount() > 0);
   await refused('anew');
-  await refused('next probe');
   await call('held again', deadlineIn(300));
   assert.equal(seen('held again'), 0);
 });
