@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { backlogOf } from './busy-caller.ts';
+import { backlogOf } from './backlog-cost.ts';
 
 test("a backlog is the calls that span the successor's start, and are answered", () => {
   const call = (sentMs: number, endMs: number, hasFailed = false) => ({ sentMs, endMs, hasFailed });

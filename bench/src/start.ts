@@ -51,6 +51,8 @@ export const start = defineBenchmark({
   },
   run: async ({ options: { runs }, signal, log }) => {
     await execute(process.execPath, ['scripts/pack.mjs', '--folder'], { cwd: checkout });
+    // Start as users do, without a compile cache.
+    delete process.env['NODE_COMPILE_CACHE'];
     await putEtcdOnPath();
     await using etcd = await startEtcd({ signal });
     await foundCluster(etcd, 'bench');

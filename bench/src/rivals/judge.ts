@@ -1,5 +1,5 @@
 /** Computes the cost of one event from the history of the replicas and the caller. */
-import { backlogOf, type BacklogCost } from '../busy-caller.ts';
+import { backlogOf, type BacklogCost } from '../backlog-cost.ts';
 import { sum } from '../figures.ts';
 import { findOverlaps } from '../overlaps.ts';
 

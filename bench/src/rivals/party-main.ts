@@ -1,4 +1,5 @@
 /** A replica or the caller, the same for each recipe. It rests until its lane sends a message. */
+import { flushCompileCache } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/wire/clock';
 import { callAtRate, watchConnections } from '../busy-caller.ts';
@@ -81,4 +82,6 @@ async function call(send: Send, id: string): Promise<void> {
 const obey = await (role === 'replica' ? startReplica() : startCaller());
 process.on('message', (message) => obey((message as { readonly order: PartyOrder }).order));
 if (isBusy) setInterval(() => process.send?.(batch.splice(0)), batchMs);
+// Write the cache now, because most parties are killed.
+flushCompileCache();
 process.send?.('ready');

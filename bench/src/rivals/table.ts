@@ -1,6 +1,6 @@
 /** Turns the raw results into the table, and into the sentences below it. */
 import { readFileSync } from 'node:fs';
-import { backlogCells, backlogTitles } from '../busy-caller.ts';
+import { backlogCells, backlogTitles } from '../backlog-cost.ts';
 import { grouped, median, percent, stacked, sum, unknown, type Table } from '../figures.ts';
 import { callers, type CallerName } from './callers.ts';
 import { events } from './events.ts';

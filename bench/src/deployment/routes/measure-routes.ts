@@ -12,14 +12,8 @@ import {
 } from '@herald/testbed';
 import { monotonicNowMs } from '@herald/wire/clock';
 import type { BenchContext } from '../../benchmark.ts';
-import {
-  backlogCells,
-  backlogOf,
-  backlogTitles,
-  callAtRate,
-  watchConnections,
-  type BacklogCost,
-} from '../../busy-caller.ts';
+import { backlogCells, backlogOf, backlogTitles, type BacklogCost } from '../../backlog-cost.ts';
+import { callAtRate, watchConnections } from '../../busy-caller.ts';
 import { grouped, median, sum, unknown, type Table } from '../../figures.ts';
 import { keyVariables, makeKeys } from '../../keys.ts';
 import { brokenOnRoute } from '../../promises.ts';
