@@ -59,23 +59,28 @@ async function startCaller(): Promise<(order: PartyOrder) => void> {
   const next = (kind = ''): void => void call(send, `/${kind}${process.pid}-${count++}`);
   const reportPeak = (): void =>
     record({ is: 'connections', atMs: monotonicNowMs(), count: peak() });
-  return (order) => {
-    if (order === 'slow') next('slow-');
-    else callAtRate(callers[caller].perSecond, next);
-    if (order === 'begin' && isBusy) setInterval(reportPeak, batchMs);
+  const begin = async (): Promise<void> => {
+    // Wait for a first answer, so that no system begins with a backlog.
+    while (!(await call(send, `/first-${process.pid}-${count++}`))) await delay(tickMs);
+    callAtRate(callers[caller].perSecond, next);
+    if (isBusy) setInterval(reportPeak, batchMs);
   };
+  return (order) => (order === 'slow' ? next('slow-') : void begin());
 }
 
-async function call(send: Send, id: string): Promise<void> {
+/** Resolves to whether the call has succeeded. */
+async function call(send: Send, id: string): Promise<boolean> {
   record({ is: 'sent', atMs: monotonicNowMs(), id });
   try {
     const response = await send(id);
     if ((await response.text()) !== 'done') throw new Error(`status ${response.status}`);
     record({ is: 'succeeded', atMs: monotonicNowMs(), id });
+    return true;
   } catch (error) {
     const { code, name } = error as NodeJS.ErrnoException;
     const reason = code === undefined ? String(error) : `${name}: ${code}`;
     record({ is: 'failed', atMs: monotonicNowMs(), id, reason });
+    return false;
   }
 }
 
