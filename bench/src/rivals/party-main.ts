@@ -3,7 +3,7 @@ import { flushCompileCache } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/wire/clock';
 import { callAtRate, watchConnections } from '../busy-caller.ts';
-import { callers, slowCallMs, type CallerName } from './callers.ts';
+import { callers, protocolOf, slowCallMs, type CallerName } from './callers.ts';
 import type { Entry } from './judge.ts';
 import type { Handler, Place, Recipe, Send } from './recipes/recipe.ts';
 import type { Usage } from './systems.ts';
@@ -21,7 +21,7 @@ const workMs = 10;
 
 const options = JSON.parse(process.argv[2] ?? '') as PartyOptions;
 const { caller, role, place, recipe: name, tuning } = options;
-const file = name === 'herald' && caller === 'grpc' ? 'herald-grpc' : name;
+const file = name === 'herald' && protocolOf(caller) === 'grpc' ? 'herald-grpc' : name;
 const recipe = (await import(`./recipes/${file}.ts`)) as Recipe;
 const { host } = place;
 const isBusy = caller !== 'light';
