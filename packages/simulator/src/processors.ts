@@ -9,9 +9,8 @@ import type { SimulatedMember, SimulationObserver } from './observer.ts';
 import type { Simulation } from './simulation.ts';
 
 /**
- * The CPU cost of each operation in milliseconds, for a real member with keys on Node 20, with
- * P-384 for handshakes. The costs of tasks and sends add up to the 2 ms per second that an idle
- * member uses. The costs of a member state and of the program are estimates. Only the ratios matter.
+ * The CPU cost of each operation in milliseconds, for grpc-js on Node 26 with mutual TLS, at 25 operations a second.
+ * The costs of a member state and of the program are estimates. Only the ratios matter.
  */
 const prices = {
   /** A frame that is received, or a wake. */
@@ -20,9 +19,9 @@ const prices = {
   /** Each state of a member in a frame. */
   state: 0.02,
   /** A bare TCP connection. The cost of both ends is charged to the dialler. */
-  connect: 0.45,
+  connect: 1.5,
   /** Each end of a TLS connection with its gRPC stream. */
-  handshake: 12,
+  handshake: 7,
   /** The other work of the program that hosts a member, for each second in which it runs. */
   program: 0.7,
 } as const;

@@ -19,6 +19,6 @@ test('P14: the scenario notices members that give up on a slow neighbour too soo
 });
 
 test("the check of renewals excuses a link's first record after an overload", () => {
-  // In this run, a link that was measured during the overload is idle for nine more seconds.
-  assert.ifError(play({ ...run, seed: 90 }).broken);
+  // In this run, a link that was measured during the overload delivers its next record much later.
+  assert.ifError(play({ ...run, seed: 83 }).broken);
 });

@@ -34,7 +34,7 @@ interface Allowance {
   readonly wrongDeaths: number;
 }
 
-/** At the simulated load, a member needs eight seconds of its spare CPU time for one handshake. */
+/** At the simulated load, a member needs several seconds of its spare CPU time for one handshake. */
 const allowances = {
   slowness: { restAfterMs: 20_000, handshakes: 3, wrongDeaths: 0 },
   longStall: { restAfterMs: 90_000, handshakes: 8, wrongDeaths: Infinity },
