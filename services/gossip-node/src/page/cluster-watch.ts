@@ -14,7 +14,6 @@ import {
   type ElectorAnswer,
 } from '@herald/program/verdict';
 import { connectionFailureOf, isElectorStarting, readableReason } from '@herald/wire';
-import { monotonicNowMs } from '@herald/wire/clock';
 import type { AskElector } from './ask-elector.ts';
 import { NewsCount, type CountFacts } from './news-count.ts';
 
