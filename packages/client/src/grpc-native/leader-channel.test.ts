@@ -510,6 +510,14 @@ test('a refused call ends when its parent call is cancelled', async () => {
   assert.equal(call.a.seen.length, 1);
 });
 
+test('a refused call that inherits nothing is sent again after its parent call is cancelled', async () => {
+  const parent = { cancelled: true } as ServerSurfaceCall;
+  await using call = await refusedOnce({ parent, propagate_flags: 0 });
+  call.a.refusal = undefined;
+  await call.clock.advance(2_000);
+  await eventually('the second attempt', () => call.a.seen.length === 2);
+});
+
 test('calls of a closed client fail with the reason CLOSED', async () => {
   await using setup = await startSetup();
   const { a, stub, world } = setup;

@@ -21,7 +21,7 @@ import { abort } from '@herald/wire/wait';
 import { Backlog, type Place } from '../base/backlog.ts';
 import { quotas } from '../base/quota.ts';
 import { clientLimits } from '../base/tuning.ts';
-import { Pushback, type Pushbacks } from './pushback.ts';
+import { Pushbacks, type Pushback } from './pushback.ts';
 import { gated } from './send-gate.ts';
 
 /** The key of the wait among the options of a call's metadata, which grpc-js passes to the picker and does not send. */
@@ -109,13 +109,8 @@ export class LeaderWait {
   /** Only a call's first refusal counts as pushback, so one call that is refused again and again holds no others. */
   refused(retryAfterMs: number, details: string): void {
     this.leaveBacklog();
-    if (!this.#wasRefused && retryAfterMs > 0) {
-      const { method } = this.#options;
-      if (this.#pushbacks?.get(method)?.state === 'over') this.#pushbacks.delete(method);
-      this.#pushbacks
-        ?.getOrInsertComputed(method, () => new Pushback())
-        .renew(retryAfterMs, details);
-    }
+    if (!this.#wasRefused && retryAfterMs > 0)
+      this.#pushbacks?.refused(this.#options.method, retryAfterMs, details);
     this.#wasRefused = true;
     this.#probed = undefined;
   }
@@ -151,8 +146,7 @@ export class LeaderWait {
 
   /** The pushback that applies to this call. A refused call has its own back-off instead. */
   get #pushback(): Pushback | undefined {
-    const pushback = this.#pushbacks?.get(this.#options.method);
-    return pushback?.state === 'holding' && !this.#wasRefused ? pushback : undefined;
+    return this.#wasRefused ? undefined : this.#pushbacks?.holding(this.#options.method);
   }
 
   /** Gives up a turn if the leader pushes back by then, so that the backlog does not drain into refusals. */
@@ -189,7 +183,7 @@ export class HeldCalls {
   });
   /** The picker whose choices still hold. */
   #picker: experimental.Picker | undefined;
-  #pushbacks: Pushbacks = new Map();
+  #pushbacks = new Pushbacks();
   /** How many calls the last picker has held. */
   #heldCount = 0;
   #retry: { readonly atMs: number; readonly cancel: CancelTimer } | undefined;
@@ -245,10 +239,9 @@ export class HeldCalls {
     this.#retry = undefined;
   }
 
-  /** Replaces the map too, so that the former leader's late refusals hold no call. */
   endPushbacks(): void {
-    for (const pushback of this.#pushbacks.values()) pushback.end();
-    this.#pushbacks = new Map();
+    this.#pushbacks.end();
+    this.#pushbacks = new Pushbacks();
   }
 
   #retryAt(atMs: number, retry: () => void): void {

@@ -37,12 +37,6 @@ export const lists = [
       ['P5.16', 'every call is sent to a refusing leader', 'retryAfterMs > 0', 'false'],
       [
         'P5.16',
-        'a pushback holds all methods',
-        '?.get(this.#options.method)',
-        '?.values().next().value',
-      ],
-      [
-        'P5.16',
         'a pushback holds a call for ever',
         'pushback.obstacle, untilMs',
         'pushback.obstacle, Infinity',
@@ -50,7 +44,20 @@ export const lists = [
       ['P5.16', 'one refused call holds all others', '!this.#wasRefused && retry', 'retry'],
       ['P5.16', 'a held call gives up before its deadline', 'hasDeadline ? Infinity : ', ''],
       ['P5.16', 'an answered probe frees no call', 'this.#probed?.probeAnswered();', ''],
-      ['P5.16', 'a pushback outlasts its leader', 'pushback.end();', 'void pushback;'],
+      ['P5.16', 'a pushback outlasts its leader', 'this.#pushbacks.end();', ''],
+    ],
+  },
+  {
+    file: 'pushback.ts',
+    tests: ['./pushback'],
+    edits: [
+      [
+        'P5.16',
+        'a pushback holds all methods',
+        '= this.#byMethod.get(method)',
+        '= this.#byMethod.values().next().value',
+      ],
+      ['P5.16', 'a former leader pushes back', 'if (this.#isOver) return;', ''],
     ],
   },
   {

@@ -14,7 +14,7 @@ import {
   startWorld,
 } from '../test-support/tickets.ts';
 import { leaderChannel } from './leader-channel.ts';
-import { probeEveryMs, Pushback } from './pushback.ts';
+import { probeEveryMs, Pushback, Pushbacks } from './pushback.ts';
 
 const validityMs = 10 * patienceMs;
 
@@ -148,4 +148,11 @@ test("P5.16: the caller's own stall does not end a pushback", async (t) => {
   void call('held');
   await probe;
   assert.equal(seen('held'), 0);
+});
+
+test("P5.16: a former leader's late refusal holds no call", () => {
+  const pushbacks = new Pushbacks();
+  pushbacks.end();
+  pushbacks.refused('draw', 100, 'not the leader');
+  assert.equal(pushbacks.holding('draw'), undefined);
 });

@@ -69,4 +69,24 @@ export class Pushback {
 }
 
 /** The pushbacks of one leader, by method. Its other methods may be unguarded, and still work. */
-export type Pushbacks = Map<string, Pushback>;
+export class Pushbacks {
+  readonly #byMethod = new Map<string, Pushback>();
+  #isOver = false;
+
+  holding(method: string): Pushback | undefined {
+    const pushback = this.#byMethod.get(method);
+    return pushback?.state === 'holding' ? pushback : undefined;
+  }
+
+  /** Ignores the late refusals of a former leader. */
+  refused(method: string, delayMs: number, details: string): void {
+    if (this.#isOver) return;
+    if (this.#byMethod.get(method)?.state === 'over') this.#byMethod.delete(method);
+    this.#byMethod.getOrInsertComputed(method, () => new Pushback()).renew(delayMs, details);
+  }
+
+  end(): void {
+    this.#isOver = true;
+    for (const pushback of this.#byMethod.values()) pushback.end();
+  }
+}

@@ -12,6 +12,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   Metadata,
+  propagate,
   status,
   type InterceptingListener,
   type InterceptorOptions,
@@ -28,7 +29,7 @@ import { versionOf } from '../followed-election.ts';
 import { clientLimits } from '../base/tuning.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
 import type { Work } from '../work/work.ts';
-import { timeLeftMs } from './deadline.ts';
+import { parentFor, timeLeftMs } from './deadline.ts';
 import { KeptMessage } from './kept-message.ts';
 import { LeaderWait } from './leader-wait.ts';
 import { ReplayBuffer, type LowerCall, type MessageContext } from './replay-buffer.ts';
@@ -298,7 +299,7 @@ export class StubCall implements LowerCall {
   }
 
   #sendAgain(): Promise<void> {
-    if (this.#options.parent?.cancelled === true) {
+    if (parentFor(this.#options, propagate.CANCELLATION)?.cancelled === true) {
       // grpc-js cancels only attempts in progress, and the parent was cancelled between two attempts.
       const details = 'Cancelled by parent call';
       this.#end({ code: status.CANCELLED, details, metadata: new Metadata() });
