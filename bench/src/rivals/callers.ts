@@ -9,14 +9,26 @@ export const callerNames = ['light', 'posts', 'grpc', 'grpc-half'] as const;
 export type CallerName = (typeof callerNames)[number];
 
 export const callers = {
-  light: { perSecond: 20, title: '20 POSTs a second', events: usual },
-  posts: { perSecond: busyRates.posts, title: '500 POSTs a second', events: busy },
-  grpc: { perSecond: busyRates.grpc, title: '2,000 gRPC calls a second', events: busy },
-  'grpc-half': { perSecond: busyRates.grpc / 2, title: '1,000 gRPC calls a second', events: busy },
+  light: { protocol: 'http', perSecond: 20, title: '20 POSTs a second', events: usual },
+  posts: {
+    protocol: 'http',
+    perSecond: busyRates.posts,
+    title: '500 POSTs a second',
+    events: busy,
+  },
+  grpc: {
+    protocol: 'grpc',
+    perSecond: busyRates.grpc,
+    title: '2,000 gRPC calls a second',
+    events: busy,
+  },
+  'grpc-half': {
+    protocol: 'grpc',
+    perSecond: busyRates.grpc / 2,
+    title: '1,000 gRPC calls a second',
+    events: busy,
+  },
 } as const;
-
-export const protocolOf = (caller: CallerName): 'grpc' | 'http' =>
-  caller === 'grpc' || caller === 'grpc-half' ? 'grpc' : 'http';
 
 /** How long the one slow call takes that a hand-over waits for. The rivals' recipe exits after 3 s. */
 export const slowCallMs = 2_500;

@@ -3,7 +3,7 @@ import { flushCompileCache } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/wire/clock';
 import { callAtRate, watchConnections } from '../busy-caller.ts';
-import { callers, protocolOf, slowCallMs, type CallerName } from './callers.ts';
+import { callers, slowCallMs, type CallerName } from './callers.ts';
 import type { Entry } from './judge.ts';
 import type { Handler, Place, Recipe, Send } from './recipes/recipe.ts';
 import type { Usage } from './systems.ts';
@@ -21,7 +21,7 @@ const workMs = 10;
 
 const options = JSON.parse(process.argv[2] ?? '') as PartyOptions;
 const { caller, role, place, recipe: name, tuning } = options;
-const file = name === 'herald' && protocolOf(caller) === 'grpc' ? 'herald-grpc' : name;
+const file = name === 'herald' && callers[caller].protocol === 'grpc' ? 'herald-grpc' : name;
 const recipe = (await import(`./recipes/${file}.ts`)) as Recipe;
 const { host } = place;
 const isBusy = caller !== 'light';
@@ -56,16 +56,16 @@ async function startCaller(): Promise<(order: PartyOrder) => void> {
   const peak = watchConnections();
   const send = await recipe.connect(place, tuning);
   let count = 0;
-  const next = (kind = ''): void => void call(send, `/${kind}${process.pid}-${count++}`);
+  const next = (kind = ''): Promise<boolean> => call(send, `/${kind}${process.pid}-${count++}`);
   const reportPeak = (): void =>
     record({ is: 'connections', atMs: monotonicNowMs(), count: peak() });
   const begin = async (): Promise<void> => {
     // Wait for a first answer, so that no system begins with a backlog.
-    while (!(await call(send, `/first-${process.pid}-${count++}`))) await delay(tickMs);
-    callAtRate(callers[caller].perSecond, next);
+    while (!(await next())) await delay(tickMs);
+    callAtRate(callers[caller].perSecond, () => void next());
     if (isBusy) setInterval(reportPeak, batchMs);
   };
-  return (order) => (order === 'slow' ? next('slow-') : void begin());
+  return (order) => void (order === 'slow' ? next('slow-') : begin());
 }
 
 /** Resolves to whether the call has succeeded. */
