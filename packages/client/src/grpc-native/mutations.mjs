@@ -57,6 +57,12 @@ export const lists = [
         '= this.#byMethod.get(method)',
         '= this.#byMethod.values().next().value',
       ],
+      [
+        'P5.16',
+        'a stall ends a pushback',
+        'startStallTolerantTimer(systemClock, ',
+        'systemClock.startTimer(',
+      ],
       ['P5.16', 'a former leader pushes back', 'if (this.#isOver) return;', ''],
     ],
   },

@@ -156,3 +156,17 @@ test("P5.16: a former leader's late refusal holds no call", () => {
   pushbacks.refused('draw', 100, 'not the leader');
   assert.equal(pushbacks.holding('draw'), undefined);
 });
+
+test('P5.16: a timer that a stall has delayed waits for the next refusal', (t) => {
+  const time = { nowMs: 0 };
+  t.mock.method(systemClock, 'nowMs', () => time.nowMs);
+  const { mock: timers } = t.mock.method(systemClock, 'startTimer', () => () => undefined);
+  const pushback = new Pushback();
+  const fireAt = (atMs: number) => {
+    time.nowMs = atMs;
+    timers.calls.at(-1)?.arguments[1]?.();
+    return pushback.state;
+  };
+  pushback.renew(500, 'not the leader');
+  assert.deepEqual([fireAt(900), fireAt(1_300)], ['holding', 'over']);
+});
