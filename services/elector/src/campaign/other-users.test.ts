@@ -58,8 +58,9 @@ test('a key deletion whose compare fails is retried with back-off', async (t) =>
   await using a = await join('missed');
   await eventually('a leads', () => a.candidacy.isLeader());
   const timesMs: number[] = [];
-  const edit = t.mock.method(Etcd.prototype, 'edit', () => {
-    timesMs.push(performance.now());
+  const edit = t.mock.method(Etcd.prototype, 'edit', (edits: readonly { do: string }[]) => {
+    // Count only deletions, because the history's writes come here too.
+    if (edits[0]?.do === 'delete') timesMs.push(performance.now());
     return Promise.resolve([undefined]);
   });
   const key = `missed/${cluster}/${election}/stray`;
