@@ -47,6 +47,15 @@ export interface WaitOptions {
   readonly verifier?: Verifier | undefined;
 }
 
+/** The connection that a picker has chosen for a call. */
+interface Route {
+  readonly backlog: Backlog;
+  /** Whether that choice still holds. */
+  readonly isCurrent: () => boolean;
+  /** They are replaced if the same address is elected again. */
+  readonly pushbacks: () => Pushbacks;
+}
+
 export class LeaderWait {
   /** Why the call is held. `undefined` unless it is. */
   obstacle: StatusObject | undefined;
@@ -116,9 +125,10 @@ export class LeaderWait {
   }
 
   /** Waits for the call's turn, and then for the confirmation, which is thus never older than that turn. */
-  async pass(backlog: Backlog, isCurrent: () => boolean): Promise<void> {
+  async pass(route: Route): Promise<void> {
     const { verifier } = this.#options;
-    if (this.hasWaited) await this.#awaitTurn(backlog, isCurrent);
+    const { isCurrent } = route;
+    if (this.hasWaited) await this.#awaitTurn(route);
     if (verifier !== undefined && isCurrent() && !this.#isOver)
       this.failure = await verifier((this.#ending ??= new AbortController()).signal);
     this.hasWaited = !isCurrent();
@@ -150,10 +160,11 @@ export class LeaderWait {
   }
 
   /** Gives up a turn if the leader pushes back by then, so that the backlog does not drain into refusals. */
-  async #awaitTurn(backlog: Backlog, isCurrent: () => boolean): Promise<void> {
+  async #awaitTurn({ backlog, isCurrent, pushbacks }: Route): Promise<void> {
     const { hasDeadline, pushbackLimitMs } = this.#options;
     this.leaveBacklog();
     while (isCurrent() && !this.#isOver) {
+      this.#pushbacks = pushbacks();
       const pushback = this.#pushback;
       const sinceMs = this.pushedBackAtMs ?? systemClock.nowMs();
       const untilMs = sinceMs + pushbackLimitMs;
@@ -201,6 +212,8 @@ export class HeldCalls {
   ): void {
     this.stop();
     this.#picker = picker;
+    const isCurrent = (): boolean => this.#picker === picker;
+    const route: Route = { backlog: this.#backlog, isCurrent, pushbacks: () => this.#pushbacks };
     let heldCount = 0;
     const pick: experimental.Picker['pick'] = (args) => {
       const picked = picker.pick(args);
@@ -208,8 +221,7 @@ export class HeldCalls {
       if (wait?.failure) return { ...picked, ...dropped, status: wait.failure };
       if (picked.subchannel !== null) wait?.meet(this.#pushbacks);
       if (wait?.needsGate && picked.subchannel !== null) {
-        const isCurrent = (): boolean => this.#picker === picker;
-        const open = (): Promise<void> => wait.pass(this.#backlog, isCurrent);
+        const open = (): Promise<void> => wait.pass(route);
         const maySend = (): boolean => isCurrent() && wait.failure === undefined;
         return { ...picked, subchannel: gated(picked.subchannel, open, maySend) };
       }

@@ -45,6 +45,7 @@ export const lists = [
       ['P5.16', 'a held call gives up before its deadline', 'hasDeadline ? Infinity : ', ''],
       ['P5.16', 'an answered probe frees no call', 'this.#probed?.probeAnswered();', ''],
       ['P5.16', 'a pushback outlasts its leader', 'this.#pushbacks.end();', ''],
+      ['P5.16', 'a new term cannot push back', 'this.#pushbacks = pushbacks();', ''],
     ],
   },
   {

@@ -77,6 +77,19 @@ for (const [event, isElected] of [
   });
 }
 
+test('P5.16: held calls are held again if their leader is elected again, and still refuses', async (t) => {
+  const { mock: pauses } = t.mock.method(Pushback.prototype, 'pause');
+  const { call, server, world } = await pushedBack(t);
+  // More than a backlog sends before its first answer.
+  for (let count = 0; count < 600; count++) void call('held');
+  await eventually('the calls to be held', () => pauses.callCount() >= 600);
+  const first = pauses.calls[0]?.this;
+  world.elect(2, server.address, validityMs);
+  await eventually('a new pushback to hold the rest', () =>
+    pauses.calls.some((pause) => pause.this !== first),
+  );
+});
+
 test('P5.16: one call that is refused again and again holds no others', async (t) => {
   const { call, seen, time } = await pushedBack(t);
   const { mock: ends } = t.mock.method(Pushback.prototype, 'end');
