@@ -24,6 +24,11 @@ export function programOf({ folder }: Build): string {
   return join(folder, 'packages/cli/bin/herald.js');
 }
 
+/** The options of `startHerald` for a build. The default is this build's bundle, which starts faster than its modules. */
+export function startingFrom(build: Build): { readonly program?: string } {
+  return build === ownBuild ? {} : { program: programOf(build) };
+}
+
 const timeout = 15 * 60_000;
 const run = promisify(execFile);
 

@@ -8,7 +8,7 @@ import {
   type Program,
 } from '@herald/testbed';
 import { findBrokenInLogs } from '../test-support/leaderships.ts';
-import { ownBuild, programOf, type Build } from './earlier-build.ts';
+import { startingFrom, type Build } from './earlier-build.ts';
 
 /** A member that keeps its name and ports when its build changes. */
 export interface Slot {
@@ -64,9 +64,7 @@ export class Fleet implements AsyncDisposable {
     const listen = ['--listen', address, '--http-listen', new URL(url).host];
     const join = this.#seeds.flatMap((seed) => ['--join', seed.address]);
     const words = command.toSpliced(1, 0, ...listen, ...join);
-    // The default is this build's bundle, which starts faster than its modules.
-    const options = build === ownBuild ? {} : { program: programOf(build) };
-    const program = this.use(startHerald(words, this.#env, options));
+    const program = this.use(startHerald(words, this.#env, startingFrom(build)));
     this.#started.push({ id, build, program });
     return program;
   }

@@ -2,7 +2,16 @@
  * Two electors that share several elections and one etcd, and change their builds in turn, so that each build hands
  * over to the other. Among the candidates are stray keys without a lease, as a backup by get and put leaves them.
  */
-import { eventually, runHerald, startEtcd, type EtcdServer } from '@herald/testbed';
+import { join } from 'node:path';
+import { writeClusterKeys } from '@herald/certs';
+import { parseClusterName, parseNodeId } from '@herald/core';
+import {
+  eventually,
+  runHerald,
+  startEtcd,
+  temporaryFolder,
+  type EtcdServer,
+} from '@herald/testbed';
 import type { History } from '@herald/wire';
 import type { Build } from './earlier-build.ts';
 import { Fleet, takeSlots, type FleetOutcome, type Slot } from './fleet.ts';
@@ -18,7 +27,11 @@ interface HttpLeader {
   readonly version?: { readonly lineage: number; readonly epoch: string };
 }
 
+/** A fleet in plain text founds itself. One with keys that is older than 0.13.0 may never have run `herald init`. */
+export type Origin = 'plain text' | 'never founded';
+
 export async function rollMixedFleet(
+  origin: Origin,
   before: Build,
   after: Build,
   say: (line: string) => void,
@@ -26,10 +39,14 @@ export async function rollMixedFleet(
   await using etcd = await startEtcd();
   const slots = await takeSlots(['elector-1', 'elector-2']);
   const [one, other] = slots as [Slot, Slot];
-  await using fleet = new Fleet(slots);
+  await using keys = await temporaryFolder('herald-mixed');
+  const hasKeys = origin === 'never founded';
+  if (hasKeys) await leaveUnfounded(etcd, slots, keys.path);
+  await using fleet = new Fleet(slots, hasKeys ? { HERALD_INSECURE: '' } : {});
   const replace = async (slot: Slot, build: Build): Promise<void> => {
     const stand = elections.flatMap((election) => ['--election', election]);
-    const words = ['elector', '--id', slot.id, '--check', 'off', '--etcd', etcd.endpoint, ...stand];
+    const identity = hasKeys ? ['--keys', join(keys.path, slot.id)] : ['--id', slot.id];
+    const words = ['elector', ...identity, '--check', 'off', '--etcd', etcd.endpoint, ...stand];
     await (await fleet.replace(slot, build, words)).logged('elector ready');
   };
 
@@ -58,6 +75,20 @@ export async function rollMixedFleet(
   await eventually('the history to be right', () => isInHistory(etcd, fleet));
   say('the history lists each leadership');
   return fleet.judge(elections);
+}
+
+/** Writes the electors' keys, and the mark that 0.12.0 has left in etcd. */
+async function leaveUnfounded(
+  etcd: EtcdServer,
+  slots: readonly Slot[],
+  folder: string,
+): Promise<void> {
+  const electors = slots.map(({ id }) => parseNodeId(id));
+  const cluster = parseClusterName('default');
+  await writeClusterKeys({ folder, cluster, etcd: [], validForMs: 3_600_000, electors });
+  const [, clusterId] = /"cluster_id":(\d+)/.exec(await etcd.ctl('get', 'a', '-w', 'json')) ?? [];
+  const mark = JSON.stringify({ herald: 1, lineage: 0, clusterId });
+  await etcd.ctl('put', 'herald/default/.lineage', mark);
 }
 
 async function putStray(etcd: EtcdServer, election: string): Promise<void> {

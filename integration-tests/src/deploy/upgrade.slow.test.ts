@@ -1,4 +1,4 @@
-/** Fleets of this build and the last release. One fleet is upgraded and rolled back, and one stays mixed. */
+/** Fleets of this build and the last release. One fleet is upgraded and rolled back, and two stay mixed. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { temporaryFolder, type TemporaryFolder } from '@herald/testbed';
@@ -10,7 +10,7 @@ import { upgradeWhileCalled } from './rolling-upgrade.ts';
 const { commit, version } = newestRelease;
 const skip = !(await hasCommit(commit)) && `NOT RUN, without commit ${commit}`;
 
-describe(`this build and ${version} (${commit})`, { skip }, () => {
+describe(`this build and ${version} (${commit})`, { skip, concurrency: 2 }, () => {
   let folder: TemporaryFolder;
   let previous: Build;
 
@@ -34,8 +34,10 @@ describe(`this build and ${version} (${commit})`, { skip }, () => {
     assert.deepEqual(broken, []);
   });
 
-  it('P1, P2: a mixed fleet has one leader at a time, even with keys that have no lease', async (t) => {
-    const { broken } = await rollMixedFleet(previous, ownBuild, sayTo(t));
-    assert.deepEqual(broken, []);
-  });
+  for (const origin of ['plain text', 'never founded'] as const) {
+    it(`P1, P2: a mixed fleet has one leader at a time, even with keys that have no lease (${origin})`, async (t) => {
+      const { broken } = await rollMixedFleet(origin, previous, ownBuild, sayTo(t));
+      assert.deepEqual(broken, []);
+    });
+  }
 });
