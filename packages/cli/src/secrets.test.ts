@@ -191,8 +191,8 @@ for (const security of ['with keys', 'insecure']) {
       ...(isInsecure ? { insecure: true } : { keys: join(path, 'elector') }),
       ...{ listen: '127.0.0.1:0', join: [grpc], ttlSeconds: 60, handleSignals: false },
       etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
-      elections: ['job', 'health'],
-      health: ({ election }) => election === 'job' || !isBroken || fail(),
+      elections: ['job', 'health', 'stepping'],
+      health: ({ election }) => election !== 'health' || !isBroken || fail(),
       logger: createLogger({ name: 'library', level: 'info', destination }),
     });
     library.election('job').schedule('0 0 1 1 *', fail, { since: new Date(0) });
@@ -218,13 +218,19 @@ for (const security of ['with keys', 'insecure']) {
         checked.stdout.split('leadership started').length > 2 &&
         library.election('health').isLeader(),
     );
+    await library.election('stepping').leadership().next();
+    const caught = Object.assign(new SyntaxError(ownText), { code: 'E_CAUGHT' });
+    await library.election('stepping').stepDown(caught, { graceful: false });
     isBroken = true;
     writeFileSync(join(path, 'broken'), '');
 
     const stored = await eventually('each failure is stored', async () => {
       const keys = (await etcd.keys('herald/')).filter(({ key }) => !key.endsWith('/old'));
       const text = JSON.stringify(keys.map(({ value }) => value));
-      return text.includes('exit code 7 (') && text.split('RangeError E_DUMP (').length > 2 && text;
+      const hasAll = ['exit code 7 (', 'SyntaxError E_CAUGHT ('].every((each) =>
+        text.includes(each),
+      );
+      return hasAll && text.split('RangeError E_DUMP (').length > 2 && text;
     });
     assertClean(stored, 'etcd');
     assert.ok(stored.includes(reason));
@@ -251,7 +257,7 @@ for (const security of ['with keys', 'insecure']) {
       `^(?=[^]*check failed: exit code 7)(?=[^]*check failed: RangeError)|${mark}`,
     );
     assertClean(await get(`http://${nodeHttp}/v1/overview`, bothChecks), 'the web UI');
-    const elections = ['command', 'job', 'health', 'old'];
+    const elections = ['command', 'job', 'health', 'stepping', 'old'];
     for (const address of [http, nodeHttp]) {
       const { paths } = JSON.parse(await get(`http://${address}/openapi.json`)) as {
         paths: object;

@@ -2,6 +2,18 @@
 export const lists = [
   {
     file: 'candidacy.ts',
+    tests: ['packages/cli/src/secrets'],
+    edits: [
+      [
+        'K12',
+        "a step-down publishes its error's text",
+        "typeof reason === 'string' || text === ''",
+        'true',
+      ],
+    ],
+  },
+  {
+    file: 'candidacy.ts',
     tests: ['./run/runner'],
     edits: [
       ['K9', 'no leader awaits its check', 'this.isReadyIn?.(leadership) === false', 'false'],
