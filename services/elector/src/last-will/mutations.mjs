@@ -107,6 +107,7 @@ export const lists = [
         '',
       ],
       ['P12.10', 'a clean-up behind two traps gets the signal', '!mayBeTold.has(pid)', 'true'],
+      ['P12.10', "only a script's clean-up is spared", '!lacksTermHandler(each)', 'hasTrap(each)'],
       ['P12.10', 'an earlier kill does not shorten the wait', 'usedMs + cutInMs()', 'wholeMs'],
       ['P12.10', 'a task without a handler is cut early', 'tree.every(lacksTermHandler)', 'false'],
     ],

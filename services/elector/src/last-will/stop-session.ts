@@ -60,7 +60,7 @@ export async function stopSession(
   if (!isTree) session.terminate(signal);
 
   const signalled = new Set<number>();
-  /** Scripts with a trap, to which the trap of another may have passed the signal. What they start is their clean-up. */
+  /** Processes with a handler, to which a script's trap may have passed the signal. What they start is their clean-up. */
   const mayBeTold = new Set<number>();
   let members = session.members();
   const working = new Set(members.map(({ pid }) => pid));
@@ -80,7 +80,7 @@ export async function stopSession(
       const tree = treeOf(pid, children);
       if (pids.has(parent) && passed === 'handlers' && tree.every(lacksTermHandler)) continue;
       if (!mayBeTold.has(pid)) for (const each of tree) working.add(each);
-      if (hasTrap(pid)) for (const each of tree.filter(hasTrap)) mayBeTold.add(each);
+      if (hasTrap(pid)) for (const each of tree) if (!lacksTermHandler(each)) mayBeTold.add(each);
       signalled.add(pid);
       if (isTree || own.length === 0) send(pid, signal);
     }

@@ -100,6 +100,19 @@ describe(
       assert.deepEqual(new Set(events()), new Set([...served, 'upload ends']));
     });
 
+    test('a clean-up that outlives a worker to which a trap has passed the signal gets none', async (t) => {
+      // Under this name, the shell stands for any other program with a handler.
+      const worker = `trap "trap exit TERM; sh upload &" TERM; echo $$ >pid; while :; do sleep 0.02; done`;
+      const pass = 'rm pid; kill $!; until [ -s pid ]; do sleep 0.02; done; exit';
+      const script = `cp /bin/sh worker; trap '${pass}' TERM; ./worker -c '${worker}' & wait`;
+      const { events, group, pid, release } = await start(t, script);
+      const stopped = group.stop();
+      await eventually('the worker to end', async () => !(await processRuns(pid)));
+      release();
+      await stopped;
+      assert.deepEqual(events(), ['upload ends']);
+    });
+
     test('a clean-up of a worker that its program has told to stop gets no signal', async (t) => {
       const worker = `trap 'sh upload & until [ -s pid ]; do sleep 0.02; done; exit' USR1; echo $$ >pid; while :; do sleep 0.02; done`;
       const script = `(${worker}) & trap 'rm pid; kill -USR1 $!; wait; exit' TERM; : >trapped; wait`;
