@@ -10,6 +10,9 @@ for (const [line, expected] of [
   ['sudo -u app nerdctl --debug run worker', 'nerdctl run'],
   ['env A=/b timeout 60 docker run worker', 'docker run'],
   ['sh -ec "cd /srv && A=/b exec docker run worker"', 'docker run'],
+  ['docker compose exec -T app worker', 'docker exec'],
+  ['sh -c "cd /srv && podman exec app worker;"', 'podman exec'],
+  ['sh -c "docker exec db pg_isready && exec worker"', undefined],
   ['docker logs -f run', undefined],
   ['docker compose logs up', undefined],
   ['docker events --filter event=start', undefined],
@@ -19,7 +22,7 @@ for (const [line, expected] of [
   ['sh -c "echo docker run; exec worker"', undefined],
   ['sh deploy.sh docker up', undefined],
 ] as const) {
-  test(`${line} ${expected === undefined ? 'is accepted' : 'starts a container'}`, () => {
+  test(`${line} ${expected === undefined ? 'is accepted' : 'works in a container'}`, () => {
     const words = line.match(/"[^"]*"|\S+/g)?.map((word) => word.replaceAll('"', '')) ?? [];
     assert.equal(containerStart(words), expected);
   });

@@ -5,7 +5,7 @@ const engine = /^(?:docker|podman|nerdctl)(?:-compose|-remote)?$/;
 /** These run the command that follows their own arguments. */
 const wrapper = /^(?:sudo|doas|runuser|env|exec|nice|nohup|setsid|timeout|\w+=.*)$/;
 const shell = /^(?:a|ba|da|k|z)?sh$/;
-const verbs = ['run', 'start', 'up'];
+const verbs = ['run', 'start', 'up', 'exec'];
 const groups = ['compose', 'container', 'pod'];
 
 /** The engine and its verb, such as `docker run`; undefined for any other command. */
@@ -18,7 +18,9 @@ export function containerStart(command: readonly string[]): string | undefined {
   if (shell.test(name)) {
     const script = words.find((_, index) => /^-[a-z]*c$/.test(words[index - 1] ?? '')) ?? '';
     const steps = script.split(/[;&|\n]/).map((step) => step.match(/\S+/g) ?? []);
-    return steps.map(containerStart).find(Boolean);
+    const starts = steps.filter((step) => step.length > 0).map(containerStart);
+    // An `exec` before the last step only prepares the work, as `docker exec db pg_isready` does.
+    return starts.find((each) => each?.endsWith(' exec') === false) ?? starts.at(-1);
   }
   if (!engine.test(name)) return undefined;
   for (const [index, word] of words.entries()) {
