@@ -249,7 +249,8 @@ export async function replaceCopies(
       t.after(() => clearInterval(sender));
     }
     // The upload to copy 0 never ends.
-    const hasUpload = heading === 'Express' || (heading === 'Fastify' && at === 1);
+    const hasUpload =
+      heading === 'Express' || (['Fastify', 'NestJS'].includes(heading) && at === 1);
     const upload = hasUpload ? await beginUpload(address) : undefined;
     const outcome = new Promise((resolve) => {
       upload?.on('error', resolve).on('response', (head) => resolve(head.resume().statusCode));
