@@ -76,6 +76,6 @@ export function describeOtherZone(
   if (local.latest(startedMs) === kept.latest(startedMs)) return undefined;
   return (
     `this machine is in ${local.timezone}, but the job keeps the zone of its runs, ${kept.timezone}. ` +
-    'Give all machines the same zone, or the same --timezone'
+    'Give herald once the same --timezone on all machines'
   );
 }
