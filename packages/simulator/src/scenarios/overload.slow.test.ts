@@ -22,3 +22,7 @@ test("the check of renewals excuses a link's first record after an overload", ()
   // In this run, a link that was measured during the overload delivers its next record much later.
   assert.ifError(play({ ...run, seed: 83 }).broken);
 });
+
+test('the check of renewals excuses a member whose timer has waited behind one long task', () => {
+  assert.ifError(play({ ...run, seed: 251 }).broken);
+});
