@@ -2,20 +2,17 @@
 
 /** A user and a password. A number may be a port, after which an `@` begins a scope or ends a mail address. */
 const withPassword =
-  /^[^\s/:?#"[]*:(?:(?!\s|\d+\b)[^\n@]*|\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/))@/;
+  /^[^\s/:?#"[]*:(?:(?!\s|\d+\b(?![-!$%*+=^~]))[^\n@]*|\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/))@/;
 /** People do not escape their passwords, so one ends only at the last `@` before the query. */
 const userInfo = new RegExp(`(?:${withPassword.source}|^[^\\s/?#"@]*@)(?:[^\\s"?]*@)?`);
-/** A short word counts only if it stands alone or after a separator, so `bypass` and `monkey` stay. */
+/** A name counts by its ending, because to hide a `sortkey` costs less than to show a `licensekey`. */
 const secretParameter =
-  /([?&;#](?:[\w.-]{0,40}(?:pass(?:w(?:or)?d|phrase)|pwd|secret|token|signature|credentials?|authorization|jwt|(?:api|app|auth|access|account|client|otp|pass|secret|private|subscription).?(?:key|code)|(?<![a-z])(?:key|sig|pass|auth))|code)=)[^\s&;"']*/gi;
-const inCamelCase = /([?&;#][\w.-]{1,40}(?:Key|Sig|Pass|Auth)=)[^\s&;"']*/g;
+  /([?&;#](?:[\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|credentials?|auth|authorization|jwt|(?:auth|access|otp|verification).?code)|code)=)[^\s&;"]*/gi;
 const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END [^-]*-----|$)/g;
 
 export function withoutCredentials(text: string): string {
   // JSON may escape the slashes.
   const [start = '', ...urls] = text.replace(privateKey, '$1…').split(/(:\\?\/\\?\/)/);
-  const cleaned = urls.map((rest) =>
-    rest.replace(userInfo, '…@').replace(secretParameter, '$1…').replace(inCamelCase, '$1…'),
-  );
+  const cleaned = urls.map((rest) => rest.replace(userInfo, '…@').replace(secretParameter, '$1…'));
   return start + cleaned.join('');
 }
