@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { eventually, patienceMs } from '@herald/testbed';
 import { Backlog } from '../base/backlog.ts';
 import { clientLimits } from '../base/tuning.ts';
+import { NotLeaderError } from '../call/work-failure.ts';
 import { leaderChannel } from '../grpc-native/leader-channel.ts';
 import { HeldCalls } from '../grpc-native/leader-wait.ts';
 import { repeatAfterMs } from '../grpc-native/resolver.ts';
@@ -30,6 +31,38 @@ test('P5.15: work that has waited is paced, and work that has not is never held'
   await clock.advance(6);
   assert.match(String(await calls[99]), /was not called .*: calls that had waited longer/);
   assert.ok(!begun.includes(99));
+});
+
+for (const [tookMs, isPaced] of [
+  [0, false],
+  [300, true],
+] as const) {
+  test(`P5.15: work is ${isPaced ? '' : 'not '}paced after a refresh of the cache that took ${tookMs} ms`, async (t) => {
+    const clock = new VirtualClock();
+    await using world = startWorld({ clock, cacheMs: 0 }, { endOfTurn: () => nextTurn() });
+    world.elect(1, 'a:1');
+    const run = async (): Promise<void> => {
+      const done = world.client.withLeader(() => undefined);
+      await clock.advance(tookMs + 10);
+      await done;
+    };
+    await run();
+    const { mock } = t.mock.method(Backlog.prototype, 'enter');
+    world.network.at('node:1').latencyMs = tookMs;
+    await run();
+    assert.equal(mock.callCount(), isPaced ? 1 : 0);
+  });
+}
+
+test('P5.15: a call whose retry ends in the backlog reports the refusal that it got', async (t) => {
+  const clock = new VirtualClock();
+  await using world = startWorld({ clock, timeoutMs: 1_000 }, { endOfTurn: () => nextTurn() });
+  world.elect(1, 'a:1');
+  await Promise.all([world.client.getLeader(), clock.advance(10)]);
+  const stuck = { turn: new Promise<void>(() => undefined), [Symbol.dispose]: () => undefined };
+  t.mock.method(Backlog.prototype, 'enter', () => stuck);
+  const refused = world.client.withLeader(() => Promise.reject(new NotLeaderError()));
+  await Promise.all([assert.rejects(refused, { code: 'NOT_LEADER' }), clock.advance(2_000)]);
 });
 
 test("P5.15: a stub's held calls are not sent in one turn, and all are answered", async (t) => {

@@ -10,6 +10,8 @@ export const lists = [
         '(hasWaited ? tryInTurn',
         '(false ? tryInTurn',
       ],
+      ['P5.15', 'a quick refresh of the cache paces work', 'tookMs > refreshMsMax', 'true'],
+      ['P5.15', 'a slow refresh of the cache paces no work', 'tookMs > refreshMsMax', 'false'],
     ],
   },
   {
