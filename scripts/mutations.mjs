@@ -5,7 +5,8 @@
  *
  * An edit breaks one numbered rule, and its text occurs exactly once in the file. A fifth entry says why an
  * edit that survives breaks no promise. `tests` are fast test files without their ending, in the order in which they are
- * run. A path that does not begin with a dot starts at the root of the repository.
+ * run. A path that does not begin with a dot starts at the root of the repository. `isProgram: true` marks a file that
+ * runs when it is imported.
  *
  * The edits are written out, because a tool that makes them mechanically makes thousands, which take hours.
  */
@@ -21,7 +22,7 @@ async function readList(path) {
   const folder = dirname(path);
   const { lists } = await import(resolve(path));
   const testPath = (name) => `${name.startsWith('.') ? join(folder, name) : name}.test.ts`;
-  return lists.flatMap(({ edits, file, tests }) => {
+  return lists.flatMap(({ edits, file, isProgram, tests }) => {
     const paths = { file: join(folder, file), tests: tests.map(testPath) };
     return edits.map(([rule, name, from, to, harmless]) => ({
       rule,
@@ -29,6 +30,7 @@ async function readList(path) {
       from,
       to,
       harmless,
+      isProgram,
       ...paths,
     }));
   });

@@ -10,6 +10,7 @@ export const lists = [
   },
   {
     file: 'guardian.ts',
+    isProgram: true,
     tests: ['./guardian'],
     edits: [
       ['P1.8', 'the guardian skips the check of its parent', ' && (await isDead(will.pid))', ''],
@@ -145,8 +146,8 @@ export const lists = [
       [
         'P1.10',
         'only the group of the command is found',
-        'stat.session === id ||',
-        'stat.group === id ||',
+        'stat.session === id || ((!isDaemon',
+        'stat.group === id || ((false',
       ],
       [
         'P1.10',

@@ -57,7 +57,9 @@ describe('P1.10: a session', { skip }, () => {
   });
 
   test('is alive if its last process was replaced by a child during the search', async (context) => {
-    const { session } = await start(context, `${job} & wait`);
+    const { child, session } = await start(context, `${job} &`);
+    // Its own group would show that it is alive.
+    await eventually('its first process to end', () => child.exitCode !== null);
     // Each of these listings has only a process that is gone when it is read, because Linux has no
     // such ids.
     const listings = [['5000001'], ['5000002'], ['5000003']];
