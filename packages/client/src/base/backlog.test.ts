@@ -103,6 +103,21 @@ test('P5.15: a busy caller does not take its own delay for slow calls, but still
   assert.equal(slow.seen.order.length, 2_000);
 });
 
+for (const [title, answerMs, lagMs, afterMs, expected] of [
+  ['only a few new calls overtake the backlog of a busy caller', 10, 30, 200, width / 8],
+  ['all new calls overtake if the caller has CPU to spare', 10, 0, 200, 1_000],
+  ['all new calls overtake slow calls', 5_000, 30, 200, 1_000],
+  ['all new calls overtake a backlog that has lasted for 30 s', 200, 30, 31_000, 1_000],
+  ['no new call queues once the backlog is empty', 10, 30, 5_000, 1_000],
+] as const) {
+  test(`P5.15: ${title}`, async () => {
+    const { backlog, clock } = release(6_000, () => answerMs, lagMs);
+    await clock.advance(afterMs);
+    const passes = Array.from({ length: 1_000 }, () => backlog.takePass());
+    assert.equal(passes.filter(Boolean).length, expected);
+  });
+}
+
 test('P5.15: a successor gets few calls, although a silent leader has got many', async () => {
   let isSilent = true;
   const { backlog, clock, seen } = release(1_000, () => (isSilent ? 60_000 : 5));

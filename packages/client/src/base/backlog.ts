@@ -3,7 +3,7 @@
  * one HTTP/2 session until Node closes it.
  *
  * So they leave in the order in which they began, and only a few are out at a time, unless calls turn out to be slow
- * (P5.15). A call that has not waited does not come here.
+ * (P5.15). New calls overtake them, unless they would take the CPU that the backlog needs.
  */
 import type { CancelTimer, Clock } from '@herald/wire/clock';
 
@@ -18,6 +18,10 @@ const slowMs = 250;
  * close its HTTP/2 session.
  */
 const widthMax = 500;
+/** If no call of the backlog has ended for this long, they are slow, and new calls do not queue behind them. */
+const answeredWithinMs = 1_000;
+/** New calls queue only for this long. A queued call costs more, so a caller without any CPU to spare would never catch up. */
+const queueingMsMax = 30_000;
 
 /** A call's place in the backlog. Dispose of it when the call has been answered, or has ended. */
 export interface Place extends Disposable {
@@ -55,6 +59,10 @@ export class Backlog {
   /** When the newest call that has ended was sent, and how long it took. */
   #overtaker = { sentMs: -Infinity, tookMs: 0 };
   #cancelCheck: CancelTimer | undefined;
+  /** The first check since the backlog was empty, or the leader changed. */
+  #beganMs: number | undefined;
+  /** How many more new calls may overtake until the next check. */
+  #passes = Infinity;
 
   constructor(options: BacklogOptions) {
     this.#options = options;
@@ -72,10 +80,17 @@ export class Backlog {
     return { turn, [Symbol.dispose]: () => this.#leave(entry) };
   }
 
+  /** Counts a call that has not waited. Returns false if it has to enter too. */
+  takePass(): boolean {
+    return this.#passes-- > 0;
+  }
+
   /** Starts narrow again, because the silence of a former leader says nothing about its successor. */
   restart(): void {
     this.#width = this.#options.width;
     this.#out.clear();
+    this.#beganMs = undefined;
+    this.#passes = Infinity;
   }
 
   #leave(entry: Entry): void {
@@ -127,6 +142,7 @@ export class Backlog {
       this.#silentChecks = 0;
     }
     this.#hasAnswer = false;
+    this.#passes = this.#passesAt(nowMs, isBusy);
     const overtakenBeforeMs = Math.min(this.#overtaker.sentMs, nowMs - 2 * silenceMs);
     for (const [entry, sentMs] of this.#out) {
       const isOvertaken = sentMs < overtakenBeforeMs;
@@ -135,6 +151,14 @@ export class Backlog {
       if (isOvertaken && !isBusy && nowMs - sentMs > 2 * this.#overtaker.tookMs) this.#width++;
     }
     void this.#admitAtEndOfTurn();
+  }
+
+  /** A busy process lets only a few new calls overtake, because the backlog would otherwise starve until its deadlines. */
+  #passesAt(nowMs: number, isBusy: boolean): number {
+    this.#beganMs ??= nowMs;
+    const isAnswering = nowMs < this.#overtaker.sentMs + this.#overtaker.tookMs + answeredWithinMs;
+    const isQueueing = isBusy && isAnswering && nowMs < this.#beganMs + queueingMsMax;
+    return isQueueing ? this.#options.width / 8 : Infinity;
   }
 
   #finish(): void {

@@ -100,12 +100,13 @@ export class LeaderWait {
     return true;
   }
 
-  /** Notes the leader that was picked. The call has to wait if that leader pushes back, unless it is the next probe. */
-  meet(pushbacks: Pushbacks): void {
-    this.#pushbacks = pushbacks;
+  /** Notes the leader that was picked. The call has to wait unless it may pass the backlog, or probe a pushback. */
+  meet({ backlog, pushbacks }: Route): void {
+    this.#pushbacks = pushbacks();
+    if (this.hasWaited) return;
     const pushback = this.#pushback;
-    if (pushback === undefined || this.hasWaited) return;
-    if (pushback.takeProbe()) this.#probed = pushback;
+    if (pushback === undefined) this.hasWaited = !backlog.takePass();
+    else if (pushback.takeProbe()) this.#probed = pushback;
     else this.hasWaited = true;
   }
 
@@ -219,7 +220,7 @@ export class HeldCalls {
       const picked = picker.pick(args);
       const wait = (args.metadata.getOptions() as { [waitKey]?: LeaderWait })[waitKey];
       if (wait?.failure) return { ...picked, ...dropped, status: wait.failure };
-      if (picked.subchannel !== null) wait?.meet(this.#pushbacks);
+      if (picked.subchannel !== null) wait?.meet(route);
       if (wait?.needsGate && picked.subchannel !== null) {
         const open = (): Promise<void> => wait.pass(route);
         const maySend = (): boolean => isCurrent() && wait.failure === undefined;

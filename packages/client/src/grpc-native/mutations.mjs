@@ -28,6 +28,7 @@ export const lists = [
     tests: ['../work/backlog'],
     edits: [
       ['P5.15', 'held calls are sent in one turn', 'if (this.hasWaited) await', 'if (false) await'],
+      ['P5.15', "a stub's new call never queues", '!backlog.takePass()', 'false'],
     ],
   },
   {
@@ -45,7 +46,7 @@ export const lists = [
       ['P5.16', 'a held call gives up before its deadline', 'hasDeadline ? Infinity : ', ''],
       ['P5.16', 'an answered probe frees no call', 'this.#probed?.probeAnswered();', ''],
       ['P5.16', 'a pushback outlasts its leader', 'this.#pushbacks.end();', ''],
-      ['P5.16', 'a new term cannot push back', 'this.#pushbacks = pushbacks();', ''],
+      ['P5.16', 'a new term cannot push back', '      this.#pushbacks = pushbacks();', ''],
     ],
   },
   {

@@ -12,7 +12,7 @@ import { repeatAfterMs } from '../grpc-native/resolver.ts';
 import { VirtualClock } from '../memory/index.ts';
 import { draw, newStub, startTicketServer, startWorld } from '../test-support/tickets.ts';
 
-test('P5.15: work that has waited is paced, and work that has not is never held', async () => {
+test('P5.15: work that has waited is paced, and work that has not overtakes it', async () => {
   // The clock stands still, so the backlog never takes the calls for slow ones.
   const clock = new VirtualClock();
   await using world = startWorld({ clock, timeoutMs: 1_000 }, { endOfTurn: () => nextTurn() });
@@ -78,6 +78,22 @@ test("P5.15: a stub's held calls are not sent in one turn, and all are answered"
   assert.equal((await Promise.all(calls)).length, count);
   await draw(stub);
   assert.equal(mock.callCount(), count, 'each held call took its turn, and the later one none');
+});
+
+test("P5.15: new work, and a stub's new call, enter the backlog if they may not overtake it", async (t) => {
+  await using server = await startTicketServer('a');
+  await using world = startWorld({ timeoutMs: patienceMs }, { endOfTurn: () => nextTurn() });
+  const { target, options } = leaderChannel(world.client);
+  const stub = newStub(target, options);
+  t.after(() => stub.close());
+  world.elect(1, server.address, 10 * patienceMs);
+  await draw(stub);
+  t.mock.method(Backlog.prototype, 'takePass', () => false);
+  const { mock } = t.mock.method(Backlog.prototype, 'enter');
+  await draw(stub);
+  assert.equal(mock.callCount(), 1);
+  await world.client.withLeader(() => undefined);
+  assert.equal(mock.callCount(), 2);
 });
 
 test('P5.15: a call that begins while nobody leads does not have all held calls picked again', async (t) => {
