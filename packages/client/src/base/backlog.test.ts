@@ -103,16 +103,19 @@ test('P5.15: a busy caller does not take its own delay for slow calls, but still
   assert.equal(slow.seen.order.length, 2_000);
 });
 
-for (const [title, answerMs, lagMs, afterMs, expected] of [
-  ['only a few new calls overtake the backlog of a busy caller', 10, 30, 200, width / 8],
-  ['all new calls overtake if the caller has CPU to spare', 10, 0, 200, 1_000],
-  ['all new calls overtake slow calls', 5_000, 30, 200, 1_000],
-  ['all new calls overtake a backlog that has lasted for 30 s', 200, 30, 31_000, 1_000],
-  ['no new call queues once the backlog is empty', 10, 30, 5_000, 1_000],
+for (const [title, answerMs, afterMs, added, expected] of [
+  ['only a few new calls overtake a backlog that lasts', 10, 400, 0, 4],
+  ['all new calls overtake a young backlog', 10, 200, 0, 1_000],
+  ['all new calls overtake slow calls', 5_000, 400, 0, 1_000],
+  ['all new calls overtake a backlog that has grown by half', 10, 400, 8_000, 1_000],
+  ['all new calls overtake a backlog that has lasted for 10 s', 10, 11_000, 0, 1_000],
+  ['no new call queues once the backlog is empty', 10, 5_000, 0, 1_000],
 ] as const) {
   test(`P5.15: ${title}`, async () => {
-    const { backlog, clock } = release(6_000, () => answerMs, lagMs);
-    await clock.advance(afterMs);
+    const { backlog, clock } = release(afterMs > 10_000 ? 40_000 : 6_000, () => answerMs);
+    await clock.advance(afterMs - 40);
+    for (let count = 0; count < added; count++) backlog.enter(0);
+    await clock.advance(40);
     const passes = Array.from({ length: 1_000 }, () => backlog.takePass());
     assert.equal(passes.filter(Boolean).length, expected);
   });

@@ -3,7 +3,7 @@
  * one HTTP/2 session until Node closes it.
  *
  * So they leave in the order in which they began, and only a few are out at a time, unless calls turn out to be slow
- * (P5.15). New calls overtake them, unless they would take the CPU that the backlog needs.
+ * (P5.15). New calls overtake them, unless they are so many that the backlog could starve.
  */
 import type { CancelTimer, Clock } from '@herald/wire/clock';
 
@@ -18,10 +18,20 @@ const slowMs = 250;
  * close its HTTP/2 session.
  */
 const widthMax = 500;
-/** If no call of the backlog has ended for this long, they are slow, and new calls do not queue behind them. */
-const answeredWithinMs = 1_000;
-/** New calls queue only for this long. A queued call costs more, so a caller without any CPU to spare would never catch up. */
-const queueingMsMax = 30_000;
+
+/** When new calls queue behind the backlog. Otherwise they would use up a busy caller or leader, until its calls reach their deadlines. */
+const queueing = {
+  /** A backlog that is gone by then holds no call. */
+  fromMs: 250,
+  /** A queued call costs more, so a caller without any CPU to spare would never catch up. */
+  untilMs: 10_000,
+  /** If no call has ended for this long, they are slow, and the backlog only waits for its pace. */
+  answeredWithinMs: 1_000,
+  /** A backlog that grows to this multiple of its length is paced below the rate of new calls. */
+  growthMax: 1.5,
+  /** So many new calls overtake between two checks all the same, which is 200 a second. */
+  passes: 4,
+} as const;
 
 /** A call's place in the backlog. Dispose of it when the call has been answered, or has ended. */
 export interface Place extends Disposable {
@@ -59,8 +69,8 @@ export class Backlog {
   /** When the newest call that has ended was sent, and how long it took. */
   #overtaker = { sentMs: -Infinity, tookMs: 0 };
   #cancelCheck: CancelTimer | undefined;
-  /** The first check since the backlog was empty, or the leader changed. */
-  #beganMs: number | undefined;
+  /** The time and the length at the first check since the backlog was empty, or the leader changed. */
+  #first: { readonly atMs: number; readonly length: number } | undefined;
   /** How many more new calls may overtake until the next check. */
   #passes = Infinity;
 
@@ -89,7 +99,7 @@ export class Backlog {
   restart(): void {
     this.#width = this.#options.width;
     this.#out.clear();
-    this.#beganMs = undefined;
+    this.#first = undefined;
     this.#passes = Infinity;
   }
 
@@ -142,7 +152,7 @@ export class Backlog {
       this.#silentChecks = 0;
     }
     this.#hasAnswer = false;
-    this.#passes = this.#passesAt(nowMs, isBusy);
+    this.#passes = this.#passesAt(nowMs);
     const overtakenBeforeMs = Math.min(this.#overtaker.sentMs, nowMs - 2 * silenceMs);
     for (const [entry, sentMs] of this.#out) {
       const isOvertaken = sentMs < overtakenBeforeMs;
@@ -153,12 +163,17 @@ export class Backlog {
     void this.#admitAtEndOfTurn();
   }
 
-  /** A busy process lets only a few new calls overtake, because the backlog would otherwise starve until its deadlines. */
-  #passesAt(nowMs: number, isBusy: boolean): number {
-    this.#beganMs ??= nowMs;
-    const isAnswering = nowMs < this.#overtaker.sentMs + this.#overtaker.tookMs + answeredWithinMs;
-    const isQueueing = isBusy && isAnswering && nowMs < this.#beganMs + queueingMsMax;
-    return isQueueing ? this.#options.width / 8 : Infinity;
+  #passesAt(nowMs: number): number {
+    const { length } = this.#waiting;
+    const first = (this.#first ??= { atMs: nowMs, length });
+    const ageMs = nowMs - first.atMs;
+    const { sentMs, tookMs } = this.#overtaker;
+    const isQueueing =
+      ageMs >= queueing.fromMs &&
+      ageMs < queueing.untilMs &&
+      nowMs < sentMs + tookMs + queueing.answeredWithinMs &&
+      length < queueing.growthMax * first.length;
+    return isQueueing ? queueing.passes : Infinity;
   }
 
   #finish(): void {
