@@ -38,7 +38,7 @@ import {
   type WatchLeaderOptions,
   type WithLeaderOptions,
 } from './options/client-options.ts';
-import { Backlog } from './base/backlog.ts';
+import { Backlog, pacedElsewhere } from './base/backlog.ts';
 import { quotas } from './base/quota.ts';
 import { checked, HeraldClientError, refuseMore } from './errors.ts';
 import { createFetch } from './http/fetch.ts';
@@ -308,7 +308,7 @@ export class FollowedElection implements Election {
       'withLeader',
       options,
       (call, leader, known) => runAt(this.#followed, call, work, rules, leader, known),
-      limit,
+      { limit, backlog: pacedElsewhere.has(work) ? undefined : this.#backlog },
     );
   }
 
@@ -320,7 +320,7 @@ export class FollowedElection implements Election {
       leader: LeaderResult,
       known: KnownRecord,
     ) => AttemptResult<T> | Promise<AttemptResult<T>>,
-    limit?: TimeLimit,
+    { backlog, limit }: { backlog?: Backlog | undefined; limit?: TimeLimit | undefined } = {},
   ): Promise<T> {
     try {
       const asked = this.#requirementOf(options);
@@ -337,7 +337,7 @@ export class FollowedElection implements Election {
       return await call.observe(() =>
         atLeader(this.#followed, call, cachedRecord, {
           isVerifying: verify,
-          backlog: what === 'withLeader' ? this.#backlog : undefined,
+          backlog,
           act: (leader, known) => act(call, leader, known),
         }),
       );

@@ -33,6 +33,9 @@ const queueing = {
   passes: 4,
 } as const;
 
+/** Work that takes its turn in another backlog, as a stub's retry does in that of its channel. */
+export const pacedElsewhere = new WeakSet<object>();
+
 /** A call's place in the backlog. Dispose of it when the call has been answered, or has ended. */
 export interface Place extends Disposable {
   /** Resolves when the call may be sent, or the place has been given up. */

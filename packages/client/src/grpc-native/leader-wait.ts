@@ -61,7 +61,7 @@ export class LeaderWait {
   obstacle: StatusObject | undefined;
   /** Why its leader was not confirmed. */
   failure: StatusObject | undefined;
-  /** Whether the call could not be sent at its last pick. */
+  /** Whether the call could not be sent at its last pick, or has been refused since. */
   hasWaited = false;
   readonly beganMs = systemClock.nowMs();
   untilMs: number;
@@ -121,7 +121,7 @@ export class LeaderWait {
     this.leaveBacklog();
     if (!this.#wasRefused && retryAfterMs > 0)
       this.#pushbacks?.refused(this.#options.method, retryAfterMs, details);
-    this.#wasRefused = true;
+    this.#wasRefused = this.hasWaited = true;
     this.#probed = undefined;
   }
 

@@ -28,6 +28,7 @@ export const lists = [
     tests: ['../work/backlog'],
     edits: [
       ['P5.15', 'held calls are sent in one turn', 'if (this.hasWaited) await', 'if (false) await'],
+      ['P5.15', 'refused calls are sent in one turn', '= this.hasWaited = true', '= true'],
       ['P5.15', "a stub's new call never queues", '!backlog.takePass()', 'false'],
     ],
   },
@@ -48,6 +49,11 @@ export const lists = [
       ['P5.16', 'a pushback outlasts its leader', 'this.#pushbacks.end();', ''],
       ['P5.16', 'a new term cannot push back', '      this.#pushbacks = pushbacks();', ''],
     ],
+  },
+  {
+    file: 'stub-call.ts',
+    tests: ['../work/backlog'],
+    edits: [['P5.15', 'a refused call is paced twice', 'pacedElsewhere.add(work);', '']],
   },
   {
     file: 'pushback.ts',

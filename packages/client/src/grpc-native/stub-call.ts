@@ -26,6 +26,7 @@ import { withSlowName } from '@herald/wire/look-up-host';
 import { abort } from '@herald/wire/wait';
 import type { Election } from '../election.ts';
 import { versionOf } from '../followed-election.ts';
+import { pacedElsewhere } from '../base/backlog.ts';
 import { clientLimits } from '../base/tuning.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
 import type { Work } from '../work/work.ts';
@@ -266,6 +267,7 @@ export class StubCall implements LowerCall {
       if (signal.aborted) throw new NotLeaderError();
       await this.#sendAgain();
     };
+    pacedElsewhere.add(work);
     try {
       await election.withLeader(work, {
         allowExpired: this.#settings.allowExpired,

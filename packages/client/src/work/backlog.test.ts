@@ -10,7 +10,14 @@ import { leaderChannel } from '../grpc-native/leader-channel.ts';
 import { HeldCalls } from '../grpc-native/leader-wait.ts';
 import { repeatAfterMs } from '../grpc-native/resolver.ts';
 import { VirtualClock } from '../memory/index.ts';
-import { draw, newStub, startTicketServer, startWorld } from '../test-support/tickets.ts';
+import {
+  draw,
+  leaderAt,
+  newStub,
+  refusalWith,
+  startTicketServer,
+  startWorld,
+} from '../test-support/tickets.ts';
 
 test('P5.15: work that has waited is paced, and work that has not overtakes it', async () => {
   // The clock stands still, so the backlog never takes the calls for slow ones.
@@ -94,6 +101,23 @@ test("P5.15: new work, and a stub's new call, enter the backlog if they may not 
   assert.equal(mock.callCount(), 1);
   await world.client.withLeader(() => undefined);
   assert.equal(mock.callCount(), 2);
+});
+
+test("P5.15: a stub's refused call takes one turn, in the backlog of its channel", async (t) => {
+  await using server = await startTicketServer('a');
+  await using world = startWorld({ timeoutMs: patienceMs }, { endOfTurn: () => nextTurn() });
+  const { target, options } = leaderChannel(world.client);
+  const stub = newStub(target, options);
+  t.after(() => stub.close());
+  world.elect(1, server.address, 10 * patienceMs);
+  await draw(stub);
+  server.refusal = refusalWith(leaderAt(1, server.address, 10 * patienceMs));
+  const { mock } = t.mock.method(Backlog.prototype, 'enter');
+  const drawn = draw(stub);
+  await eventually('a refusal', () => server.seen.length > 1);
+  server.refusal = undefined;
+  await drawn;
+  assert.equal(mock.callCount(), server.seen.length - 2);
 });
 
 test('P5.15: a call that begins while nobody leads does not have all held calls picked again', async (t) => {
