@@ -104,22 +104,41 @@ test('P5.15: a busy caller does not take its own delay for slow calls, but still
 });
 
 for (const [title, answerMs, afterMs, added, expected] of [
-  ['only a few new calls overtake a backlog that lasts', 10, 400, 0, 4],
-  ['all new calls overtake a young backlog', 10, 200, 0, 1_000],
-  ['all new calls overtake slow calls', 5_000, 400, 0, 1_000],
-  ['all new calls overtake a backlog that has grown by half', 10, 400, 8_000, 1_000],
-  ['all new calls overtake a backlog that has lasted for 10 s', 10, 11_000, 0, 1_000],
-  ['no new call queues once the backlog is empty', 10, 5_000, 0, 1_000],
+  ['new calls enter a backlog that lasts', 10, 400, 0, true],
+  ['all new calls overtake a young backlog', 10, 200, 0, false],
+  ['all new calls overtake slow calls', 5_000, 400, 0, false],
+  ['all new calls overtake a backlog that has grown by half', 10, 400, 8_000, false],
+  ['all new calls overtake a backlog that has lasted for 10 s', 10, 11_000, 0, false],
+  ['no new call queues once the backlog is empty', 10, 5_000, 0, false],
 ] as const) {
   test(`P5.15: ${title}`, async () => {
     const { backlog, clock } = release(afterMs > 10_000 ? 40_000 : 6_000, () => answerMs);
     await clock.advance(afterMs - 40);
     for (let count = 0; count < added; count++) backlog.enter(0);
     await clock.advance(40);
-    const passes = Array.from({ length: 1_000 }, () => backlog.takePass());
-    assert.equal(passes.filter(Boolean).length, expected);
+    assert.equal(backlog.takesNewCall(5_000), expected);
+    assert.equal(backlog.takesNewCall(1_000), false, 'one with little time never does');
   });
 }
+
+test('P5.15: new calls overtake while few are out, and a stream counts only briefly', async () => {
+  const { backlog, clock } = release(6_000, () => 10);
+  const overtake = async (count: number, isAnswered: boolean): Promise<number> => {
+    let sent = 0;
+    for (let call = 0; call < count; call++) {
+      const place = backlog.enter(clock.nowMs(), true);
+      void place.turn.then(() => sent++);
+      await Promise.resolve();
+      if (isAnswered) place[Symbol.dispose]();
+    }
+    return sent;
+  };
+  await clock.advance(400);
+  assert.equal(await overtake(100, true), 100);
+  assert.equal(await overtake(100, false), 32);
+  await clock.advance(300);
+  assert.equal(await overtake(100, false), 32);
+});
 
 test('P5.15: a successor gets few calls, although a silent leader has got many', async () => {
   let isSilent = true;

@@ -29,8 +29,10 @@ const queueing = {
   answeredWithinMs: 1_000,
   /** A backlog that grows to this multiple of its length is paced below the rate of new calls. */
   growthMax: 1.5,
-  /** So many new calls overtake between two checks all the same, which is 200 a second. */
-  passes: 4,
+  /** New calls overtake while fewer than this are out, so those that are answered at once never queue. */
+  overtakersMax: 32,
+  /** A call with no more time than this would only fail in the queue. */
+  limitMsMin: 2_000,
 } as const;
 
 /** Work that takes its turn in another backlog, as a stub's retry does in that of its channel. */
@@ -47,6 +49,12 @@ interface Entry {
   readonly number: number;
   readonly admit: () => void;
   isGone: boolean;
+}
+
+/** The first check since the backlog was empty, or the leader changed. */
+interface FirstCheck {
+  readonly atMs: number;
+  readonly length: number;
 }
 
 export interface BacklogOptions {
@@ -72,30 +80,38 @@ export class Backlog {
   /** When the newest call that has ended was sent, and how long it took. */
   #overtaker = { sentMs: -Infinity, tookMs: 0 };
   #cancelCheck: CancelTimer | undefined;
-  /** The time and the length at the first check since the backlog was empty, or the leader changed. */
-  #first: { readonly atMs: number; readonly length: number } | undefined;
-  /** How many more new calls may overtake until the next check. */
-  #passes = Infinity;
+  #first: FirstCheck | undefined;
+  #isQueueing = false;
+  /** When each new call that is out has overtaken, in that order. */
+  readonly #overtaking = new Map<Entry, number>();
 
   constructor(options: BacklogOptions) {
     this.#options = options;
     this.#width = options.width;
   }
 
-  /** @param beganMs When the call began, by the backlog's clock. */
-  enter(beganMs: number): Place {
+  /** Whether a call that has not waited, and has this much time, has to enter too. */
+  takesNewCall(leftMs: number): boolean {
+    return this.#isQueueing && leftMs > queueing.limitMsMin;
+  }
+
+  /**
+   * @param beganMs When the call began, by the backlog's clock.
+   * @param isNew Whether it has not waited, so that it may overtake.
+   */
+  enter(beganMs: number, isNew = false): Place {
     // eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- the promise has no value
     const { promise: turn, resolve: admit } = Promise.withResolvers<void>();
     const entry: Entry = { beganMs, number: this.#entered++, admit, isGone: false };
-    this.#waiting.push(entry);
-    this.#isSorted = false;
-    void this.#admitAtEndOfTurn();
+    if (isNew && this.#overtaking.size < queueing.overtakersMax) {
+      this.#overtaking.set(entry, beganMs);
+      admit();
+    } else {
+      this.#waiting.push(entry);
+      this.#isSorted = false;
+      void this.#admitAtEndOfTurn();
+    }
     return { turn, [Symbol.dispose]: () => this.#leave(entry) };
-  }
-
-  /** Counts a call that has not waited. Returns false if it has to enter too. */
-  takePass(): boolean {
-    return this.#passes-- > 0;
   }
 
   /** Starts narrow again, because the silence of a former leader says nothing about its successor. */
@@ -103,12 +119,14 @@ export class Backlog {
     this.#width = this.#options.width;
     this.#out.clear();
     this.#first = undefined;
-    this.#passes = Infinity;
+    this.#isQueueing = false;
+    this.#overtaking.clear();
   }
 
   #leave(entry: Entry): void {
     entry.isGone = true;
     entry.admit();
+    this.#overtaking.delete(entry);
     const sentMs = this.#out.get(entry);
     if (sentMs === undefined) return;
     this.#out.delete(entry);
@@ -155,7 +173,10 @@ export class Backlog {
       this.#silentChecks = 0;
     }
     this.#hasAnswer = false;
-    this.#passes = this.#passesAt(nowMs);
+    this.#first ??= { atMs: nowMs, length: this.#waiting.length };
+    this.#isQueueing = this.#couldStarve(this.#first, nowMs);
+    for (const [entry, sentMs] of this.#overtaking)
+      if (sentMs < nowMs - slowMs) this.#overtaking.delete(entry);
     const overtakenBeforeMs = Math.min(this.#overtaker.sentMs, nowMs - 2 * silenceMs);
     for (const [entry, sentMs] of this.#out) {
       const isOvertaken = sentMs < overtakenBeforeMs;
@@ -166,17 +187,15 @@ export class Backlog {
     void this.#admitAtEndOfTurn();
   }
 
-  #passesAt(nowMs: number): number {
-    const { length } = this.#waiting;
-    const first = (this.#first ??= { atMs: nowMs, length });
+  #couldStarve(first: FirstCheck, nowMs: number): boolean {
     const ageMs = nowMs - first.atMs;
     const { sentMs, tookMs } = this.#overtaker;
-    const isQueueing =
+    return (
       ageMs >= queueing.fromMs &&
       ageMs < queueing.untilMs &&
       nowMs < sentMs + tookMs + queueing.answeredWithinMs &&
-      length < queueing.growthMax * first.length;
-    return isQueueing ? queueing.passes : Infinity;
+      this.#waiting.length < queueing.growthMax * first.length
+    );
   }
 
   #finish(): void {

@@ -8,7 +8,7 @@ const obstacle = { code: status.UNAVAILABLE, details: 'nobody leads', metadata: 
 
 test('P5.14: a call is held only until its limit', () => {
   const waits = [patienceMs, 0].map(
-    (limitMs) => new LeaderWait({ method: 'a', limitMs, pushbackLimitMs: 0, hasDeadline: false }),
+    (limitMs) => new LeaderWait({ method: 'a', limitMs, pushbackLimitMs: 0, leftMs: Infinity }),
   );
   const held = waits.map((wait) => wait.hold(obstacle));
   for (const wait of waits) wait.release();

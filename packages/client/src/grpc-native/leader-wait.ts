@@ -43,7 +43,8 @@ export interface WaitOptions {
   readonly limitMs: number;
   /** How long it waits while its leader pushes back. It is sent after that time. */
   readonly pushbackLimitMs: number;
-  readonly hasDeadline: boolean;
+  /** The time until its deadline, or Infinity. */
+  readonly leftMs: number;
   readonly verifier?: Verifier | undefined;
 }
 
@@ -73,6 +74,8 @@ export class LeaderWait {
   /** The pushback whose probe this call is. */
   #probed: Pushback | undefined;
   #wasRefused = false;
+  /** Whether only the backlog holds the call, which it may then overtake. */
+  #isNew = false;
   #releaseQuota: (() => void) | undefined;
   #place: Place | undefined;
   #ending: AbortController | undefined;
@@ -100,12 +103,13 @@ export class LeaderWait {
     return true;
   }
 
-  /** Notes the leader that was picked. The call has to wait unless it may pass the backlog, or probe a pushback. */
+  /** Notes the leader that was picked. The call has to wait if the backlog takes it, or if that leader pushes back and it is no probe. */
   meet({ backlog, pushbacks }: Route): void {
     this.#pushbacks = pushbacks();
     if (this.hasWaited) return;
     const pushback = this.#pushback;
-    if (pushback === undefined) this.hasWaited = !backlog.takePass();
+    if (pushback === undefined)
+      this.hasWaited = this.#isNew = backlog.takesNewCall(this.#options.leftMs);
     else if (pushback.takeProbe()) this.#probed = pushback;
     else this.hasWaited = true;
   }
@@ -162,7 +166,7 @@ export class LeaderWait {
 
   /** Gives up a turn if the leader pushes back by then, so that the backlog does not drain into refusals. */
   async #awaitTurn({ backlog, isCurrent, pushbacks }: Route): Promise<void> {
-    const { hasDeadline, pushbackLimitMs } = this.#options;
+    const { leftMs, pushbackLimitMs } = this.#options;
     this.leaveBacklog();
     while (isCurrent() && !this.#isOver) {
       this.#pushbacks = pushbacks();
@@ -172,11 +176,12 @@ export class LeaderWait {
       if (pushback !== undefined && this.hold(pushback.obstacle, untilMs)) {
         this.pushedBackAtMs = sinceMs;
         // Wait for the successor as long as a refused call would, because the hand-over may use up the usual limit.
-        this.untilMs = hasDeadline ? Infinity : untilMs;
+        this.untilMs = leftMs < Infinity ? Infinity : untilMs;
         this.leaveBacklog();
         await pushback.pause();
       } else if (this.#place === undefined) {
-        this.#place = backlog.enter(this.beganMs);
+        this.#place = backlog.enter(this.beganMs, this.#isNew);
+        this.#isNew = false;
         await this.#place.turn;
       } else {
         return;

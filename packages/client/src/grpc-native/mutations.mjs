@@ -29,7 +29,12 @@ export const lists = [
     edits: [
       ['P5.15', 'held calls are sent in one turn', 'if (this.hasWaited) await', 'if (false) await'],
       ['P5.15', 'refused calls are sent in one turn', '= this.hasWaited = true', '= true'],
-      ['P5.15', "a stub's new call never queues", '!backlog.takePass()', 'false'],
+      [
+        'P5.15',
+        "a stub's new call never queues",
+        'backlog.takesNewCall(this.#options.leftMs)',
+        'false',
+      ],
     ],
   },
   {
@@ -44,7 +49,7 @@ export const lists = [
         'pushback.obstacle, Infinity',
       ],
       ['P5.16', 'one refused call holds all others', '!this.#wasRefused && retry', 'retry'],
-      ['P5.16', 'a held call gives up before its deadline', 'hasDeadline ? Infinity : ', ''],
+      ['P5.16', 'a held call gives up before its deadline', 'leftMs < Infinity ? Infinity : ', ''],
       ['P5.16', 'an answered probe frees no call', 'this.#probed?.probeAnswered();', ''],
       ['P5.16', 'a pushback outlasts its leader', 'this.#pushbacks.end();', ''],
       ['P5.16', 'a new term cannot push back', '      this.#pushbacks = pushbacks();', ''],

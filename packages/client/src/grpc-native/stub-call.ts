@@ -109,8 +109,9 @@ export class StubCall implements LowerCall {
     const verifier = verify ? verifierOf(source, waits.includes(true)) : undefined;
     const pushbackLimitMs = waits.includes(false) ? 0 : source.timeoutMs;
     const method = this.#options.method_definition.path;
-    const hasDeadline = timeLeftMs(this.#options) <= clientLimits.durationMsMax;
-    this.#wait = new LeaderWait({ method, limitMs, pushbackLimitMs, hasDeadline, verifier });
+    const untilDeadlineMs = timeLeftMs(this.#options);
+    const leftMs = untilDeadlineMs <= clientLimits.durationMsMax ? untilDeadlineMs : Infinity;
+    this.#wait = new LeaderWait({ method, limitMs, pushbackLimitMs, leftMs, verifier });
     this.#wait.attachTo(this.#metadata);
     this.#run(this.#attempt);
   }

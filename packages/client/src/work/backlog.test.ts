@@ -87,7 +87,7 @@ test("P5.15: a stub's held calls are not sent in one turn, and all are answered"
   assert.equal(mock.callCount(), count, 'each held call took its turn, and the later one none');
 });
 
-test("P5.15: new work, and a stub's new call, enter the backlog if they may not overtake it", async (t) => {
+test("P5.15: new work, and a stub's new call, enter a backlog that takes them", async (t) => {
   await using server = await startTicketServer('a');
   await using world = startWorld({ timeoutMs: patienceMs }, { endOfTurn: () => nextTurn() });
   const { target, options } = leaderChannel(world.client);
@@ -95,12 +95,15 @@ test("P5.15: new work, and a stub's new call, enter the backlog if they may not 
   t.after(() => stub.close());
   world.elect(1, server.address, 10 * patienceMs);
   await draw(stub);
-  t.mock.method(Backlog.prototype, 'takePass', () => false);
+  t.mock.method(Backlog.prototype, 'takesNewCall', () => true);
   const { mock } = t.mock.method(Backlog.prototype, 'enter');
   await draw(stub);
   assert.equal(mock.callCount(), 1);
   await world.client.withLeader(() => undefined);
-  assert.equal(mock.callCount(), 2);
+  assert.deepEqual(
+    mock.calls.map(({ arguments: [, isNew] }) => isNew),
+    [true, true],
+  );
 });
 
 test("P5.15: a stub's refused call takes one turn, in the backlog of its channel", async (t) => {
