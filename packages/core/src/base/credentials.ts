@@ -2,12 +2,12 @@
 
 /** A user and a password. A number may be a port, after which an `@` begins a scope or ends a mail address. */
 const withPassword =
-  /^[^\s/:?#"[]*:(?:(?!\s|\d+\b(?![-!$%*+=^~]))[^\n@]*|\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/))@/;
+  /^[^\s/:?#"[]*:(?:(?!\s|\d+\b(?![-!$%*+=^~]|\.\w))[^\n@]*|\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/))@/;
 /** People do not escape their passwords, so one ends only at the last `@` before the query. */
 const userInfo = new RegExp(`(?:${withPassword.source}|^[^\\s/?#"@]*@)(?:[^\\s"?]*@)?`);
 /** A name counts by its ending, because to hide a `sortkey` costs less than to show a `licensekey`. */
 const secretParameter =
-  /([?&;#](?:[\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|credentials?|auth|authorization|jwt|(?:auth|access|otp|verification).?code)|code)=)[^\s&;"]*/gi;
+  /([?&;#][\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|credentials?|auth|authorization|jwt|code)=)[^\s&;"]*/gi;
 const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END [^-]*-----|$)/g;
 
 export function withoutCredentials(text: string): string {
