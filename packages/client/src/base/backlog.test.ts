@@ -121,6 +121,16 @@ for (const [title, answerMs, afterMs, added, expected] of [
   });
 }
 
+test('P5.15: no new call queues once many calls have given up before their turn', async () => {
+  for (const count of [5, 50]) {
+    const { backlog, clock } = release(6_000, () => 10);
+    await clock.advance(400);
+    for (let call = 0; call < count; call++) backlog.enter(-10_000)[Symbol.dispose]();
+    await clock.advance(40);
+    assert.equal(backlog.takesNewCall(5_000), count === 5);
+  }
+});
+
 test('P5.15: new calls overtake while few are out, and a stream counts only briefly', async () => {
   const { backlog, clock } = release(6_000, () => 10);
   const overtake = async (count: number, isAnswered: boolean): Promise<number> => {

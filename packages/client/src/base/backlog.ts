@@ -23,8 +23,10 @@ const widthMax = 500;
 const queueing = {
   /** A backlog that is gone by then holds no call. */
   fromMs: 250,
-  /** A queued call costs more, so a caller without any CPU to spare would never catch up. */
+  /** A backlog that is still there by then may never end. */
   untilMs: 10_000,
+  /** If this many calls give up before their turn, the others leave too late as well, and only new ones can succeed. */
+  givenUpMax: 32,
   /** If no call has ended for this long, they are slow, and the backlog only waits for its pace. */
   answeredWithinMs: 1_000,
   /** A backlog that grows to this multiple of its length is paced below the rate of new calls. */
@@ -81,6 +83,7 @@ export class Backlog {
   #overtaker = { sentMs: -Infinity, tookMs: 0 };
   #cancelCheck: CancelTimer | undefined;
   #first: FirstCheck | undefined;
+  #givenUp = 0;
   #isQueueing = false;
   /** When each new call that is out has overtaken, in that order. */
   readonly #overtaking = new Map<Entry, number>();
@@ -119,6 +122,7 @@ export class Backlog {
     this.#width = this.#options.width;
     this.#out.clear();
     this.#first = undefined;
+    this.#givenUp = 0;
     this.#isQueueing = false;
     this.#overtaking.clear();
   }
@@ -151,7 +155,8 @@ export class Backlog {
     while (this.#out.size < Math.min(this.#width, widthMax)) {
       const next = waiting.pop();
       if (next === undefined) break;
-      if (!next.isGone) this.#out.set(next, nowMs);
+      if (next.isGone) this.#givenUp++;
+      else this.#out.set(next, nowMs);
       next.admit();
     }
     if (waiting.length > 0)
@@ -193,6 +198,7 @@ export class Backlog {
     return (
       ageMs >= queueing.fromMs &&
       ageMs < queueing.untilMs &&
+      this.#givenUp < queueing.givenUpMax &&
       nowMs < sentMs + tookMs + queueing.answeredWithinMs &&
       this.#waiting.length < queueing.growthMax * first.length
     );

@@ -45,6 +45,7 @@ export const lists = [
         'entry.admit();',
       ],
       ['P5.15', 'streams keep new calls queued', '(sentMs < nowMs - slowMs)', '(false)'],
+      ['P5.15', 'new calls queue behind calls that expire', 'this.#givenUp++', 'void 0'],
       ['P5.15', 'new calls queue at once', 'ageMs >= queueing.fromMs', 'true'],
       ['P5.15', 'new calls queue for ever', 'ageMs < queueing.untilMs', 'true'],
       ['P5.15', 'new calls queue behind slow calls', 'queueing.answeredWithinMs', 'Infinity'],
