@@ -4,7 +4,7 @@ import { busyRates } from '../busy-caller.ts';
 const usual = ['sigterm', 'kill', 'silent', 'freeze', 'store-leader', 'store-down'] as const;
 const busy = ['sigterm', 'slow-sigterm', 'kill', 'freeze'] as const;
 
-export const callerNames = ['light', 'posts', 'grpc', 'grpc-half'] as const;
+export const callerNames = ['light', 'posts', 'grpc'] as const;
 
 export type CallerName = (typeof callerNames)[number];
 
@@ -20,12 +20,6 @@ export const callers = {
     protocol: 'grpc',
     perSecond: busyRates.grpc,
     title: '2,000 gRPC calls a second',
-    events: busy,
-  },
-  'grpc-half': {
-    protocol: 'grpc',
-    perSecond: busyRates.grpc / 2,
-    title: '1,000 gRPC calls a second',
     events: busy,
   },
 } as const;
