@@ -164,7 +164,7 @@ describe("under Node's permission model", () => {
   it('createElector rejects without `--allow-net`, and names that flag', async () => {
     const code = `require('herald').createElector({ elections: ['a'], insecure: true })
       .catch((error) => console.log(error.code, error.message))`;
-    const { stdout } = await run(shared, [...withoutNet(), '--eval', code]);
+    const stdout = await run(shared, [...withoutNet(), '--eval', code]);
     assert.match(stdout, /^LISTEN_FAILED .*--allow-net/);
   });
 

@@ -44,17 +44,15 @@ async function sectionOf(path: string, heading: string, commit?: string): Promis
   };
 }
 
-/** Puts the archive's Node into npm's cache, because the test's own network reaches no registry. */
-export async function cacheNodeOfArchive(): Promise<void> {
-  const pins = await readFile(join(ownBuild.folder, 'scripts/archive-node.json'), 'utf8');
-  const name = `node-linux-${process.arch}@${(JSON.parse(pins) as { version: string }).version}`;
-  await runTool('npm', ['cache', 'add', name, '--prefer-offline']);
+/** Call this before the test enters its own network, which reaches no registry. The process there inherits the result. */
+export async function buildArchive(): Promise<string> {
+  const build = ['-C', ownBuild.folder, process.execPath, 'scripts/archive.mjs'];
+  return (process.env['TEST_ARCHIVE'] ??= (await runTool('env', build)).trim());
 }
 
 /** Puts the archive into `home`, and the units of the last release into `home/earlier`. */
 export async function writeOperatorFiles(home: string): Promise<void> {
-  const build = ['-C', ownBuild.folder, process.execPath, 'scripts/archive.mjs'];
-  const archive = (await runTool('env', build)).trim();
+  const archive = await buildArchive();
   await cp(archive, join(home, basename(archive)));
   const earlier = join(home, 'earlier');
   await mkdir(earlier);

@@ -17,7 +17,7 @@ import { whyMissing } from '../tools.ts';
 import { whyNoContainers } from './container.ts';
 import { callersUrl, startFleet, type Host } from './fleet.ts';
 import { underLoad } from './load.ts';
-import { cacheNodeOfArchive, readInstall, readSection } from './manual.ts';
+import { buildArchive, readInstall, readSection } from './manual.ts';
 
 const { commit: earlierCommit, version: earlierVersion } = newestRelease;
 const missing =
@@ -28,7 +28,7 @@ const missing =
   ((await hasCommit(earlierCommit))
     ? undefined
     : `NOT RUN, since the clone lacks ${earlierCommit}`);
-if (missing === undefined) await cacheNodeOfArchive();
+if (missing === undefined) await buildArchive();
 const network = missing === undefined ? ownNetwork() : undefined;
 
 test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, async (t) => {
