@@ -99,7 +99,9 @@ for (const [name, bodyOf] of Object.entries(bodies)) {
 test('client.fetch sends the same methods, URLs and headers as the global fetch', async () => {
   const headers = { 'X-Own': 'a', Accept: 'text/csv', 'Content-Type': 'text/csv' };
   const options = { headers, cache: 'no-store', referrer: 'http://shop.test/a' } as const;
-  const put = () => new Request(at('/'), { ...options, method: 'PUT', body: 'order' });
+  // The referrer is empty, because the global `fetch` of Node 26.0 drops that of a `Request`.
+  const put = () =>
+    new Request(at('/'), { ...options, referrer: '', method: 'PUT', body: 'order' });
   const table: Record<string, () => Arguments> = {
     'no options': () => [at('/ä b?c=ä#d')],
     'an empty query': () => [new URL(at('/a?'))],
