@@ -88,6 +88,7 @@ test('P5.16: held calls are held again if their leader is elected again, and sti
   await eventually('a new pushback to hold the rest', () =>
     pauses.calls.some((pause) => pause.this !== first),
   );
+  assert.equal((first as Pushback).state, 'over');
 });
 
 test('P5.16: one call that is refused again and again holds no others', async (t) => {

@@ -48,7 +48,12 @@ export const lists = [
       ['P5.15', 'new calls queue behind calls that expire', 'this.#givenUp++', 'void 0'],
       ['P5.15', 'new calls queue at once', 'ageMs >= queueing.fromMs', 'true'],
       ['P5.15', 'new calls queue for ever', 'ageMs < queueing.untilMs', 'true'],
-      ['P5.15', 'new calls queue behind slow calls', 'queueing.answeredWithinMs', 'Infinity'],
+      [
+        'P5.15',
+        'new calls queue behind slow calls',
+        'nowMs < sentMs + tookMs + queueing.answeredWithinMs',
+        'true',
+      ],
       ['P5.15', 'new calls queue without a bound', 'queueing.growthMax', 'Infinity'],
       ['P5.15', 'new calls queue behind an empty backlog', '    this.#isQueueing = false;\n', ''],
       ['P5.15', 'a full pool gets ever more calls', '2 * this.#overtaker.tookMs', '0'],
