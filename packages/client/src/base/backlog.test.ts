@@ -121,14 +121,25 @@ for (const [title, answerMs, afterMs, added, expected] of [
   });
 }
 
-test('P5.15: no new call queues once many calls have given up before their turn', async () => {
+test('P5.15: once many calls have given up before their turn, new calls go first', async () => {
   for (const count of [5, 50]) {
     const { backlog, clock } = release(6_000, () => 10);
     await clock.advance(400);
-    for (let call = 0; call < count; call++) backlog.enter(-10_000)[Symbol.dispose]();
+    let sent = 0;
+    for (let call = 0; call < 50; call++) {
+      const place = backlog.enter(clock.nowMs(), true);
+      void place.turn.then(() => sent++);
+    }
+    for (let call = 0; call < count; call++) backlog.enter(clock.nowMs())[Symbol.dispose]();
     await clock.advance(40);
-    assert.equal(backlog.takesNewCall(5_000), count === 5);
+    assert.deepEqual([backlog.takesNewCall(5_000), sent], count === 5 ? [true, 32] : [false, 50]);
   }
+});
+
+test('P5.15: no new call queues behind a batch', async () => {
+  const { backlog, clock } = release(900, () => 15);
+  await clock.advance(300);
+  assert.equal(backlog.takesNewCall(5_000), false);
 });
 
 test('P5.15: new calls overtake while few are out, and a stream counts only briefly', async () => {

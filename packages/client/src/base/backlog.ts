@@ -21,11 +21,13 @@ const widthMax = 500;
 
 /** When new calls queue behind the backlog. Otherwise they would use up a busy caller or leader, until its calls reach their deadlines. */
 const queueing = {
+  /** Calls that began within a shorter time are a batch, which may take much longer than any new call can wait. */
+  gapMsMin: 1_000,
   /** A backlog that is gone by then holds no call. */
   fromMs: 250,
   /** A backlog that is still there by then may never end. */
   untilMs: 10_000,
-  /** If this many calls give up before their turn, the others leave too late as well, and only new ones can succeed. */
+  /** If this many calls give up before their turn, the queue is too long, so the new calls in it go first. */
   givenUpMax: 32,
   /** If no call has ended for this long, they are slow, and the backlog only waits for its pace. */
   answeredWithinMs: 1_000,
@@ -47,16 +49,20 @@ export interface Place extends Disposable {
 }
 
 interface Entry {
-  readonly beganMs: number;
+  /** Decides the order. */
+  beganMs: number;
+  readonly isNew: boolean;
   readonly number: number;
   readonly admit: () => void;
-  isGone: boolean;
+  state: 'waiting' | 'admitted' | 'gone';
 }
 
 /** The first check since the backlog was empty, or the leader changed. */
 interface FirstCheck {
   readonly atMs: number;
   readonly length: number;
+  /** The time between the starts of its first and its last call. */
+  readonly gapMs: number;
 }
 
 export interface BacklogOptions {
@@ -105,9 +111,10 @@ export class Backlog {
   enter(beganMs: number, isNew = false): Place {
     // eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- the promise has no value
     const { promise: turn, resolve: admit } = Promise.withResolvers<void>();
-    const entry: Entry = { beganMs, number: this.#entered++, admit, isGone: false };
+    const entry: Entry = { beganMs, isNew, number: this.#entered++, admit, state: 'waiting' };
     if (isNew && this.#overtaking.size < queueing.overtakersMax) {
       this.#overtaking.set(entry, beganMs);
+      entry.state = 'admitted';
       admit();
     } else {
       this.#waiting.push(entry);
@@ -128,7 +135,9 @@ export class Backlog {
   }
 
   #leave(entry: Entry): void {
-    entry.isGone = true;
+    if (entry.state === 'waiting' && ++this.#givenUp === queueing.givenUpMax)
+      this.#putNewCallsFirst();
+    entry.state = 'gone';
     entry.admit();
     this.#overtaking.delete(entry);
     const sentMs = this.#out.get(entry);
@@ -138,6 +147,11 @@ export class Backlog {
       this.#overtaker = { sentMs, tookMs: this.#options.clock.nowMs() - sentMs };
     this.#hasAnswer = true;
     void this.#admitAtEndOfTurn();
+  }
+
+  #putNewCallsFirst(): void {
+    for (const entry of this.#waiting) if (entry.isNew) entry.beganMs = -Number.MAX_VALUE;
+    this.#isSorted = false;
   }
 
   /** By the end of the turn, all calls that the news has woken have entered, and answered connections are free. */
@@ -155,8 +169,9 @@ export class Backlog {
     while (this.#out.size < Math.min(this.#width, widthMax)) {
       const next = waiting.pop();
       if (next === undefined) break;
-      if (next.isGone) this.#givenUp++;
-      else this.#out.set(next, nowMs);
+      if (next.state === 'gone') continue;
+      next.state = 'admitted';
+      this.#out.set(next, nowMs);
       next.admit();
     }
     if (waiting.length > 0)
@@ -178,7 +193,7 @@ export class Backlog {
       this.#silentChecks = 0;
     }
     this.#hasAnswer = false;
-    this.#first ??= { atMs: nowMs, length: this.#waiting.length };
+    this.#first ??= this.#measure(nowMs);
     this.#isQueueing = this.#couldStarve(this.#first, nowMs);
     for (const [entry, sentMs] of this.#overtaking)
       if (sentMs < nowMs - slowMs) this.#overtaking.delete(entry);
@@ -192,10 +207,18 @@ export class Backlog {
     void this.#admitAtEndOfTurn();
   }
 
+  #measure(atMs: number): FirstCheck {
+    const { length } = this.#waiting;
+    // Calls that have entered since the last sort stand at the end, so the oldest has to be searched for.
+    const oldestMs = this.#waiting.reduce((ms, { beganMs }) => Math.min(ms, beganMs), Infinity);
+    return { atMs, length, gapMs: (this.#waiting[0]?.beganMs ?? oldestMs) - oldestMs };
+  }
+
   #couldStarve(first: FirstCheck, nowMs: number): boolean {
     const ageMs = nowMs - first.atMs;
     const { sentMs, tookMs } = this.#overtaker;
     return (
+      first.gapMs >= queueing.gapMsMin &&
       ageMs >= queueing.fromMs &&
       ageMs < queueing.untilMs &&
       this.#givenUp < queueing.givenUpMax &&

@@ -45,7 +45,9 @@ export const lists = [
         'entry.admit();',
       ],
       ['P5.15', 'streams keep new calls queued', '(sentMs < nowMs - slowMs)', '(false)'],
-      ['P5.15', 'new calls queue behind calls that expire', 'this.#givenUp++', 'void 0'],
+      ['P5.15', 'new calls queue behind calls that expire', '++this.#givenUp', '0'],
+      ['P5.15', 'new calls expire in the queue', 'if (entry.isNew)', 'if (false)'],
+      ['P5.15', 'new calls queue behind a batch', 'first.gapMs >= queueing.gapMsMin', 'true'],
       ['P5.15', 'new calls queue at once', 'ageMs >= queueing.fromMs', 'true'],
       ['P5.15', 'new calls queue for ever', 'ageMs < queueing.untilMs', 'true'],
       [

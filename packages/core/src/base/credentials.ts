@@ -2,7 +2,7 @@
 
 /** A user and a password. A number may be a port, after which an `@` begins a scope or ends a mail address. */
 const withPassword =
-  /^[^\s/:?#"[]*:(?:(?!\s|\d+\b(?![-!$%*+=^~]|\.\w))[^\n@]*|\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/))@/;
+  /^[^\s/:?#"[]*:(?:(?!\s|\d+\b(?![-!$%*+=^~&(]|\.+\w))[^\n@]*|\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/))@/;
 /** People do not escape their passwords, so one ends only at the last `@` before the query. */
 const userInfo = new RegExp(`(?:${withPassword.source}|^[^\\s/?#"@]*@)(?:[^\\s"?]*@)?`);
 /** A name counts by its ending, because to hide a `sortkey` costs less than to show a `licensekey`. */

@@ -11,7 +11,7 @@ for (const [line, expected] of [
   ['env A=/b timeout 60 docker run worker', 'docker run'],
   ['sh -ec "cd /srv && A=/b exec docker run worker"', 'docker run'],
   ['docker compose exec -T app worker', 'docker exec'],
-  ['sh -c "cd /srv && podman exec app worker 2>&1;"', 'podman exec'],
+  ['sh -c "cd /srv && podman exec app worker 2>&1 &>log;"', 'podman exec'],
   ['sh -c "docker exec db pg_isready && exec worker"', undefined],
   ['docker logs -f run', undefined],
   ['docker compose logs up', undefined],

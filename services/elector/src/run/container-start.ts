@@ -17,7 +17,7 @@ export function containerStart(command: readonly string[]): string | undefined {
   const [name = '', words] = [names[at], command.slice(at + 1)];
   if (shell.test(name)) {
     const script = words.find((_, index) => /^-[a-z]*c$/.test(words[index - 1] ?? '')) ?? '';
-    const steps = script.split(/(?<!>)&|[;|\n]/).map((step) => step.match(/\S+/g) ?? []);
+    const steps = script.split(/(?<![<>])&(?!>)|[;|\n]/).map((step) => step.match(/\S+/g) ?? []);
     const starts = steps.filter((step) => step.length > 0).map(containerStart);
     // An `exec` before the last step only prepares the work, as `docker exec db pg_isready` does.
     return starts.find((each) => each?.endsWith(' exec') === false) ?? starts.at(-1);
