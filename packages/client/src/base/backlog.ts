@@ -86,7 +86,7 @@ export class Backlog {
   #hasAnswer = false;
   #silentChecks = 0;
   /** When the newest call that has ended was sent, and how long it took. */
-  #overtaker = { sentMs: -Infinity, tookMs: 0 };
+  #newestEnded = { sentMs: -Infinity, tookMs: 0 };
   #cancelCheck: CancelTimer | undefined;
   #first: FirstCheck | undefined;
   #givenUp = 0;
@@ -143,8 +143,8 @@ export class Backlog {
     const sentMs = this.#out.get(entry);
     if (sentMs === undefined) return;
     this.#out.delete(entry);
-    if (sentMs > this.#overtaker.sentMs)
-      this.#overtaker = { sentMs, tookMs: this.#options.clock.nowMs() - sentMs };
+    if (sentMs > this.#newestEnded.sentMs)
+      this.#newestEnded = { sentMs, tookMs: this.#options.clock.nowMs() - sentMs };
     this.#hasAnswer = true;
     void this.#admitAtEndOfTurn();
   }
@@ -197,12 +197,12 @@ export class Backlog {
     this.#isQueueing = this.#couldStarve(this.#first, nowMs);
     for (const [entry, sentMs] of this.#overtaking)
       if (sentMs < nowMs - slowMs) this.#overtaking.delete(entry);
-    const overtakenBeforeMs = Math.min(this.#overtaker.sentMs, nowMs - 2 * silenceMs);
+    const overtakenBeforeMs = Math.min(this.#newestEnded.sentMs, nowMs - 2 * silenceMs);
     for (const [entry, sentMs] of this.#out) {
       const isOvertaken = sentMs < overtakenBeforeMs;
       if (!isOvertaken && sentMs >= nowMs - slowMs) break;
       this.#out.delete(entry);
-      if (isOvertaken && !isBusy && nowMs - sentMs > 2 * this.#overtaker.tookMs) this.#width++;
+      if (isOvertaken && !isBusy && nowMs - sentMs > 2 * this.#newestEnded.tookMs) this.#width++;
     }
     void this.#admitAtEndOfTurn();
   }
@@ -216,7 +216,7 @@ export class Backlog {
 
   #couldStarve(first: FirstCheck, nowMs: number): boolean {
     const ageMs = nowMs - first.atMs;
-    const { sentMs, tookMs } = this.#overtaker;
+    const { sentMs, tookMs } = this.#newestEnded;
     return (
       first.gapMs >= queueing.gapMsMin &&
       ageMs >= queueing.fromMs &&

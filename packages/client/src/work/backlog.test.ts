@@ -1,7 +1,7 @@
 /** `withLeader` and stubs after a gap without a leader, over real connections. */
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { eventually, patienceMs } from '@herald/testbed';
 import { Backlog } from '../base/backlog.ts';
 import { clientLimits } from '../base/tuning.ts';
@@ -18,6 +18,13 @@ import {
   startTicketServer,
   startWorld,
 } from '../test-support/tickets.ts';
+
+function stubOf(t: TestContext, { client }: ReturnType<typeof startWorld>) {
+  const { target, options } = leaderChannel(client);
+  const stub = newStub(target, options);
+  t.after(() => stub.close());
+  return stub;
+}
 
 test('P5.15: work that has waited is paced, and work that has not overtakes it', async () => {
   // The clock stands still, so the backlog never takes the calls for slow ones.
@@ -75,9 +82,7 @@ test('P5.15: a call whose retry ends in the backlog reports the refusal that it 
 test("P5.15: a stub's held calls are not sent in one turn, and all are answered", async (t) => {
   await using server = await startTicketServer('a');
   await using world = startWorld({ timeoutMs: patienceMs });
-  const { target, options } = leaderChannel(world.client);
-  const stub = newStub(target, options);
-  t.after(() => stub.close());
+  const stub = stubOf(t, world);
   const count = 2 * clientLimits.channelBacklogWidth;
   const { mock } = t.mock.method(Backlog.prototype, 'enter');
   const calls = Array.from({ length: count }, () => draw(stub));
@@ -90,9 +95,7 @@ test("P5.15: a stub's held calls are not sent in one turn, and all are answered"
 test("P5.15: new work, and a stub's new call, enter a backlog that takes them", async (t) => {
   await using server = await startTicketServer('a');
   await using world = startWorld({ timeoutMs: patienceMs }, { endOfTurn: () => nextTurn() });
-  const { target, options } = leaderChannel(world.client);
-  const stub = newStub(target, options);
-  t.after(() => stub.close());
+  const stub = stubOf(t, world);
   world.elect(1, server.address, 10 * patienceMs);
   await draw(stub);
   t.mock.method(Backlog.prototype, 'takesNewCall', () => true);
@@ -109,9 +112,7 @@ test("P5.15: new work, and a stub's new call, enter a backlog that takes them", 
 test("P5.15: a stub's refused call takes one turn, in the backlog of its channel", async (t) => {
   await using server = await startTicketServer('a');
   await using world = startWorld({ timeoutMs: patienceMs }, { endOfTurn: () => nextTurn() });
-  const { target, options } = leaderChannel(world.client);
-  const stub = newStub(target, options);
-  t.after(() => stub.close());
+  const stub = stubOf(t, world);
   world.elect(1, server.address, 10 * patienceMs);
   await draw(stub);
   server.refusal = refusalWith(leaderAt(1, server.address, 10 * patienceMs));
@@ -126,9 +127,7 @@ test("P5.15: a stub's refused call takes one turn, in the backlog of its channel
 test('P5.15: a call that begins while nobody leads does not have all held calls picked again', async (t) => {
   await using server = await startTicketServer('a');
   await using world = startWorld({ timeoutMs: patienceMs });
-  const { target, options } = leaderChannel(world.client);
-  const stub = newStub(target, options);
-  t.after(() => stub.close());
+  const stub = stubOf(t, world);
   world.elect(1, server.address);
   await draw(stub);
   world.resign(1);

@@ -58,7 +58,7 @@ export const lists = [
       ],
       ['P5.15', 'new calls queue without a bound', 'queueing.growthMax', 'Infinity'],
       ['P5.15', 'new calls queue behind an empty backlog', '    this.#isQueueing = false;\n', ''],
-      ['P5.15', 'a full pool gets ever more calls', '2 * this.#overtaker.tookMs', '0'],
+      ['P5.15', 'a full pool gets ever more calls', '2 * this.#newestEnded.tookMs', '0'],
     ],
   },
   {
