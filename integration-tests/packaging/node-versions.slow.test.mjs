@@ -1,6 +1,6 @@
 /** Runs the tests of the published packages on the oldest supported Node and on the newest. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { temporaryFolder } from '@herald/testbed';
@@ -9,10 +9,7 @@ import { execute } from '../../scripts/documents.mjs';
 const { engines } = JSON.parse(readFileSync('package.json', 'utf8'));
 const versions = { oldest: `${engines.node.replace('>=', '')}.0`, newest: 'latest' };
 
-const files = ['core', 'wire', 'member', 'client', 'program']
-  .map((name) => `packages/${name}/src`)
-  .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
-  .filter((path) => path.endsWith('.test.ts') && !/\.(slow|timing)\./.test(path));
+const folders = ['core', 'wire', 'member', 'client', 'program'].map((name) => `packages/${name}`);
 
 const [undici] = /(?<=npm install )undici@\d+/.exec(
   readFileSync('docs/reference/client-fetch.md', 'utf8'),
@@ -50,8 +47,7 @@ describe('tests of what is published', async () => {
       // With this variable set, the nested runner would report to the outer one.
       const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
       const options = { env, maxBuffer: 2 ** 28 };
-      // This reporter repeats the failures at its end.
-      const words = ['--test', '--test-reporter=spec', ...files];
+      const words = ['scripts/test.mjs', '--except', '.timing.', ...folders];
       const { stdout } = await execute(node, words, options).catch((error) =>
         assert.fail(/failing tests:[^]*/.exec(error.stdout)?.[0] ?? error),
       );
