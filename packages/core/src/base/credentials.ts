@@ -1,10 +1,19 @@
 /** Removes credentials from a text for the log or an operator (K12). It knows only URLs and PEM, so its result is not safe to publish. */
 
-/** A user and a password. A number may be a port, after which an `@` begins a scope or ends a mail address. */
-const withPassword =
-  /^[^\s/:?#"[]*:(?:(?!\s|\d+\b(?![-!$%*+=^~&(]|\.+\w))[^\n@]*|\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/))@/;
-/** People do not escape their passwords, so one ends only at the last `@` before the query. */
-const userInfo = new RegExp(`(?:${withPassword.source}|^[^\\s/?#"@]*@)(?:[^\\s"?]*@)?`);
+/** The forms of a password up to its first `@`. People do not escape their passwords. */
+const passwords = [
+  // It does not begin like a port, so it may even have spaces.
+  /(?!\s|\d+\b(?![-!$%*+=^~]|\.\w))[^\n@]*/,
+  // What follows the number is no path, no query, and no end of a string in JSON.
+  /\d+\b(?!\\?[/?#])[^\s"@]*(?:"[^\s",:}\]@]*)?/,
+  // Otherwise the number may be a port, after which an `@` begins a scope or ends a mail address.
+  /\d[^\s"?@]*(?:\?[^\s"=@]*|(?<=\w) [^\s"@]+)?(?<!\/)/,
+].map(({ source }) => source);
+/** A password ends at the last `@`, unless a `/`, a `?` and a `=` before that show a query, or a string in JSON has ended. */
+const furtherAts = /(?:[^\s"/]*@)?(?:[^\s"?]*@)?(?:[^\s"=]*@)?(?:[^\s"]*"[^\s",:}\]]*@)?/;
+const userInfo = new RegExp(
+  String.raw`^(?:[^\s/:?#"[]*:(?:${passwords.join('|')})|[^\s/?#"@]*|[^\s/="@]*)@${furtherAts.source}`,
+);
 /** A name counts by its ending, because to hide a `sortkey` costs less than to show a `licensekey`. */
 const secretParameter =
   /([?&;#][\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|credentials?|auth|authorization|jwt|code)=)[^\s&;"]*/gi;
