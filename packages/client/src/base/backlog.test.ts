@@ -131,6 +131,7 @@ test('P5.15: once many calls have given up before their turn, new calls go first
       void place.turn.then(() => sent++);
     }
     for (let call = 0; call < count; call++) backlog.enter(clock.nowMs())[Symbol.dispose]();
+    assert.equal(backlog.takesNewCall(5_000), count === 5, 'at once, or one would be left behind');
     await clock.advance(40);
     assert.deepEqual([backlog.takesNewCall(5_000), sent], count === 5 ? [true, 32] : [false, 50]);
   }

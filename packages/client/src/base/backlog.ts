@@ -150,6 +150,7 @@ export class Backlog {
   }
 
   #putNewCallsFirst(): void {
+    this.#isQueueing = false;
     for (const entry of this.#waiting) if (entry.isNew) entry.beganMs = -Number.MAX_VALUE;
     this.#isSorted = false;
   }
