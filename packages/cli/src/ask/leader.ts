@@ -1,6 +1,6 @@
 /** `herald leader` shows the current leader, and `herald watch` shows each change. */
 import type { LeaderResult, LeaderUpdate } from '@herald/client';
-import { assertNever, formatVersion, parseEpoch, parseToken } from '@herald/core';
+import { assertNever, counted, formatVersion, parseEpoch, parseToken } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { durationMs, onOff, parsedBy, visibleText } from '@herald/program';
 import { leaderJson } from '../json-fields.ts';
@@ -157,13 +157,12 @@ function formatValidity({ status, validForMs }: LeaderResult): string {
 }
 
 function formatSource({ hops, source }: LeaderResult): string {
-  const way = hops === 1 ? '1 hop' : `${hops} hops`;
-  return `${source.nodeId} at ${source.endpoint}, ${way} from the elector that issued it`;
+  return `${source.nodeId} at ${source.endpoint}, ${counted(hops, 'hop')} from the elector that issued it`;
 }
 
 function formatUpdate(timeOfDay: string, update: LeaderUpdate): string {
   const { epoch, hops, status } = update;
-  const age = `${formatSpan(update.ageMs)} old, ${hops} hops`;
+  const age = `${formatSpan(update.ageMs)} old, ${counted(hops, 'hop')}`;
   switch (status) {
     case 'current':
       return `${timeOfDay}  leader   epoch ${epoch}  ${update.leaderId} at ${update.address}  (${age})\n`;

@@ -49,7 +49,7 @@ export async function stepDown(
   const prepare =
     to === undefined ? undefined : () => moveToFront(context, campaign.candidates, own, to);
   const handing = term.handOver({ ...request, ending: 'stepped-down', prepare });
-  if (await isLeftAtWork(handing, term, request, context)) return { epoch };
+  if ((await awaitHandOver(handing, term, request, context)) === 'at-work') return { epoch };
   await campaign.untilLeft(term.ticket);
   if (to === undefined) return { epoch };
   return { epoch, successor: await successorOf(context, election, term.held.token) };
@@ -68,7 +68,7 @@ export async function applyPause(
   const { election, term } = campaign;
   if (pauseKey.isSet && term !== undefined) {
     const handing = term.handOver({ ...mode, ending: 'paused', signal: campaign.resumed });
-    if (await isLeftAtWork(handing, term, mode, context)) return;
+    if ((await awaitHandOver(handing, term, mode, context)) === 'at-work') return;
     // The elector was resumed meanwhile, so it still leads. A later pause requests its own
     // hand-over.
     if (term.ticket.isLeader()) return;
@@ -83,25 +83,25 @@ export async function applyPause(
 }
 
 /**
- * Awaits a hand-over, and returns false. With `resolvesEarly`, it returns true instead if work goes on after it was told
- * to stop, because nothing shows whether that work is the caller.
+ * Waits until a hand-over has ended. With `resolvesEarly`, it returns as soon as work goes on after it was told to stop,
+ * because nothing shows whether that work is the caller.
  */
-async function isLeftAtWork(
+async function awaitHandOver(
   handing: Promise<void>,
   term: Term,
   { resolvesEarly }: HandOverMode,
   { clock }: ElectorContext,
-): Promise<boolean> {
+): Promise<'ended' | 'at-work'> {
   const isAtWork = (): boolean =>
     term.held.isLeader() && term.has('loop', 'call', 'function', 'run');
   if (resolvesEarly === true) {
     await untilAborted(handing, term.open.signal);
     // A body that only waits for its signal returns within this turn.
     if (isAtWork()) await clock.sleep(0);
-    if (isAtWork()) return true;
+    if (isAtWork()) return 'at-work';
   }
   await handing;
-  return false;
+  return 'ended';
 }
 
 /**

@@ -22,7 +22,7 @@ export const lists = [
     file: 'hand-over.ts',
     tests: ['../../simulation/planned-change'],
     edits: [
-      ['P12.5', 'stepDown() waits for its caller', 'if (isAtWork()) return true;', ''],
+      ['P12.5', 'stepDown() waits for its caller', "if (isAtWork()) return 'at-work';", ''],
       ['P12.5', 'graceful: true resolves early', 'if (resolvesEarly === true) {', '{'],
       [
         'P12.5',

@@ -48,7 +48,7 @@ for await (const chunk of process.stdin.setEncoding('utf8')) {
   endWait();
   if (will.group?.leads === true) endWait = endInTime(will.group);
 }
-if (will !== undefined && (await isDead(will.pid))) {
+if (will !== undefined && (await diesInTime(will.pid))) {
   const diedAt = new Date().toISOString();
   const hasEnded = await endCommand(will);
   await unmark(will.group);
@@ -101,7 +101,7 @@ async function unmark(group: LeasedGroup | undefined): Promise<void> {
  * stopped or cut-off process keeps it. A closed pipe does not prove that, because a live process
  * can close one. Nor does a process id, because ids are reused. A new parent does.
  */
-async function isDead(pid: number): Promise<boolean> {
+async function diesInTime(pid: number): Promise<boolean> {
   const untilMs = performance.now() + deathMsMax;
   while (process.ppid === pid && performance.now() < untilMs) await pause(pollMs);
   return process.ppid !== pid;

@@ -13,7 +13,12 @@ export const lists = [
     isProgram: true,
     tests: ['./guardian'],
     edits: [
-      ['P1.8', 'the guardian skips the check of its parent', ' && (await isDead(will.pid))', ''],
+      [
+        'P1.8',
+        'the guardian skips the check of its parent',
+        ' && (await diesInTime(will.pid))',
+        '',
+      ],
       [
         'P1.8',
         'a parent that outlives the wait counts as dead',
