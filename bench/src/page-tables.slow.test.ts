@@ -94,7 +94,7 @@ test('the pages name benchmarks, with options that they have', async () => {
   );
   assert.ok(commands.length > 0);
   for (const command of commands) {
-    const [name = '', ...options] = command.replace(/^node@\d+ /, '').split(' ');
+    const [name = '', ...options] = command.split(' ');
     const { stdout } = await runHere(program, [name, '--help']);
     const flags = options.filter((word) => word.startsWith('--'));
     for (const flag of [name, ...flags]) assert.ok(stdout.includes(flag), `${command}: ${flag}`);

@@ -298,7 +298,7 @@ for (const [when, secures] of [
   });
 }
 
-test('the page sends no IP address as the server name, which Node 20 warns of and Node 26 refuses', async (t) => {
+test('the page sends no IP address as the server name, which Node refuses', async (t) => {
   const names = new Set<string>();
   const server = createTlsServer({
     SNICallback: (name, done) => {
