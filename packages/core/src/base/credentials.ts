@@ -3,7 +3,7 @@
 /** The forms of a password up to its first `@`. People do not escape their passwords. */
 const passwords = [
   // It does not begin like a port, so it may even have spaces.
-  /(?!\s|\d+\b(?![-!$%*+=^~]|\.\w))[^\n@]*/,
+  /(?!\s|\d+\b(?![-!$%*+=^~&]|\.\w))[^\n@]*/,
   // What follows the number is no path, no query, and no end of a string in JSON.
   /\d+\b(?!\\?[/?#])[^\s"@]*(?:"[^\s",:}\]@]*)?/,
   // Otherwise the number may be a port, after which an `@` begins a scope or ends a mail address.
@@ -22,6 +22,13 @@ const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END
 export function withoutCredentials(text: string): string {
   // JSON may escape the slashes.
   const [start = '', ...urls] = text.replace(privateKey, '$1…').split(/(:\\?\/\\?\/)/);
-  const cleaned = urls.map((rest) => rest.replace(userInfo, '…@').replace(secretParameter, '$1…'));
-  return start + cleaned.join('');
+  return start + urls.map(cleanUrl).join('');
+}
+
+/** First cuts each secret parameter after its `@`, because that may be taken for the end of a password, and its rest for the host. */
+function cleanUrl(rest: string): string {
+  return rest
+    .replace(secretParameter, (parameter) => parameter.replace(/@.*/, '@'))
+    .replace(userInfo, '…@')
+    .replace(secretParameter, '$1…');
 }
