@@ -9,16 +9,16 @@ const passwords = [
   // What follows the number is no path, and no end of a string in JSON.
   /\d+\b(?!\\?\/)[^\s"@]*(?:"[^\s",:}\]@]*)?/,
   // Otherwise the number may be a port, after which an `@` begins a scope or ends a mail address.
-  /\d[^\s"?@]*(?:\?[^\s"=@]*|(?<![,:]) [^\s"@]+)?(?<!\/)/,
+  /\d[^\s"?@]*(?:\?[^\s"=@]*|(?<![,:;)\]>'/]) [^\s"@]+)?(?<!\/)/,
 ].map(({ source }) => source);
 /** A password ends at the last `@` before a space or the end of a string in JSON. So an `@` in its URL's query hides the host too. */
 const furtherAts = /(?:[^\s"]*"[^\s",:}\]]*@)?(?:[^\s"]*@)?/;
 const userInfo = new RegExp(
-  String.raw`^(?:[^\s/:?#"[]*:(?:${passwords.join('|')})|[^\s/?#"@]*|[^\s/="@]*)@${furtherAts.source}`,
+  String.raw`^(?:[^\s/:?#"[]*:(?:${passwords.join('|')})|[^\s/?"@]*|[^\s/="@]*)@${furtherAts.source}`,
 );
 /** A name counts by its ending, because to hide a `sortkey` costs less than to show a `licensekey`. */
 const secretParameter =
-  /([?&;#][\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|credentials?|auth|authorization|jwt|code)=)[^\s&;"]*/gi;
+  /([?&;#][\w.-]{0,40}(?:pass\w{0,6}|pwd|secret|token|key|sig|signature|credentials?|auth|authorization|jwt|code)=)[^\s&;"]*(?:"[^\s&;",:}\]).>][^\s&;"]*)?/gi;
 const privateKey = /(-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY-----)[^]*?(?:-----END [^-]*-----|$)/g;
 
 export function withoutCredentials(text: string): string {
