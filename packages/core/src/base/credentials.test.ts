@@ -10,6 +10,7 @@ test('K12: credentials are removed from URLs, and the rest stays', () => {
     ['redis://:s3cret@[::1]:6379', 'redis://…@[::1]:6379'],
     ['https://s3cret@git/x.git', 'https://…@git/x.git'],
     ['https://s3cret==@git/x.git', 'https://…@git/x.git'],
+    ['https://a#s3cret@git/x.git', 'https://…@git/x.git'],
     ['https://a#b=s3cret@git/x.git', 'https://…@git/x.git'],
     ['postgres://app:s3/cr@e#t@db/x', 'postgres://…@db/x'],
     ['postgres://me@srv:a@b/s3cret@db/x', 'postgres://…@db/x'],
@@ -28,6 +29,10 @@ test('K12: credentials are removed from URLs, and the rest stays', () => {
     ['postgres://app:7?a=s3cret@db/x', 'postgres://…@db/x'],
     ['postgres://app:7/a! s3cret@db/x', 'postgres://…@db/x'],
     ['postgres://app://s3/cret@db/x', 'postgres://…@db/x'],
+    ['postgres://app:7/a?s3cret@db/x', 'postgres://…@db/x'],
+    ['postgres://app:p@ss?a=s3cret@db/x', 'postgres://…@db/x'],
+    ['postgres://app:p@s/s=s3cret@db/x', 'postgres://…@db/x'],
+    ['postgres://app:p@s/s?s3cret@db/x', 'postgres://…@db/x'],
     ['postgres://app:p@s/s?a=s3cret@db/x', 'postgres://…@db/x'],
     ['postgres://app:p@s"s@:s3cret@db/x', 'postgres://…@db/x'],
     ['postgres://app:p@s"s3cret@db/x', 'postgres://…@db/x'],
@@ -48,6 +53,16 @@ test('K12: credentials are removed from URLs, and the rest stays', () => {
       'a -----BEGIN EC PRIVATE KEY-----\ns3cret\n-----END EC PRIVATE KEY----- b',
       'a -----BEGIN EC PRIVATE KEY-----… b',
     ],
+  ] as const) {
+    assert.equal(withoutCredentials(text), cleaned);
+  }
+});
+
+test('K12: a host is hidden if it cannot be told from a part of a password', () => {
+  for (const [text, cleaned] of [
+    ['redis://app:pw@cache/0?password=P@s3cret', 'redis://…@'],
+    ['http://a:s3cret@h/?email=bob@example.com', 'http://…@example.com'],
+    ['http://h:8080?email=bob@example.com', 'http://…@example.com'],
   ] as const) {
     assert.equal(withoutCredentials(text), cleaned);
   }
