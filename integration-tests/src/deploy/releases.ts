@@ -11,6 +11,7 @@ interface ReleasedBuild {
 
 /** The newest is first. */
 export const releases = [
+  { version: '0.14.0', commit: 'dcbe6b3f' },
   { version: '0.13.0', commit: '8bdfdb37' },
   { version: '0.12.0', commit: 'e52daa12' },
   { version: '0.11.0', commit: 'c537c427' },
