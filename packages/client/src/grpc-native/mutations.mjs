@@ -31,9 +31,9 @@ export const lists = [
       ['P5.15', 'refused calls are sent in one turn', '= this.hasWaited = true', '= true'],
       [
         'P5.15',
-        "a stub's new call never queues",
-        'backlog.takesNewCall(this.#options.leftMs)',
-        'false',
+        "a stub's new call queues",
+        'if (pushback === undefined) return;\n    if (pushback.',
+        'if (pushback?.',
       ],
     ],
   },
