@@ -162,7 +162,7 @@ describe('P12.12: guard.respond', () => {
     assert.notEqual(await post().then(({ status }) => status, String), 421);
   });
 
-  test('an event stream is cut when the leadership ends', async (t) => {
+  test("a POST's event stream counts as work, and is cut when the lease is lost", async (t) => {
     t.mock.method(console, 'error', () => undefined); // Hono logs the cut
     const events = new Readable({ read: () => undefined });
     events.push('data: a\n\n');
@@ -177,8 +177,8 @@ describe('P12.12: guard.respond', () => {
       const { kit, post, term } = await lead(t, start);
       const reader = (await post()).body!.getReader();
       await reader.read();
-      assert.ok(!term.has());
-      await Promise.all([assert.rejects(reader.read()), kit.handOver()]);
+      assert.ok(term.has());
+      await Promise.all([assert.rejects(reader.read()), kit.revoke()]);
     }
   });
 

@@ -10,6 +10,7 @@
  *
  * A response stream has no end to wait for, and would stay silent for ever at a former leader. So
  * it is ended when no new work may begin (`term/stream-ending.ts`), unless `endStreams` is false.
+ * But the event stream of a POST may carry the result of work, so a hand-over first waits for it.
  */
 import { assert } from '@herald/core';
 import type { Caller, NotLeader } from '@herald/wire';
@@ -94,17 +95,19 @@ export class GuardedCall {
     }
   }
 
-  /**
-   * Marks the call as a response stream, so that no hand-over waits for its end. The stream that
-   * `toEnd` returns is ended when no new work may begin under its leadership.
-   */
-  stream(toEnd: ((leadership: Leadership) => ResponseStream) | undefined): void {
+  /** From now on, no hand-over waits for this call. */
+  stopCounting(): void {
     this.#awaited?.work.end();
     this.#awaited = undefined;
+  }
+
+  /** Lets the stream that `toEnd` returns end with the leadership. With `isWork`, a hand-over first waits for it. */
+  stream(toEnd: ((leadership: Leadership) => ResponseStream) | undefined, isWork = false): void {
+    if (!isWork) this.stopCounting();
     const leadership = this.#leadership;
     if (toEnd === undefined || leadership === undefined || this.#isClosed) return;
     const streams = this.#term?.streams ?? streamsCutBy(leadership.signal);
-    this.#forgetStream = streams.add(toEnd(leadership));
+    this.#forgetStream = streams.add(toEnd(leadership), () => this.#awaited !== undefined);
   }
 
   /** Pass true while the promise only waits for an answer that cannot leave any more. */

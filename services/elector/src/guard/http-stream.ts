@@ -31,6 +31,8 @@ export function eventStream(
   };
   const cutGently = (): void => {
     output.abandon();
+    // The end of the body is held back too, because a part of it would pass for the whole.
+    if (isArriving(request) || request.readableLength > 0) discardInput(request, 'hide-end');
     if (isHttp2) reset(response);
     else if (isArriving(request) && response.socket !== null) linger(response.socket);
     else response.destroy();
@@ -45,8 +47,6 @@ export function eventStream(
     mute: () => {
       output.mute();
       if (!isHttp2) closeWithServer(response);
-      // The end of the body is held back too, because a part of it would pass for the whole.
-      if (isArriving(request) || request.readableLength > 0) discardInput(request, 'hide-end');
     },
     written,
     isCompressed,

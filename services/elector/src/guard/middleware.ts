@@ -57,8 +57,8 @@ export function admit(
     refuse(guard, refusal, request, response, settings);
     return false;
   }
-  const stream = (toEnd: (() => ResponseStream) | undefined): void =>
-    call.stream(settings.endStreams ? toEnd : undefined);
+  const stream = (toEnd: (() => ResponseStream) | undefined, isWork = false): void =>
+    call.stream(settings.endStreams ? toEnd : undefined, isWork);
   const socket = socketOf(request, response);
   const serverListeners = listenersOf(response, 'finish');
   let isClosed = false;
@@ -71,7 +71,7 @@ export function admit(
     stream(socket === null ? undefined : () => upgradedStream(socket, connection()));
   else
     onEventStream(response, (isWriting) =>
-      stream(() => eventStream(request, response, isWriting, connection())),
+      stream(() => eventStream(request, response, isWriting, connection()), !isReading(method)),
     );
   onClose(request, response, () => {
     isClosed = true;

@@ -44,6 +44,19 @@ export const lists = [
     ],
   },
   {
+    file: 'guarded-call.ts',
+    tests: ['./stream-ending'],
+    edits: [
+      ['P12.3', "a hand-over does not wait for a POST's stream", 'if (!isWork) this', 'this'],
+      [
+        'P12.3',
+        "a POST's stream is cut at the signal",
+        '() => this.#awaited !== undefined',
+        '() => false',
+      ],
+    ],
+  },
+  {
     file: 'http-stream.ts',
     tests: ['./stream-ending'],
     edits: [
@@ -300,12 +313,18 @@ export const lists = [
         'if (true) {',
       ],
       ['P12.12', 'a large body is read ahead', ' && bytes <= bufferedBytesMax', ''],
-      ['P12.12', 'a dropped body is awaited for ever', 'isUnread() && ', 'false && '],
+      ['P12.12', 'a dropped body is awaited for ever', 'if (isUnread())', 'if (false)'],
       [
         'P12.7',
         'the event stream of a Response is awaited',
         'if (isEventStream(type))',
         'if (false)',
+      ],
+      [
+        'P12.3',
+        "the event stream of a POST's Response is not awaited",
+        ', !isReading(request.method))',
+        ')',
       ],
       ['P12.8', 'the bare end of a Response looks complete', 'done && owesGoodbye', 'false'],
     ],

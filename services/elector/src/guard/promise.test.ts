@@ -166,7 +166,9 @@ describe('P12.12: guard.respond to a Request', options, () => {
     ] as const) {
       const { guard, term } = await lead(t);
       const { response, writer } = source({ 'content-type': 'text/event-stream' });
-      const text = (await guard.respond(post(), () => response)).text().catch(() => 'cut');
+      const text = (await guard.respond(post({ method: 'GET' }), () => response))
+        .text()
+        .catch(() => 'cut');
       assert.ok(!term.has());
       // A test elector's own hand-over leaves no time for a goodbye.
       term.streams.dismiss();
@@ -176,6 +178,34 @@ describe('P12.12: guard.respond to a Request', options, () => {
       term.streams.cut();
       assert.equal(await text, expected, last);
     }
+  });
+
+  test("P12.3: a POST's event stream counts until its end, and is still cut at a bare end or a lost lease", async (t) => {
+    for (const [last, expected] of [
+      ['a result', 'paid'],
+      ['a bare end', 'cut'],
+      ['a lost lease', 'cut'],
+    ] as const) {
+      const { guard, kit, stepDown, term } = await lead(t);
+      const { response, writer } = source({ 'content-type': 'text/event-stream' });
+      const text = (await guard.respond(post(), () => response)).text().catch(() => 'cut');
+      stepDown();
+      await nextTurn();
+      assert.ok(term.has() && term.held.isLeader());
+      if (last === 'a result') void writer.write(Buffer.from('paid'));
+      await (last === 'a lost lease' ? kit.revoke() : writer.close());
+      assert.deepEqual([await text, term.has()], [expected, false], last);
+    }
+  });
+
+  test("a POST's event stream that nobody reads stops counting, but still ends with the leadership", async (t) => {
+    const { guard, kit, term } = await lead(t);
+    const { response, writer } = source({ 'content-type': 'text/event-stream' });
+    void writer.write(Buffer.from('begun'));
+    const unread = await guard.respond(post(), () => response);
+    await eventually('it is forgotten', () => !term.has(), { timeoutMs: 10_000 });
+    await kit.handOver();
+    await assert.rejects(unread.text());
   });
 });
 

@@ -61,11 +61,12 @@ function follow(
     return response;
   }
   const { body, cancel, isUnread, stream } = relay(response.body.getReader(), call);
-  if (isEventStream(type)) call.stream(endStreams ? () => stream : undefined);
+  if (isEventStream(type))
+    call.stream(endStreams ? () => stream : undefined, !isReading(request.method));
   const forgetIfDropped = (): void => {
     if (body.locked) return;
     if (request.signal.aborted) cancel();
-    else if (isUnread() && !isEventStream(type)) call.close();
+    else if (isUnread()) call.stopCounting();
     else if (stream.written() === 0)
       call.onClose = afterRealMs(unreadMs, forgetIfDropped, { ref: false });
   };

@@ -41,6 +41,7 @@ import { election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import { Streams } from '../term/stream-ending.ts';
+import type { Term } from '../term/term.ts';
 import { eventStream } from './http-stream.ts';
 import { leaderGuard } from './leader-guard.ts';
 
@@ -87,7 +88,7 @@ async function listen(server: NetServer): Promise<string> {
 
 async function newEventStream(
   protocol: 'HTTP/1' | 'HTTP/2' = 'HTTP/1',
-  { isCompressed = false, stopTimeoutMs = 600_000 } = {},
+  { isCompressed = false, method = 'GET', stopTimeoutMs = 600_000 } = {},
 ) {
   const leader = await newLeader(stopTimeoutMs);
   /** Runs before any listener that the stream could add. */
@@ -96,7 +97,7 @@ async function newEventStream(
   const server = protocol === 'HTTP/1' ? createServer() : createHttp2Server();
   const url = `http://${await listen(server)}`;
   const begun = once(server, 'request');
-  const answer = protocol === 'HTTP/1' ? getHttp1(url) : getHttp2(url);
+  const answer = protocol === 'HTTP/1' ? getHttp1(url, method) : getHttp2(url, method);
   const [request, response] = (await begun) as [IncomingMessage, ServerResponse];
   if (isCompressed) compress(response);
   leader.guard.middleware()(request, response, () => {
@@ -116,16 +117,16 @@ async function newEventStream(
 }
 
 /** Holds on to the response, because undici closes the connection of an unread one that is garbage-collected. */
-async function getHttp1(url: string) {
-  const answer = await fetch(url);
+async function getHttp1(url: string, method = 'GET') {
+  const answer = await fetch(url, { method });
   disposals.push(() => answer);
   return answer.body;
 }
 
-function getHttp2(url: string) {
+function getHttp2(url: string, method = 'GET') {
   const session = connectHttp2(url).on('error', () => undefined);
   disposals.push(() => session.destroy());
-  return session.request();
+  return session.request({ ':method': method }, { endStream: true });
 }
 
 /** Delays each chunk of a kind of compression, as a thread pool does that many large messages share. */
@@ -195,8 +196,10 @@ describe('P12.7: server-sent events', () => {
 
   it('do not let a part of an upload pass for the whole', async () => {
     const server = createServer();
-    const upload = httpRequest(`http://${await listen(server)}`, { method: 'POST' });
-    upload.on('error', () => undefined).write('first half');
+    await listen(server);
+    const upload = connect({ port: portOf(server), host: '127.0.0.1', allowHalfOpen: true });
+    disposals.push(() => upload.destroy());
+    upload.write('POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 21\r\n\r\nfirst half');
     const [request, response] = (await once(server, 'request')) as [
       IncomingMessage,
       ServerResponse,
@@ -205,12 +208,11 @@ describe('P12.7: server-sent events', () => {
     request.on('data', (data: Buffer) => heard.push(data.toString()));
     request.on('end', () => heard.push('(complete)'));
     await eventually('the handler has the first half', () => heard.length > 0);
-    // Not by a hand-over, whose rounds could cut the stream before the second half arrives.
+    upload.write('second half');
     eventStream(request, response, () => false, {
       closed: Promise.resolve(),
       serverListeners: [],
-    }).mute(() => undefined);
-    upload.end('second half');
+    }).cutGently?.();
     await eventually('the second half has arrived', () => request.complete);
     assert.deepEqual(heard, ['first half']);
   });
@@ -468,6 +470,67 @@ describe('P12.8: an event stream', () => {
   });
 });
 
+describe("P12.3: a POST's event stream", () => {
+  /** Resolves when a GET's stream of the same leadership would have been cut. */
+  const roundsOf = ({ streams }: Term) =>
+    new Promise<void>((cut) => streams.add({ mute: String, written: () => 0, cut: () => cut() }));
+
+  for (const protocol of ['HTTP/1', 'HTTP/2'] as const) {
+    const newPost = (stopTimeoutMs = 600_000) =>
+      newEventStream(protocol, { method: 'POST', stopTimeoutMs });
+
+    it(`over ${protocol} delivers its result before the key goes`, async () => {
+      const { handOver, read, response, term } = await newPost();
+      const [all, handingOver] = [read(), handOver()];
+      await roundsOf(term);
+      assert.ok(term.held.isLeader());
+      response.write('paid ');
+      response.end();
+      await handingOver;
+      assert.equal(await all, 'hello paid (complete)');
+    });
+
+    it(`over ${protocol} is cut at the limit`, async () => {
+      const { handOver, read } = await newPost(1);
+      const all = read();
+      await handOver();
+      assert.match(await all, /\(broken\)$/);
+    });
+
+    it(`over ${protocol} is cut at a bare end after the signal, which ends the wait`, async () => {
+      const { first, handOver, read, response } = await newPost();
+      first.open = () => response.end();
+      const all = read();
+      await handOver();
+      assert.match(await all, /\(broken\)$/);
+    });
+
+    it(`over ${protocol} is cut when the lease is lost`, async () => {
+      const { read, term } = await newPost();
+      const all = read();
+      term.ticket.end('lease-lost');
+      assert.match(await all, /\(broken\)$/);
+    });
+  }
+
+  it('gets the rest of its upload after the signal', async () => {
+    const { guard, handOver, term } = await newLeader();
+    const server = createServer((request, response) =>
+      guard.middleware()(request, response, () => {
+        request.pipe(response.writeHead(200, { 'content-type': 'text/event-stream' }));
+      }),
+    );
+    const upload = httpRequest(`http://${await listen(server)}`, { method: 'POST' });
+    upload.write('first ');
+    const [answer] = (await once(upload, 'response')) as [IncomingMessage];
+    const handingOver = handOver();
+    await roundsOf(term);
+    upload.end('second');
+    assert.equal((await answer.toArray()).join(''), 'first second');
+    await handingOver;
+  });
+});
+
 describe('P12.8: over HTTP/2', () => {
   /** The server has no listener for errors. */
   async function newCall({ stopTimeoutMs = 600_000, hasBegun = true, method = 'GET' } = {}) {
@@ -547,7 +610,7 @@ describe('P12.8: over HTTP/2', () => {
 
 describe('P12.9: after the cut', () => {
   it('a stream accepts no write while its socket lingers for an upload', async () => {
-    const { guard, handOver } = await newLeader();
+    const { guard, handOver } = await newLeader(0);
     const server = createServer();
     await listen(server);
     const caller = connect({ port: portOf(server), host: '127.0.0.1', allowHalfOpen: true });
