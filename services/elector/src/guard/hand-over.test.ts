@@ -7,6 +7,12 @@ import {
   type IncomingMessage,
   type Server as HttpServer,
 } from 'node:http';
+import {
+  createServer as createHttp2Server,
+  connect as connectHttp2,
+  constants,
+  type IncomingHttpHeaders,
+} from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { after, afterEach, before, describe, mock, it as test } from 'node:test';
 import websocket from '@fastify/websocket';
@@ -29,7 +35,7 @@ import {
   startEtcd,
   type EtcdServer,
 } from '@herald/testbed';
-import { dialledHeader } from '@herald/wire';
+import { dialledHeader, readNotLeader } from '@herald/wire';
 import Fastify from 'fastify';
 import { ElectorClock, processClock } from '../time/clock.ts';
 import { abandonedMs } from '../term/term.ts';
@@ -358,6 +364,61 @@ describe('P12: behind the middleware', () => {
     answerWith('paid');
     assert.equal(await (await answer).text(), 'paid');
     await untilHandedOver();
+  });
+});
+
+describe('P8.2: the middleware over HTTP/2', () => {
+  async function newFormerLeader(options?: GuardMiddlewareOptions) {
+    const { guard, handOver } = await newLeader();
+    await handOver();
+    const guarded = guard.middleware(options);
+    const server = createHttp2Server((request, response) =>
+      guarded(request as never, response as never, () => assert.fail('it ran')),
+    );
+    const streams = new Set<unknown>();
+    server.on('stream', (stream) => streams.add(stream.on('close', () => streams.delete(stream))));
+    server.on('session', (session) => disposals.push(() => session.destroy()));
+    await listenOnLoopback(server);
+    disposals.push(() => server.close());
+    return { address: `127.0.0.1:${portOf(server)}`, streams };
+  }
+
+  it('gives a stub the refusal of gRPC, even during an upload', async () => {
+    const { address, streams } = await newFormerLeader();
+    const client = new Client(address, credentials.createInsecure());
+    disposals.push(() => client.close());
+    for (const size of [0, 2 ** 21]) {
+      const error = await new Promise<ServiceError | null>((resolve) =>
+        client.makeUnaryRequest('/a.B/Pay', () => Buffer.alloc(size), String, '', resolve),
+      );
+      assert.equal(readNotLeader(error!)?.election, election);
+      assert.match(error!.details, /^not the leader of /);
+      await eventually('its stream has closed', () => streams.size === 0);
+    }
+  });
+
+  for (const [type, given, expected] of [
+    ['application/grpc+proto', undefined, [200, '9']],
+    ['application/grpc', 421, [421, undefined]],
+    ['application/grpc-web+proto', undefined, [421, undefined]],
+    ['application/connect+proto', undefined, [421, undefined]],
+  ] as const) {
+    it(`answers ${type} with ${expected[0]} if its status is ${given}`, async () => {
+      const { address } = await newFormerLeader({ status: given });
+      const session = connectHttp2(`http://${address}`).on('error', String);
+      disposals.push(() => session.destroy());
+      const call = session.request({ ':method': 'POST', 'content-type': type }).end();
+      const [head, flags] = (await once(call, 'response')) as [IncomingHttpHeaders, number];
+      assert.deepEqual([head[':status'], head['grpc-status']], expected);
+      assert.equal(Boolean(flags & constants.NGHTTP2_FLAG_END_STREAM), expected[0] === 200);
+    });
+  }
+
+  it('is the only one that refuses as gRPC does', async () => {
+    const { handOver, url } = await newHttpLeader();
+    await handOver();
+    const headers = { 'content-type': 'application/grpc' };
+    assert.equal((await fetch(url, { method: 'POST', headers })).status, 421);
   });
 });
 

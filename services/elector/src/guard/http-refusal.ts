@@ -1,7 +1,13 @@
 /** The options of the guard in HTTP, and its refusal. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { takeObject, takeWholeNumber, takeBoolean } from '@herald/core';
-import { callerIn, hasDialled, notLeaderHeaders, type NotLeader } from '@herald/wire';
+import { ifGiven, takeObject, takeWholeNumber, takeBoolean } from '@herald/core';
+import {
+  callerIn,
+  hasDialled,
+  notLeaderHeaders,
+  notLeaderStatus,
+  type NotLeader,
+} from '@herald/wire';
 import { checked } from '../errors.ts';
 import type { CallGuard } from './guarded-call.ts';
 import { endConnection, isArriving } from './http-exchange.ts';
@@ -9,7 +15,7 @@ import { endConnection, isArriving } from './http-exchange.ts';
 export interface GuardMiddlewareOptions {
   /**
    * The HTTP status of a refusal, 400 to 599. With 425, HAProxy can retry the request. Default:
-   * 421.
+   * 421, or gRPC's own refusal for a gRPC request.
    */
   readonly status?: number | undefined;
   /** Whether WebSockets and streams of server-sent events end when the leadership ends. Default: true. */
@@ -17,11 +23,19 @@ export interface GuardMiddlewareOptions {
 }
 
 export interface HttpSettings {
-  readonly status: number;
+  readonly status: number | undefined;
   readonly endStreams: boolean;
 }
 
+export interface HttpAnswer {
+  readonly status: number;
+  readonly headers: Record<string, string>;
+  readonly body: string;
+}
+
 const misdirectedRequest = 421;
+
+const grpcType = /^application\/grpc(?:[+;]|$)/i;
 
 /** How long a refused caller may keep sending its request. */
 export const discardMs = 5_000;
@@ -31,7 +45,9 @@ export function takeHttpSettings(options: GuardMiddlewareOptions): HttpSettings 
     takeObject(options, 'options', 'an object such as { status: 425 }');
     const range = { min: 400, max: 599 };
     return {
-      status: takeWholeNumber(options.status ?? misdirectedRequest, 'status', range),
+      status: ifGiven(options.status, 'status', (given, name) =>
+        takeWholeNumber(given, name, range),
+      ),
       endStreams: takeBoolean(options.endStreams ?? true, 'endStreams'),
     };
   });
@@ -52,7 +68,8 @@ export function refusalOf(
   refusal: NotLeader,
   asked: IncomingMessage['headers'],
   mayClose: boolean,
-): { readonly body: string; readonly headers: Record<string, string> } {
+  status = misdirectedRequest,
+): HttpAnswer {
   const caller = callerIn(asked);
   const address = caller && guard.addressMeantBy(caller);
   const isDirect = address !== undefined && hasDialled(asked, address);
@@ -64,7 +81,7 @@ export function refusalOf(
     'content-length': String(Buffer.byteLength(body)),
     ...(mayClose && !isDirect && { connection: 'close' }),
   };
-  return { body, headers };
+  return { status, headers, body };
 }
 
 export function refuse(
@@ -73,14 +90,39 @@ export function refuse(
   request: IncomingMessage,
   response: ServerResponse,
   { status }: HttpSettings,
+  send = sendAnswer,
 ): void {
-  const { body, headers } = refusalOf(
-    guard,
-    refusal,
-    request.headers,
-    request.httpVersionMajor === 1,
-  );
-  response.writeHead(status, headers);
+  const { headers, httpVersionMajor: version } = request;
+  if (version === 2 && status === undefined && grpcType.test(headers['content-type'] ?? ''))
+    refuseGrpc(refusal, response);
+  else send(request, response, refusalOf(guard, refusal, headers, version === 1, status));
+}
+
+/** Without `writeHead`, Node sends one frame that also ends the stream, which gRPC calls "Trailers-Only". */
+function refuseGrpc(refusal: NotLeader, response: ServerResponse): void {
+  const { code, details, metadata } = notLeaderStatus(refusal);
+  const own = { 'grpc-status': code, 'grpc-message': encodeURI(details) };
+  const headers = { ...metadata.toHttp2Headers(), ...own, 'content-type': 'application/grpc' };
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, String(value));
+  response.end();
+  // A stream with an unread upload would never close.
+  response.req.resume();
+}
+
+export function sendAnswer(
+  request: IncomingMessage,
+  response: ServerResponse,
+  answer: HttpAnswer,
+): void {
+  response.writeHead(answer.status, answer.headers);
+  endAfterUpload(request, response, answer.body);
+}
+
+export function endAfterUpload(
+  request: IncomingMessage,
+  response: ServerResponse,
+  body: string,
+): void {
   if (!isArriving(request)) {
     endConnection(request, response, body);
     return;

@@ -41,8 +41,9 @@ export async function respondToRequest(
   await request.body
     ?.pipeTo(new WritableStream(), { signal: limit.signal, preventCancel: true })
     .catch(() => undefined);
-  const { body, headers } = refusalOf(guard, refusal, Object.fromEntries(request.headers), true);
-  return new Response(body, { status: settings.status, headers });
+  const asked = Object.fromEntries(request.headers);
+  const { body, ...head } = refusalOf(guard, refusal, asked, true, settings.status);
+  return new Response(body, head);
 }
 
 /** Returns the same answer, with a body that reports its end to `call`. */
