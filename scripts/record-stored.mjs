@@ -3,7 +3,7 @@
  * `integration-tests/stored/`, for `stored.test.mjs`. Private keys are left out.
  */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   eventually,
@@ -21,7 +21,7 @@ const herald = [process.execPath, programOf(await buildCommit(commit, folders[0]
 const cwd = folders[1].path;
 const etcd = await startEtcd();
 const env = { PATH: process.env.PATH, HERALD_CONFIG: join(cwd, 'cluster.env') };
-const addresses = (await takeFreePorts(2)).map((port) => `127.0.0.1:${port}`);
+const addresses = (await takeFreePorts(4)).map((port) => `127.0.0.1:${port}`);
 
 async function run(line) {
   const { exit, stderr } = await runProgram([...herald, ...line.split(' ')], { cwd, env });
@@ -31,7 +31,7 @@ async function run(line) {
 async function untilStored(key, text) {
   const has = async () =>
     (await etcd.keys(`herald/prod/${key}`)).some(({ value }) => value.includes(text));
-  await eventually(`${key} to have ${text}`, has, { timeoutMs: 120_000 });
+  await eventually(`${key} to have ${text}`, has, { timeoutMs: 300_000 });
 }
 
 function start(line, id, listen, ...more) {
@@ -53,6 +53,22 @@ await untilStored('.jobs/nightly', '"ok"');
 await run('runs nightly --now');
 await untilStored('.jobs/.orders/', '"ok"');
 await run('runs nightly --hold');
+
+// Its first run outlasts two due times, so the next one records that one was skipped.
+const slowJob = ['sh', '-c', 'test -e ran || { touch ran; sleep 125; }; exit 3'];
+programs.push(
+  start('run --election report', 'three', addresses[2], ...job.slice(0, -1), ...slowJob),
+);
+const check = ['--check-command', 'test ! -e broken'];
+const crashing = start('elector --election audit --last-will', 'four', addresses[3], ...check);
+await untilStored('.history/audit', '"four"');
+writeFileSync(join(cwd, 'broken'), '');
+await untilStored('.history/audit', 'failed-check');
+rmSync(join(cwd, 'broken'));
+await untilStored('.history/audit', '"former"');
+process.kill(crashing.pid, 'SIGKILL');
+await untilStored('.history/audit', 'crashed');
+await untilStored('.jobs/report', '"skipped"');
 await run('pause two');
 
 const stored = (await etcd.keys('herald/')).map(({ key, value }) => [key, value]);
