@@ -20,8 +20,6 @@ const cpuShareMax = 0.02;
  * time that an update took would let leases run out on the page whenever the machine is busy.
  */
 const perElectionMs = 0.4;
-/** Only for 0.13.0: its page knows no `leases`, and may stay open through an upgrade. So this few elections are sent again whole. */
-const wholeRenewalsMax = 50;
 
 interface OverviewPart extends ServerEvent {
   readonly event: 'elections' | 'leases' | 'members' | 'reports' | 'timeline' | 'verdict';
@@ -145,18 +143,17 @@ export class Overview {
       const { election, issuer, version } = each.record;
       return `${election} ${version.lineage} ${version.epoch} ${version.sequence} ${issuer} ${each.status} ${isSinceKnown(each)}`;
     });
-    const renewals = known.map(({ record }) => record.version.renewal).join();
     return [
       {
         event: 'elections',
-        key: changes.join() + (known.length > wholeRenewalsMax ? '' : renewals),
+        key: changes.join(),
         get data() {
           return known.map(factsOf);
         },
       },
       {
         event: 'leases',
-        key: renewals,
+        key: known.map(({ record }) => record.version.renewal).join(),
         get data() {
           return known.map(({ ageMs, validForMs }) => [Math.ceil(ageMs), Math.floor(validForMs)]);
         },
