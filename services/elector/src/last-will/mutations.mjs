@@ -174,7 +174,7 @@ export const lists = [
     edits: [
       ['P16.7', 'the leadership of any lease has crashed', 'revoked.includes(lease)', 'true'],
       ['P16.7', 'a crash replaces a recorded end', ' || open.end !== undefined', ''],
-      ['P16.3', 'a leader took calls until it died', 'crashed: true, earliest,', 'crashed: true,'],
+      ['P16.3', 'a leader took calls until it died', "'crashed', earliest,", "'crashed',"],
     ],
   },
   {

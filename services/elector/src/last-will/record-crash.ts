@@ -2,7 +2,8 @@
  * Ends the open leaderships of a dead process in their histories, whose format is in `history/entries.ts`.
  *
  * Rule P16.7: Only the guardian records a crash, because it alone has seen the process die. It does so after it has revoked
- * the lease, so it delays no successor. If that lease had already ended, something else has ended its leaderships.
+ * the lease, and only for a few elections, so it delays no successor. If that lease had already ended, something else has
+ * ended its leaderships.
  */
 import type { ClientHttp2Session } from 'node:http2';
 import { call, field, readField } from './etcd-call.ts';
@@ -10,7 +11,6 @@ import type { Will } from './last-will.ts';
 
 /** A service manager may wait for the guardian before it restarts the process. */
 const recordMsMax = 2_000;
-const atOnceMax = 8;
 /** The successor writes to the same key. */
 const attemptsMax = 3;
 /** The target of a `Compare`: field 2 is VALUE. */
@@ -34,17 +34,10 @@ interface StoredHistory {
 }
 
 /** Never rejects. After a failure, the history shows that the leader has vanished. */
-export async function recordCrash(crash: Crash, { histories }: Will): Promise<void> {
-  if (histories === undefined || crash.revoked.length === 0) return;
+export async function recordCrash(crash: Crash, { histories = [] }: Will): Promise<void> {
+  if (crash.revoked.length === 0) return;
   const untilMs = performance.now() + recordMsMax;
-  const elections = histories.elections.values();
-  const work = async (): Promise<void> => {
-    for (const election of elections) {
-      if (performance.now() >= untilMs) return;
-      await recordIn(histories.prefix + election, crash, untilMs).catch(() => undefined);
-    }
-  };
-  await Promise.all(Array.from({ length: atOnceMax }, work));
+  await Promise.allSettled(histories.map((key) => recordIn(key, crash, untilMs)));
 }
 
 async function recordIn(key: string, crash: Crash, untilMs: number): Promise<void> {
@@ -58,7 +51,7 @@ async function recordIn(key: string, crash: Crash, untilMs: number): Promise<voi
     if (history.herald !== 1 || open === undefined || open.end !== undefined) return;
     // Leave open when it stopped taking calls, because it may have hung before it died. Its successor's sighting narrows that.
     const earliest = open.stopped === undefined ? open.began : undefined;
-    open.end = { cause: 'vanished', crashed: true, earliest, at: diedAt };
+    open.end = { cause: 'crashed', earliest, at: diedAt };
     const isUnchanged = field(1, [...ofValue, ...field(3, key), ...field(7, value)]);
     const put = field(2, field(2, [...field(1, key), ...field(2, JSON.stringify(history))]));
     const succeeded = readField(await ask('KV/Txn', [...isUnchanged, ...put]), 2);

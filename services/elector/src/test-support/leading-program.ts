@@ -10,6 +10,7 @@ import { createElector } from '../create-elector.ts';
 
 const { values } = parseArgs({
   options: {
+    'more-elections': { type: 'string', default: '0' },
     id: { type: 'string', default: 'a' },
     etcd: { type: 'string', default: '' },
     cluster: { type: 'string', default: 'default' },
@@ -34,7 +35,10 @@ const elector = await createElector({
   cluster: values.cluster,
   ttlSeconds: Number(values.ttl),
   lastWill: values['last-will'],
-  elections: { payments: '127.0.0.1:8080' },
+  elections: [
+    'payments=127.0.0.1:8080',
+    ...Array.from({ length: Number(values['more-elections']) }, (_, index) => `shard-${index}`),
+  ],
 });
 if (values['own-handler']) {
   process.once('SIGTERM', () => {
