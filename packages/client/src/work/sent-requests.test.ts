@@ -1,6 +1,7 @@
 /** P5.3: work that sends several requests, beside other work of the same process. */
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { channel } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer, request, type IncomingMessage, type RequestListener } from 'node:http';
 import {
@@ -10,6 +11,7 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
@@ -31,6 +33,12 @@ const senders: Record<string, Send> = {
     NotLeaderError.throwIfRefused(response.resume());
   },
 };
+
+const observedChannels = [
+  ...['request:create', 'client:sendHeaders', 'request:headers'].map((each) => `undici:${each}`),
+  ...['request.created', 'request.start', 'response.finish'].map((each) => `http.client.${each}`),
+  'http2.client.stream.created',
+];
 
 /** Each answer closes its connection, so that the next request has to connect. */
 const answer: RequestListener = ({ url }, response) => {
@@ -274,4 +282,21 @@ test('a pool that another run has opened costs neither run a call', async (t) =>
   });
   assert.equal(opener, atSuccessor);
   assert.deepEqual(await others(), expected);
+});
+
+test('a pushed stream and a malformed message on a diagnostics channel end no process', async (t) => {
+  using leader = await startServer(answer);
+  const site = createHttp2Server().on('stream', (stream: ServerHttp2Stream) => {
+    stream.pushStream({ ':path': '/style.css' }, (_, pushed) => pushed.on('error', String).end());
+    stream.end('the page');
+  });
+  const session = connect(`http://127.0.0.1:${await listenOnLoopback(site)}`);
+  t.after(() => (session.destroy(), site.close()));
+  const page = await failOver(leader.address, () => {
+    for (const name of observedChannels)
+      for (const message of [undefined, {}, { request: {}, response: {}, stream: {} }])
+        channel(name).publish(message);
+    return text(session.request({ ':path': '/' }));
+  });
+  assert.equal(page, 'the page');
 });

@@ -12,6 +12,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
+import { tryRead } from '@herald/core';
 import { setNewest } from '@herald/wire';
 import { peerOf, peersIn, serversAt, type Peer } from '../call/peers.ts';
 
@@ -148,8 +149,9 @@ interface Channels {
   'http2.client.stream.created': { stream: ClientHttp2Stream };
 }
 
+/** Any code may publish on a channel, and a listener that throws ends the process. */
 function on<Name extends keyof Channels>(name: Name, listener: (message: Channels[Name]) => void) {
-  subscribe(name, listener as (message: unknown) => void);
+  subscribe(name, (message) => tryRead(() => listener(message as Channels[Name])));
 }
 
 function startObserving(): AsyncLocalStorage<number> {
@@ -179,6 +181,7 @@ function startObserving(): AsyncLocalStorage<number> {
     onResponse(request, response.statusCode ?? 0, response.headers);
   });
   on('http2.client.stream.created', ({ stream }) => {
+    if (!(stream.sentHeaders as object | undefined)) return; // the server has pushed it
     const path = String(stream.sentHeaders[':path']);
     if (path !== undiciPath && !path.startsWith('/herald.v1.')) watchStream(stream);
     undiciPath = undefined;
