@@ -74,30 +74,55 @@ async function loggedOf(thrown: unknown): Promise<unknown> {
   return logged;
 }
 
-test('K7: a logger gets a small error as it is, and any other cut and cleaned', async () => {
-  const small = Object.assign(new TypeError('no', { cause: new Error('why') }), { at: new Date() });
-  assert.equal(await loggedOf(small), small);
+test('K7: a logger gets a small error without credentials as it is', async () => {
+  class LedgerError extends Error {
+    readonly seen = new Map([['at', new Date()]]);
+    readonly self = this;
+  }
+  let error = new Error('the root', { cause: new Response('', { status: 500 }) });
+  for (let count = 0; count < 6; count++) error = new LedgerError('no', { cause: error });
+  for (const thrown of [error, 'a text', undefined]) assert.equal(await loggedOf(thrown), thrown);
+});
+
+test('K12: of any other error, a logger gets a bounded, cleaned text with the class and the root cause', async () => {
   const text = 'x'.repeat(1_000_000);
-  const cyclic = { self: {} };
-  cyclic.self = cyclic;
   const secret = 'postgres://app:s3cret@db';
   const rows = Array<unknown>(40).fill(Array<string>(40).fill(text.slice(0, 1_000)));
-  for (const data of [
+  const nested = (depth: number): unknown => (depth === 0 ? secret : { in: nested(depth - 1) });
+  const bodies = {
     text,
-    Buffer.from(text),
-    text.split(''),
+    bytes: Buffer.from(text),
+    array: text.split(''),
     rows,
-    cyclic,
     secret,
-    new URL(secret),
-  ]) {
+    url: new URL(`${secret}?token=s3cret`),
+    request: new Request('http://api/report?token=s3cret'),
+    map: new Map([['db', secret]]),
+    getter: Object.defineProperty({}, 'url', { enumerable: true, get: () => secret }),
+    changedMessage: Object.assign(new Error('no'), { message: secret }),
+    deep: nested(12),
+    veryDeep: nested(100),
+    // Node.js shows 10,000 characters of a string, which end within the password.
+    cutUrl: `${'x '.repeat(4_989)} ${secret}`,
+  };
+  for (const [name, data] of Object.entries(bodies)) {
+    const cause = new Error('a wrapper', { cause: new SyntaxError('the root') });
     const logged = await loggedOf(
-      Object.assign(new RangeError('no upload'), { status: 500, config: { data } }),
+      Object.assign(new RangeError('no upload', { cause }), { status: 500, config: { data } }),
     );
     const printed = inspect(logged, { depth: null, maxArrayLength: null, maxStringLength: null });
-    assert.ok(printed.length < 100_000 && !printed.includes('s3cret'), printed.slice(0, 500));
-    assert.match(printed, /RangeError]?: no upload\n +at [^]*status: 500/);
+    assert.ok(printed.length < 10_000 && !printed.includes('s3cret'), `${name}: ${printed}`);
+    assert.match(printed, /RangeError: no upload\n +at [^]*status: 500/, name);
+    assert.match(printed, /SyntaxError: the root/, name);
   }
+});
+
+test('K7: reading an error ends although its getter does not', async () => {
+  const endless = (): never => {
+    for (;;);
+  };
+  const thrown = Object.defineProperty(new RangeError('no'), 'body', { get: endless });
+  assert.match(inspect(await loggedOf(thrown)), /^RangeError: no\n +at /);
 });
 
 test('K12: only short identifiers and numbers of an error are public', () => {

@@ -4,12 +4,14 @@
  * error.
  */
 import { inspect } from 'node:util';
+import { runInNewContext } from 'node:vm';
 import {
   isInstance,
   messageOf,
   tryRead,
   visibleLines,
   visibleText,
+  withoutCredentials,
   type ElectionName,
 } from '@herald/core';
 import { formatTime } from '@herald/core/wording';
@@ -23,8 +25,8 @@ import type { DueRun } from './job-plan.ts';
 const tickMs = 500;
 /** etcd grants no lease below 2 s, so a stall of less than half of that cannot cost the lease. */
 const stallMsMin = 1_000;
-const errorKeys = ['name', 'message', 'stack', 'cause', 'errors'];
-const keysMax = 50;
+/** How much of a thrown value is read. It needs a time limit, because `inspect` has no limit on keys or messages. */
+const readMax = { characters: 65_536, ms: stallMsMin / 2 };
 
 interface Shown {
   readonly due?: Date;
@@ -53,34 +55,27 @@ function describeThrown(thrown: unknown): string {
 }
 
 /**
- * Cleans and shortens a thrown value, because a logger may print all of it, and a request's body of 100 MB would cost
- * the lease. Returns the value itself if it needs neither.
+ * Returns a thrown value itself if it is small and has no credentials, and otherwise an error with its cleaned text. A logger
+ * may print all of it, and a request's body of 100 MB would cost the lease. So this reads one level more at a time.
  */
-function cut(value: unknown, budget = { left: 65_536 }, depth = 4): unknown {
-  if (typeof value !== 'string' && (typeof value !== 'object' || value === null)) return value;
-  if ((budget.left -= 16) < 0) return '…';
-  if (typeof value === 'string' || value instanceof URL) {
-    const text = messageOf(value);
-    budget.left -= text.length;
-    return text === String(value) ? value : text;
-  }
-  if (depth === 0 || ArrayBuffer.isView(value)) return '…';
-  const isError = 'stack' in value;
-  const own = Object.keys(Array.isArray(value) ? value.slice(0, keysMax + 1) : value);
-  const keys = [
-    ...(isError ? errorKeys.filter((key) => key in value) : []),
-    ...own.slice(0, keysMax),
-  ];
-  const parts = keys.map(
-    (key) => [key, tryRead(() => Reflect.get(value, key) as unknown)] as const,
-  );
-  const kept = parts.map(([key, part]) => [key, cut(part, budget, depth - 1)] as const);
-  if (own.length <= keysMax && kept.every(([, part], at) => Object.is(part, parts[at]?.[1])))
-    return value;
-  return Object.assign(
-    isError ? new Error() : Array.isArray(value) ? [] : {},
-    Object.fromEntries(kept),
-  );
+function loggable(thrown: unknown): unknown {
+  let shown = tryRead(() => (thrown as Error).stack) ?? thrown;
+  const isSmallAndClean = (): boolean => {
+    for (let depth = 0, last = ''; last.length < readMax.characters; depth++) {
+      const all = inspect(thrown, { depth, getters: true, showHidden: true });
+      if (all === last) return withoutCredentials(all) === all && !/\.\.\. \d+ more /.test(all);
+      last = all;
+      // Credentials are recognised only in a whole URL. So drop the fields of a `URL`, and the last word of a shortened string.
+      shown = inspect(thrown, { depth })
+        .replace(/\bURL \{\s+href: (\S+),[^]*?\bhash: \S+\s+\}/g, 'URL $1')
+        .replace(/(?<!\S)\S*(?=\.\.\. \d+ more char)/g, '');
+    }
+    return false;
+  };
+  const timeout = readMax.ms;
+  if (tryRead<unknown>(() => runInNewContext('run()', { run: isSmallAndClean }, { timeout })))
+    return thrown;
+  return Object.assign(new Error(messageOf(thrown)), { stack: messageOf(shown) });
 }
 
 interface Reporting {
@@ -101,10 +96,7 @@ export function withReports(
     } catch (err) {
       const { attempt, due } = run;
       if (isNews(err, run))
-        reporting.logger.error(
-          { due, attempt, err: tryRead(() => cut(err)) },
-          'run threw an error',
-        );
+        reporting.logger.error({ due, attempt, err: loggable(err) }, 'run threw an error');
       throw err;
     } finally {
       endWatch();
