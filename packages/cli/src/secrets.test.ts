@@ -136,7 +136,16 @@ for (const security of ['with keys', 'insecure']) {
     };
     const job = { schedule: '0 0 1 1 *', timezone: 'UTC', lineage: 0, since: at, runs: [run] };
     const end = { cause: 'failed-check', detail: ownText, at };
-    const leaderships = [{ token: '0:1', id: 'old', began: at, end }];
+    const leaderships = [
+      { token: '0:1', id: 'old', began: at, end },
+      { token: '0:2', id: 'old', began: at, end: { ...end, cause: 'step-down' } },
+      {
+        token: '0:3',
+        id: 'old',
+        began: at,
+        end: { cause: 'step-down', by: 'al', detail: url, at },
+      },
+    ];
     await etcd.ctl('put', 'herald/default/.jobs/old', JSON.stringify({ herald: 1, ...job }));
     await etcd.ctl(
       'put',
@@ -209,8 +218,8 @@ for (const security of ['with keys', 'insecure']) {
     };
     await checked.logged('leadership started');
     await node.logged('HTTP server ready');
-    const reason = 'see http://wiki/?zipcode=1&email=bob@example.com';
-    const stepDown = await ask('operator', 'step-down', 'command', '--reason', reason);
+    const reason = 'see http://wiki/?page=1 and ask bob@example.com about';
+    const stepDown = await ask('operator', 'step-down', 'command', '--reason', `${reason} ${url}`);
     assert.match(stepDown, /stepped down/);
     await eventually(
       'both lead',
@@ -233,7 +242,7 @@ for (const security of ['with keys', 'insecure']) {
       return hasAll && text.split('RangeError E_DUMP (').length > 2 && text;
     });
     assertClean(stored, 'etcd');
-    assert.ok(stored.includes(reason));
+    assert.ok(stored.includes(`${reason} http://…@127.0.0.1:1/x`), stored);
     for (const each of [checked.stdout, log])
       assert.ok(each.includes(shown) && !each.includes(password), each);
     assertClean(
@@ -267,6 +276,7 @@ for (const security of ['with keys', 'insecure']) {
           assertClean(await get(`http://${address}${route.replace('{election}', name)}`), route);
     }
     assert.match(await get(`http://${nodeHttp}/v1/elections/health/history`), /E_DUMP/);
+    assert.match(await get(`http://${nodeHttp}/v1/elections/stepping/history`), /E_CAUGHT/);
 
     for (const [isOwn, ...argv] of [
       [true, 'status'],
@@ -292,6 +302,34 @@ for (const security of ['with keys', 'insecure']) {
     }
   });
 }
+
+test('K12: the name of a command that cannot be started reaches only the log and operators', async () => {
+  await using etcd = await startEtcd();
+  const ports = (await takeFreePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const [grpc, other, http] = ports as [string, string, string];
+  const replica = (id: string, ...flags: string[]) =>
+    new ProgramHere(createProgram(), [
+      ...['run', '--insecure', '--election', 'dump', '--id', id, '--etcd', etcd.endpoint, ...flags],
+      ...['--ttl', '60s', '--log-level', 'info', '--schedule', '0 0 1 1 *'],
+      ...['--', `PGPASSWORD=${mark}`, 'pg_dump'],
+    ]);
+  await using leader = replica('a', '--listen', grpc, '--http-listen', http);
+  await leader.logged('leadership started');
+  await using standby = replica('b', '--listen', other, '--join', grpc);
+  await standby.logged('elector ready');
+  const there = ['--insecure', '--join', grpc, '--timeout', '20s'];
+  assert.match((await herald(['status', ...there])).stdout, new RegExp(`${mark}" is not found`));
+  await herald(['runs', 'dump', '--now', ...there]);
+  const stored = await eventually('the run to be left to the standby', async () => {
+    const text = JSON.stringify((await etcd.keys('herald/')).map(({ value }) => value));
+    return text.includes('not found') && text;
+  });
+  assertClean(stored, 'etcd');
+  let overview = '';
+  for await (const chunk of (await fetch(`http://${http}/v1/overview`)).body!)
+    if ((overview += Buffer.from(chunk as Uint8Array).toString()).includes('not found')) break;
+  assertClean(overview, 'the web UI');
+});
 
 test('a signing key that was replaced as SECURITY.md says is not trusted after a renewal', async () => {
   await using folder = await temporaryFolder('herald-secrets');

@@ -1,9 +1,10 @@
 /** Tests the scheduling of health checks, in virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { parseElectionName } from '@herald/core';
 import { JumpingClock } from '../test-support/jumping-clock.ts';
-import { failedCheck, healthOf, sharingExtraChecks } from './health.ts';
+import { checkerOf, failedCheck, healthOf, sharingExtraChecks } from './health.ts';
 
 const service = () => ({ election: parseElectionName('a'), address: 'a:1' });
 
@@ -129,4 +130,16 @@ test('elections with the same service address share only the extra health checks
     return ask.mock.callCount();
   };
   assert.deepEqual([await countFor(true), await countFor(true), await countFor(false)], [2, 2, 3]);
+});
+
+test('K1: a result whose ok is false fails the check, and any other truthy result passes', async () => {
+  const passes = async (result: unknown): Promise<boolean> => {
+    const pace = { intervalMs: 1_000, timeoutMs: 1_000 };
+    const checker = checkerOf(() => result as boolean, new JumpingClock(), pace);
+    return (await checker.ask(service(), new AbortController().signal)) === undefined;
+  };
+  for (const result of [new Response('', { status: 503 }), { ok: false }, false, null])
+    assert.equal(await passes(result), false, inspect(result));
+  for (const result of [new Response(''), { ok: 1 }, { rows: [] }, 'PONG', true])
+    assert.equal(await passes(result), true, inspect(result));
 });

@@ -8,7 +8,13 @@ import type { Conditions } from '@herald/wire';
 import { isAborted, untilAborted } from '@herald/wire/wait';
 import type { ElectorClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import { oneLineMessage, ElectorError, publicFactsOf, restInLog } from '../errors.ts';
+import {
+  oneLineMessage,
+  ProgramError,
+  publicFactsOf,
+  restInLog,
+  type ElectorError,
+} from '../errors.ts';
 import type { Trouble } from '../report/trouble.ts';
 import {
   afterCheck,
@@ -26,6 +32,8 @@ export interface CheckedService {
   readonly address: string;
 }
 
+type HealthResult = boolean | { readonly ok: boolean };
+
 /**
  * Returns whether the service can lead. See the option `health`.
  *
@@ -33,7 +41,7 @@ export interface CheckedService {
  */
 export type HealthCheck = (
   service: CheckedService & { readonly signal: AbortSignal },
-) => boolean | Promise<boolean>;
+) => HealthResult | Promise<HealthResult>;
 
 export interface CheckPace {
   readonly intervalMs: number;
@@ -67,14 +75,11 @@ export function failedCheck(kind: FailedCheck['kind'], what: string, full = what
  */
 export class NoAnswer extends Error {}
 
-export class CheckError extends ElectorError {
-  /** See `Finding`. */
-  readonly fullText: string;
+export class CheckError extends ProgramError {
   readonly #isHang: boolean;
 
   constructor({ full, isHang, what }: Health['lastFailure'], sequel = '') {
-    super('UNHEALTHY', `the health check ${what}${sequel}`);
-    this.fullText = `the health check ${full}${sequel}`;
+    super('UNHEALTHY', `the health check ${what}${sequel}`, `the health check ${full}${sequel}`);
     this.#isHang = isHang;
   }
 
@@ -253,6 +258,8 @@ async function ask(
         signal.aborted ? `took longer than ${timeoutMs} ms` : 'returned nothing',
       );
     }
+    if ((Object(answer) as { ok?: unknown }).ok === false)
+      return failedCheck('failure', 'returned a result that is not ok');
     return answer ? undefined : failedCheck('failure', 'returned false');
   } catch (error) {
     const [what, full] = [`failed: ${publicFactsOf(error)}`, `failed: ${oneLineMessage(error)}`];

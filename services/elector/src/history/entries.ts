@@ -11,6 +11,7 @@ import {
   parseNodeId,
   parseToken,
   tryRead,
+  withoutCredentials,
   type ElectionName,
   type FencingToken,
   type NodeId,
@@ -110,13 +111,10 @@ function formatEntry({ beganMs, end, former, id, lease, stoppedMs, token }: Entr
       gone: ifSet(former.goneMs, formatTime),
     },
     end: end && {
-      // 0.13.0 would take a new code for a planned end.
-      ...(end.cause.code === 'crashed'
-        ? { cause: 'vanished', crashed: true }
-        : { cause: end.cause.code }),
+      cause: end.cause.code,
       by: ifSet(end.cause.by, readName),
       detail: end.cause.detail ? readDetail(end.cause.detail) : end.cause.privateDetail,
-      public: end.cause.code === 'failed-check' && end.cause.detail ? true : undefined,
+      public: end.cause.detail && mayQuoteProgram(end.cause.code, end.cause.by) ? true : undefined,
       exitCode: end.cause.exitCode,
       earliest: end.earliestMs === end.atMs ? undefined : formatTime(end.earliestMs),
       at: formatTime(end.atMs),
@@ -161,8 +159,9 @@ function readSighting(value: unknown): Sighting {
 
 function readEnd(value: unknown): End {
   const { at, by, cause, cut, detail, earliest = at, exitCode, ...rest } = fieldsIn(value);
+  // 0.14.0 stored a crash as `vanished` with this flag.
   const code = rest['crashed'] === true ? 'crashed' : textIn(cause);
-  const isPrivate = code === 'failed-check' && rest['public'] !== true;
+  const isPrivate = mayQuoteProgram(code, by) && rest['public'] !== true;
   return {
     cause: {
       code: isCauseCode(code) ? code : 'unknown',
@@ -176,6 +175,11 @@ function readEnd(value: unknown): End {
   };
 }
 
+/** Earlier releases stored a program's own text for these causes, so their detail is public only if it is marked (K12). */
+function mayQuoteProgram(code: string, by: unknown): boolean {
+  return code === 'failed-check' || (code === 'step-down' && by === undefined);
+}
+
 function ifSet<Given, Made>(value: Given | undefined, make: (value: Given) => Made) {
   return value === undefined ? undefined : make(value);
 }
@@ -186,4 +190,5 @@ const readTime = (value: unknown): number => Math.max(0, timeIn(value));
 const readId = (value: unknown): NodeId => parseNodeId(textIn(value));
 // These texts come from operators, programs and any user of etcd, and are printed to terminals.
 const readName = (value: unknown): string => printableText(textIn(value), limits.nameBytesMax);
-const readDetail = (value: unknown): string => printableText(textIn(value), detailBytesMax);
+const readDetail = (value: unknown): string =>
+  printableText(withoutCredentials(textIn(value)), detailBytesMax);

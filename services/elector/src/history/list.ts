@@ -6,13 +6,7 @@
  * agree. If they do not, it is still limited to what the successor has measured by its own clock.
  * It includes the time in which the leader refused new work, because it waited for a hand-over.
  */
-import {
-  compareParsedTokens,
-  limits,
-  withoutCredentials,
-  type FencingToken,
-  type NodeId,
-} from '@herald/core';
+import { compareParsedTokens, limits, type FencingToken, type NodeId } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { onlyForOperators, type LeadershipEnd, type ListedLeadership } from '@herald/wire';
 import { pace } from '../config.ts';
@@ -84,7 +78,7 @@ function endOf(known: Known, next: Known | undefined, untilMs: number): Leadersh
   const minMs = seen === undefined ? 0 : untilMs - latestMs;
   const cause = causeOf(known);
   const { by, code, detail = '', exitCode, privateDetail = '' } = cause;
-  const own = { ...cause, detail: withoutCredentials(privateDetail) };
+  const own = { ...cause, detail: privateDetail };
   const losses = [
     refusedMs > pace.quickHandOverMs ? `; refused new work for ${formatSpan(refusedMs)}` : '',
     end?.cut === undefined ? '' : `; cut ${end.cut}`,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CertificateAuthority } from '@herald/certs';
-import { Conditions, generateKeyPair, watchExpiries } from '@herald/wire';
+import { Conditions, forOperator, generateKeyPair, watchExpiries } from '@herald/wire';
 import type { EtcdTls } from '../etcd/channel.ts';
 import { processClock } from '../time/clock.ts';
 import {
@@ -100,4 +100,22 @@ test("the watch over expiries calls the program's function only while its last a
   ca = third.ca;
   assert.equal(callsAndCodes(190, 30), '0,ETCD_TLS_REFUSED');
   assert.equal(callsAndCodes(190, 40), '1');
+});
+
+test("K12: only the log and operators get the text of an error of the program's function for etcd.tls", () => {
+  const conditions = new Conditions({ nowMs: () => 0 });
+  let given = (): EtcdTls => ({});
+  let log = '';
+  const tls = checkedEtcdTls(
+    () => given(),
+    conditions,
+    (_, text) => (log += text),
+  );
+  given = () => {
+    throw Object.assign(new Error('vault read -token=S3CRET'), { status: 2 });
+  };
+  tls();
+  assert.match(JSON.stringify(conditions.list()), /^(?!.*S3CRET).*etcd\.tls failed: exit code 2/);
+  assert.match(JSON.stringify(forOperator(conditions.list())), /S3CRET/);
+  assert.match(log, /S3CRET/);
 });

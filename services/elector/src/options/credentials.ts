@@ -14,8 +14,9 @@ import {
   type TlsKeeper,
   type TlsMaterial,
 } from '@herald/wire';
-import { checked, oneLineMessage } from '../errors.ts';
+import { checked, oneLineMessage, ProgramError, publicFactsOf, restInLog } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
+import type { EtcdUser } from '../etcd/sign-in.ts';
 
 /** Either `keys`; or `tls`, `trustedKeys` and `signingKey`; or `insecure`. */
 export interface ProtectionOptions {
@@ -88,11 +89,24 @@ export function checkedEtcdTls(
       look();
       conditions.clear('ETCD_TLS_REFUSED');
     } catch (error) {
-      const text = `${oneLineMessage(error).replace(/^etcd\.tls[.:] ?/, '')}. The previous ones stay in use`;
-      if (conditions.set('ETCD_TLS_REFUSED', { text, topic: text })) log?.('etcd.tls', text);
+      const text = `etcd.tls failed: ${publicFactsOf(error)} ${restInLog}. The previous ones stay in use`;
+      const fullText = `${oneLineMessage(error).replace(/^etcd\.tls[.:] ?/, '')}. The previous ones stay in use`;
+      if (conditions.set('ETCD_TLS_REFUSED', { text, fullText, topic: fullText }))
+        log?.('etcd.tls', fullText);
     }
     return inUse?.checked ?? {};
   };
+}
+
+/** Calls the program's function for `etcd.user`. Its errors travel as etcd's do, into conditions and the history. */
+export function askForUser(given: () => EtcdUser): EtcdUser {
+  try {
+    return given();
+  } catch (cause) {
+    const text = `etcd.user failed: ${publicFactsOf(cause)} ${restInLog}`;
+    const fullText = `etcd.user failed: ${oneLineMessage(cause)}`;
+    throw new ProgramError('ETCD_REFUSED', text, fullText, { cause });
+  }
 }
 
 /** Shorter than the patience of `ETCD_TLS_REFUSED`, so that passing trouble causes no warning. */

@@ -1,7 +1,8 @@
 /** Turns the errors of an activity that is retried into its condition, and into its lines in the log. */
+import { isInstance } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Activity, ConditionCode, Conditions, ConditionReport, Finding } from '@herald/wire';
-import { oneLineMessage, isElectorError } from '../errors.ts';
+import { oneLineMessage, isElectorError, ProgramError } from '../errors.ts';
 import { isOutOfSpace, remedyOfRefusal } from '../etcd/etcd-errors.ts';
 
 type About = Pick<ConditionReport, 'election' | 'isExcused'> & { readonly activity: Activity };
@@ -29,7 +30,7 @@ export class Trouble {
   ): void {
     const code = isElectorError(error) ? error.code : 'INTERNAL';
     const text = oneLineMessage(error);
-    const { fullText } = (isElectorError(error) ? error : {}) as Partial<Finding>;
+    const fullText = isInstance(error, ProgramError) ? error.fullText : undefined;
     // etcd's errors name a key, but have the same cause in all elections.
     const topic = condition.startsWith('ETCD_') ? code : undefined;
     const isDue = this.#conditions.set(condition, {

@@ -5,6 +5,7 @@
 import { access, constants, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { withFile } from '@herald/wire';
+import { restInLog } from '../errors.ts';
 
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** Linux reads at most this much of a script's first line. */
@@ -17,9 +18,15 @@ const throughEnv =
   /^#![ \t]*(?:\/usr)?\/bin\/env[ \t]+(?:(\w[\w.+-]*\r?)[ \t]*\n|-S[ \t]*(\w[\w.+-]*)[ \t\n])/;
 
 export interface ProgramProblem {
+  /** It names the command, whose first word may be `PASSWORD=…`. So publish only `publicTextOf` (K12). */
   readonly message: string;
   /** As in a shell: 127 if it is not found, 126 if it cannot be executed. */
   readonly exitCode: 126 | 127;
+}
+
+export function publicTextOf({ exitCode }: ProgramProblem): string {
+  const lack = exitCode === 127 ? 'or its interpreter was not found' : 'is not executable';
+  return `its command ${lack} ${restInLog}`;
 }
 
 /** Called whenever the disk has answered. */

@@ -3,17 +3,20 @@
  * machine that is short of processes, descriptors or memory can still leave the run to a standby.
  */
 import { messageOf } from '@herald/core';
+import type { Logger } from '@herald/program/log';
 import { aborted } from '@herald/wire/wait';
 import type { Obstacle } from '../jobs/index.ts';
 import { CommandGroup, type StopOptions } from './command-group.ts';
-import { programProblem } from './find-program.ts';
+import { programProblem, publicTextOf } from './find-program.ts';
+
+type NextRunOptions = StopOptions & { readonly logger: Pick<Logger, 'error'> };
 
 export class NextRun {
   readonly #command: readonly string[];
-  readonly #options: StopOptions;
+  readonly #options: NextRunOptions;
   #waiting: { readonly group: CommandGroup; readonly over: AbortSignal } | undefined;
 
-  constructor(command: readonly string[], options: StopOptions) {
+  constructor(command: readonly string[], options: NextRunOptions) {
     this.#command = command;
     this.#options = options;
   }
@@ -21,7 +24,10 @@ export class NextRun {
   /** Checks the command's files and starts its shell, which ends with `over` unless it is taken. */
   readonly prepare: Obstacle = async (onProgress, over) => {
     const problem = await programProblem(this.#command[0] ?? '', process.env, onProgress);
-    if (problem !== undefined) return problem.message;
+    if (problem !== undefined) {
+      this.#options.logger.error({ reason: problem.message }, 'the command cannot be started');
+      return publicTextOf(problem);
+    }
     try {
       const group = await this.#create();
       if (!(await group.reachesGate)) return cannotStart('its shell ended at once');

@@ -4,7 +4,7 @@
  */
 import type { Candidacy } from '../candidacy.ts';
 import type { ElectorClock } from '../time/clock.ts';
-import type { ProgramProblem } from './find-program.ts';
+import { publicTextOf, type ProgramProblem } from './find-program.ts';
 
 const lookEveryMs = { found: 60_000, missing: 10_000 } as const;
 
@@ -23,9 +23,9 @@ export async function watchCommand(
 ): Promise<void> {
   const { conditions, election } = candidacy;
   for (let problem = first; ;) {
-    const text = problem && `it cannot start its command: ${problem.message}`;
-    if (text === undefined) conditions.clear('COMMAND_MISSING', election);
-    else conditions.set('COMMAND_MISSING', { election, text });
+    const fullText = `it cannot start its command: ${problem?.message ?? ''}`;
+    if (problem === undefined) conditions.clear('COMMAND_MISSING', election);
+    else conditions.set('COMMAND_MISSING', { election, text: publicTextOf(problem), fullText });
     await clock.sleep(problem === undefined ? lookEveryMs.found : lookEveryMs.missing, signal);
     if (signal.aborted) return;
     // A deployment may remove the files of a command that is running.

@@ -29,7 +29,7 @@ export interface Cause {
   readonly by?: string | undefined;
   /** The reason of a step-down, or Herald's own words. Anybody may read it. */
   readonly detail?: string | undefined;
-  /** A check's own text, as releases before 0.14 have stored it. Only operators may read it. */
+  /** A program's own text, as an earlier release may have stored it. Only operators may read it. */
   readonly privateDetail?: string | undefined;
   /** The exit code of the command that `herald run` started. */
   readonly exitCode?: number | undefined;
