@@ -31,7 +31,10 @@ test('P11.11: a machine in another zone is reported, unless it has the same due 
 
 test("P11.11: a zone that is not the C library's is refused if it changes the due time", () => {
   const tokyo = { atMs: Date.parse('2027-03-01T18:00:01Z'), offset: '+09:00' };
-  assert.match(misreadZoneProblem(nightly('UTC'), tokyo) ?? '', /UTC\+09:00, .* as UTC$/);
+  assert.match(
+    misreadZoneProblem(nightly('UTC'), tokyo) ?? '',
+    /UTC\+09:00, .* as UTC\. .*--timezone.*tzdata/,
+  );
   assert.equal(misreadZoneProblem(nightly('Asia/Tokyo'), tokyo), undefined);
   assert.equal(misreadZoneProblem(new Schedule('*/5 * * * *'), tokyo), undefined);
   assert.equal(misreadZoneProblem(nightly('UTC'), { ...tokyo, offset: '+00:00' }), undefined);

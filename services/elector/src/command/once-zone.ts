@@ -40,7 +40,7 @@ export function readLocalTime(): LocalTime | undefined {
   return { atMs: Number(seconds) * 1_000, offset: `${hours}:${minutes}` };
 }
 
-/** Why the machine's zone is not cron's, if that changes the due time of this start. It completes "--timezone: …". */
+/** Why the machine's zone is not cron's, if that changes the due time of this start. */
 export function misreadZoneProblem(
   schedule: Schedule,
   { atMs, offset }: LocalTime,
@@ -49,7 +49,11 @@ export function misreadZoneProblem(
   // Compare the offsets first, because around a change of the clock a zone differs from any fixed offset.
   if (offsetOf(timezone, atMs) === offsetOf(offset, atMs)) return undefined;
   if (dueMsOf(schedule, atMs) === dueMsOf(new Schedule(text, offset), atMs)) return undefined;
-  return `is required, because this machine's clock is at UTC${offset}, but Node reads its zone as ${timezone}`;
+  return (
+    `this machine's clock is at UTC${offset}, but Node.js reads its zone as ${timezone}. If that is the wrong zone, as with a ` +
+    'mounted /etc/localtime, name the right one with --timezone. Otherwise the rules of tzdata and of Node.js ' +
+    `(${process.versions['tz'] ?? 'unknown'}) differ: update the older one, and restart cron`
+  );
 }
 
 function offsetOf(timeZone: string, atMs: number): string | undefined {

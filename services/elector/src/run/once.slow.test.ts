@@ -1,12 +1,14 @@
 /** `herald once`, as crontabs start it: at the same time on each machine. */
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { CertificateAuthority } from '@herald/certs';
 import { parseElectionName } from '@herald/core';
 import {
   etcdctl,
   eventually,
+  foundCluster,
   heraldProgram,
   runHerald,
   runProgram,
@@ -16,6 +18,7 @@ import {
   type EtcdServer,
   type Program,
 } from '@herald/testbed';
+import { generateKeyPair } from '@herald/wire';
 import { formatJob, jobKey, readJob, type Run } from '../jobs/record.ts';
 
 const yearly = '0 0 1 1 *';
@@ -134,10 +137,7 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     const env = { TZ: 'AEST-10AEDT,M10.1.0,M4.1.0/3' };
     const { exit, stderr } = await runHerald(['once', 'misread', ...words], env);
     assert.equal(exit, 2);
-    assert.match(
-      stderr,
-      /--timezone: is required, because this machine's clock is at UTC\+1[01]:00/,
-    );
+    assert.match(stderr, /clock is at UTC\+1[01]:00.* --timezone\. .*tzdata.*update the older/);
     const named = await runHerald(
       ['once', 'misread', '--timezone', 'Australia/Sydney', ...words],
       env,
@@ -145,8 +145,78 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     assert.equal(named.stdout, 'ran');
   });
 
+  test('needs keys or --insecure, so that it creates no second cluster', async () => {
+    const words = ['once', 'keyless', '--schedule', yearly, '--etcd', etcd.endpoint, '--', 'date'];
+    const { exit, stderr, stdout } = await runHerald(words, { HERALD_INSECURE: 'false' });
+    assert.deepEqual([exit, stdout], [2, '']);
+    assert.match(stderr, /--keys: is required.*--insecure/);
+    assert.deepEqual(await etcd.keys('herald/default/.jobs/keyless'), []);
+  });
+
+  test('has a lease of a minute, and waits a minute longer for its turn', async () => {
+    const { begun, file } = newJob('lease');
+    const words = [
+      'once',
+      'a',
+      '--schedule',
+      yearly,
+      '--etcd',
+      etcd.endpoint,
+      '--cluster',
+      'lease',
+    ];
+    await using running = startHerald([...words, '--', 'sh', '-c', command, file]);
+    await begun(running);
+    const [{ key } = { key: '' }] = await etcd.keys('herald/lease/a/');
+    const lease = key.split('/').at(-1) ?? '';
+    assert.match(await etcd.ctl('lease', 'timetolive', lease), /granted with TTL\(60s\)/);
+    const skipAnHour = `const now = performance.now.bind(performance);
+      process.once('SIGUSR2', () => (performance.now = () => now() + 3_600_000));`;
+    await using waiting = startHerald([...words, '--now', '--id', 'b', '--', 'date'], {
+      NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(skipAnHour)}`,
+    });
+    await eventually('its key', async () => (await etcd.keys('herald/lease/a/')).length === 2);
+    waiting.signal('SIGUSR2');
+    assert.equal(await waiting.ended(), 1);
+    assert.match(waiting.stderr, /timed out after 120 s/);
+    await writeFile(file, '0');
+    assert.equal(await running.ended(), 0);
+  });
+
+  test('the machine that runs the job warns of a certificate that expires soon', async () => {
+    const [nowMs, dayMs] = [new Date().getTime(), 86_400_000];
+    const authority = await CertificateAuthority.create();
+    const outputsWith = async (cluster: string, leftDays: number): Promise<readonly string[]> => {
+      const life = { validFromMs: nowMs - 300 * dayMs, expiresAtMs: nowMs + leftDays * dayMs };
+      const uris = [`herald://${cluster}/elector`];
+      const { cert, key } = await authority.issue({ uris, ...life });
+      const keys = join(folder, `keys-${cluster}`);
+      await mkdir(keys);
+      const files = {
+        'ca.pem': authority.ca,
+        'cert.pem': cert,
+        'cert.key': key,
+        'trusted-keys.pem': generateKeyPair().trustedKey,
+      };
+      for (const [name, text] of Object.entries(files))
+        await writeFile(join(keys, name), text, { mode: 0o600 });
+      await foundCluster(etcd, cluster);
+      const words = ['once', 'a', '--schedule', yearly, '--etcd', etcd.endpoint, '--keys', keys];
+      const once = async (): Promise<string> => {
+        const env = { HERALD_INSECURE: 'false' };
+        const { exit, stderr } = await runHerald([...words, '--', 'true'], env);
+        return `${String(exit)} ${stderr}`;
+      };
+      return [await once(), await once()];
+    };
+    const [ran = '', skipped] = await outputsWith('expiring', 13);
+    assert.match(ran, /^0 herald once: the certificate .* in cert\.pem expires at .*; renew it.*$/);
+    assert.equal(skipped, '0 ');
+    assert.deepEqual(await outputsWith('valid', 15), ['0 ', '0 ']);
+  });
+
   test('runs from a folder that was deleted', async () => {
-    const once = ['once', 'deleted', '--schedule', yearly, '--etcd', etcd.endpoint];
+    const once = ['once', 'deleted', '--insecure', '--schedule', yearly, '--etcd', etcd.endpoint];
     const script = 'mkdir "$0" && cd "$0" && rmdir "$0" && exec "$@" -- /bin/echo ran';
     const words = ['sh', '-c', script, join(folder, 'gone'), process.execPath, heraldProgram()];
     const { exit, stderr, stdout } = await runProgram([...words, ...once]);
