@@ -25,16 +25,16 @@ async function herald(...words: readonly string[]) {
   return { exit, stderr: command.stderr, stdout: command.stdout };
 }
 
-const once = (...flags: readonly string[]) =>
-  herald('once', 'nightly', '--schedule', '0 0 1 1 *', '--now', ...flags, '--', 'echo', 'ran');
+const line = ['once', 'nightly', '--insecure', '--schedule', '0 0 1 1 *', '--now'];
+const once = (...flags: readonly string[]) => herald(...line, ...flags, '--', 'echo', 'ran');
 
 const ran = { exit: 0, stderr: '', stdout: 'ran' };
 
 /** Runs the command at the end of a message, as a user who pastes it into a shell. */
 async function paste(message: string): Promise<string> {
   const [, words] = /: herald ((?:lineage|runs) .*)$/.exec(message) ?? assert.fail(message);
-  const line = ['sh', '-c', `"$0" "$1" ${words}`, process.execPath, heraldProgram()];
-  const { exit, stderr, stdout } = await runProgram(line, { env: {} });
+  const shell = ['sh', '-c', `"$0" "$1" ${words}`, process.execPath, heraldProgram()];
+  const { exit, stderr, stdout } = await runProgram(shell, { env: {} });
   assert.equal(exit, 0, stderr);
   return stdout;
 }

@@ -12,8 +12,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
-import { tryRead } from '@herald/core';
-import { setNewest } from '@herald/wire';
+import { safeHook, setNewest } from '@herald/wire';
 import { peerOf, peersIn, serversAt, type Peer } from '../call/peers.ts';
 
 const runHeader = 'herald-run';
@@ -151,7 +150,7 @@ interface Channels {
 
 /** Any code may publish on a channel, and a listener that throws ends the process. */
 function on<Name extends keyof Channels>(name: Name, listener: (message: Channels[Name]) => void) {
-  subscribe(name, (message) => tryRead(() => listener(message as Channels[Name])));
+  subscribe(name, safeHook('observing a request', listener as (message: unknown) => void));
 }
 
 function startObserving(): AsyncLocalStorage<number> {

@@ -202,12 +202,12 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
         await writeFile(join(keys, name), text, { mode: 0o600 });
       await foundCluster(etcd, cluster);
       const words = ['once', 'a', '--schedule', yearly, '--etcd', etcd.endpoint, '--keys', keys];
-      const once = async (): Promise<string> => {
+      const once = async (id: string): Promise<string> => {
         const env = { HERALD_INSECURE: 'false' };
-        const { exit, stderr } = await runHerald([...words, '--', 'true'], env);
+        const { exit, stderr } = await runHerald([...words, '--id', id, '--', 'true'], env);
         return `${String(exit)} ${stderr}`;
       };
-      return [await once(), await once()];
+      return [await once('a'), await once('b')];
     };
     const [ran = '', skipped] = await outputsWith('expiring', 13);
     assert.match(ran, /^0 herald once: the certificate .* in cert\.pem expires at .*; renew it.*$/);
