@@ -4,7 +4,8 @@ import { access } from 'node:fs/promises';
 import { after, before, it } from 'node:test';
 import { createLogger } from '@herald/program/log';
 import { eventually, patienceMs, processRuns } from '@herald/testbed';
-import { Controls, type ActionName, type Target } from './dev/controls.ts';
+import type { LabTarget as Target } from '@herald/gossip-node';
+import { Controls, type ActionName } from './dev/controls.ts';
 import { LabPage } from './dev/page.ts';
 import { startLab, type Lab } from './lab.ts';
 

@@ -8,6 +8,6 @@ export type { MemberLogger, MemberObserver } from './base/options.ts';
 export { MemberError } from './base/errors.ts';
 export { listenOn } from './server/listen.ts';
 export { drain } from './server/response-limiting-server.ts';
-export { stoppingError, tooManyError } from './base/refusals.ts';
+export { serverError, stoppingError, tooManyError } from './base/refusals.ts';
 export { nodeServiceHandlers, nodeWatchesMax } from './node-service.ts';
 export type { AnsweringMember, NodeServiceOptions } from './node-service.ts';

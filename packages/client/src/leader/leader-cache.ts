@@ -17,6 +17,7 @@ import {
   type SealedRecord,
   type Version,
 } from '@herald/core';
+import { Changes } from '@herald/wire/wait';
 import type { CarriedRecord, RecordCheck, RecordObjection } from '@herald/wire';
 import { detectLostHistory, type RecordRefusal } from './record-refusal.ts';
 import { noSigns, withRecord, type SignsOfLife } from './signs-of-life.ts';
@@ -70,8 +71,8 @@ export interface LeaderCacheParts {
 export class LeaderCache {
   readonly #election: ElectionName;
   readonly #parts: LeaderCacheParts;
-  readonly #listeners = new Set<() => void>();
-  readonly #refusalListeners = new Set<() => void>();
+  readonly #changes = new Changes();
+  readonly #refusals = new Changes();
   #known: KnownRecord | undefined;
   #refusal: RecordRefusal | undefined;
   #signs = noSigns;
@@ -120,10 +121,7 @@ export class LeaderCache {
    * @returns A function that removes the listener.
    */
   onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => {
-      this.#listeners.delete(listener);
-    };
+    return this.#changes.listen(listener);
   }
 
   /**
@@ -132,10 +130,7 @@ export class LeaderCache {
    * @returns A function that removes the listener.
    */
   onRefusal(listener: () => void): () => void {
-    this.#refusalListeners.add(listener);
-    return () => {
-      this.#refusalListeners.delete(listener);
-    };
+    return this.#refusals.listen(listener);
   }
 
   /**
@@ -226,7 +221,7 @@ export class LeaderCache {
         ? withRecord(isSameLeadership ? this.#signs : noSigns, record, this.#known)
         : noSigns;
     this.#confirmedAtMs = receivedAtMs;
-    this.#notifyListeners();
+    this.#changes.notify();
     return 'newer';
   }
 
@@ -239,7 +234,7 @@ export class LeaderCache {
     this.#known = undefined;
     this.#signs = noSigns;
     this.#confirmedAtMs = -Infinity;
-    this.#notifyListeners();
+    this.#changes.notify();
   }
 
   #updateReportedAge({ carried, receivedAtMs, transitMs }: Observation): void {
@@ -263,11 +258,7 @@ export class LeaderCache {
   #noteRefusal(refusal: RecordRefusal | undefined): void {
     if (refusal === undefined || refusal.text === this.#refusal?.text) return;
     this.#refusal = refusal;
-    for (const listener of [...this.#refusalListeners]) listener();
-  }
-
-  #notifyListeners(): void {
-    for (const listener of [...this.#listeners]) listener();
+    this.#refusals.notify();
   }
 }
 

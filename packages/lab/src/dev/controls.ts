@@ -3,6 +3,7 @@
  * hundreds of nodes share a process, so they are killed and cut off together.
  */
 import { counted } from '@herald/core';
+import type { LabTarget as Target } from '@herald/gossip-node';
 import { TestbedError, type Program } from '@herald/testbed';
 import type { Lab } from '../lab.ts';
 
@@ -18,17 +19,7 @@ export const actionNames = [
 export type ActionName = (typeof actionNames)[number];
 
 export const conditions = ['running', 'stopped', 'cut-off', 'dead'] as const;
-type ProcessCondition = (typeof conditions)[number];
-
-export interface Target {
-  readonly id: string;
-  readonly role: 'elector' | 'process';
-  readonly name: string;
-  readonly members?: readonly string[];
-  readonly state: ProcessCondition;
-  /** For each action that is not possible now, why not. */
-  readonly refusals: Readonly<Partial<Record<ActionName, string>>>;
-}
+type ProcessCondition = Target['state'];
 
 const possible: Readonly<Record<ProcessCondition, readonly ActionName[]>> = {
   running: ['kill', 'stop', 'cut-off'],

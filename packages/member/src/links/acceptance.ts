@@ -6,6 +6,7 @@
 import { limits, type Address } from '@herald/core';
 import { dropOldest } from '@herald/wire';
 import { nowMs } from '@herald/wire/lease-clock';
+import { Changes } from '@herald/wire/wait';
 import { Mismatches } from './mismatches.ts';
 
 /** How long a refusal is remembered if its peer stops answering. That peer may only be restarting. */
@@ -22,7 +23,7 @@ export class Acceptance {
   /** @internal */
   readonly mismatches = new Mismatches();
   readonly #rejectionsByAddress = new Map<Address, string>();
-  readonly #listeners = new Set<() => void>();
+  readonly #changes = new Changes();
   #isAccepted = false;
   readonly #refusalsBySeed = new Map<Address, Refusal>();
   #isAdmitted = false;
@@ -44,7 +45,7 @@ export class Acceptance {
   }
 
   onChange(listener: () => void): void {
-    this.#listeners.add(listener);
+    this.#changes.listen(listener);
   }
 
   /** Records that another member of this cluster runs at this address. */
@@ -52,14 +53,14 @@ export class Acceptance {
     const hasChanged = this.#rejectionsByAddress.delete(address) || !this.#isAccepted;
     this.#isAccepted = true;
     this.mismatches.record(address, undefined);
-    if (hasChanged) this.#notify();
+    if (hasChanged) this.#changes.notify();
   }
 
   rejected(address: Address, cause: string): void {
     if (this.#rejectionsByAddress.get(address) === cause) return;
     this.#rejectionsByAddress.set(address, cause);
     dropOldest(this.#rejectionsByAddress, limits.addressesMax);
-    this.#notify();
+    this.#changes.notify();
   }
 
   /** Records that a peer's reply allows this member in the cluster, even if no link came of it. */
@@ -82,9 +83,5 @@ export class Acceptance {
   /** Forgets the rejections recorded for these addresses, because new processes may reuse the addresses. */
   forget(addresses: readonly Address[]): void {
     for (const address of addresses) this.#rejectionsByAddress.delete(address);
-  }
-
-  #notify(): void {
-    for (const listener of this.#listeners) listener();
   }
 }

@@ -97,11 +97,6 @@ class Series<State> {
 
   of(labels: Labels): State {
     const key = Object.values(labels).join('\n');
-    let state = this.#byLabels.get(key);
-    if (state === undefined) {
-      state = { ...this.#create(), labels };
-      this.#byLabels.set(key, state);
-    }
-    return state;
+    return this.#byLabels.getOrInsertComputed(key, () => ({ ...this.#create(), labels }));
   }
 }

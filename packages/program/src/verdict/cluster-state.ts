@@ -143,14 +143,12 @@ export function standingsIn(
   { electors }: ClusterState,
   election: string,
 ): readonly ElectorCandidacy[] {
-  let index = indexes.get(electors);
-  if (index === undefined) {
+  const index = indexes.getOrInsertComputed(electors, () => {
     const all = electors.flatMap((elector) =>
       elector.elections.map((each) => ({ ...each, elector })),
     );
-    index = Map.groupBy(all, (each) => each.election);
-    indexes.set(electors, index);
-  }
+    return Map.groupBy(all, (each) => each.election);
+  });
   return index.get(election) ?? [];
 }
 

@@ -9,6 +9,7 @@
 import { verify, type KeyObject } from 'node:crypto';
 import { parseClusterName, takeName, type ClusterName, type SealedRecord } from '@herald/core';
 import { creationCheck } from '../base/option-check.ts';
+import { Changes } from '../time/wait.ts';
 import { parseTrustedKeys } from './keys.ts';
 import { SignedContent } from './signed-content.ts';
 
@@ -62,7 +63,7 @@ interface KnownKey {
 
 export class TrustSet implements RecordCheck {
   readonly #content: SignedContent;
-  readonly #listeners = new Set<() => void>();
+  readonly #replacements = new Changes();
   #keys: ReadonlyMap<string, KnownKey>;
 
   /**
@@ -113,14 +114,11 @@ export class TrustSet implements RecordCheck {
    */
   replace(trustedKeys: string): void {
     this.#keys = keysOf(trustedKeys, this.#keys);
-    for (const listener of this.#listeners) listener();
+    this.#replacements.notify();
   }
 
   onReplaced(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => {
-      this.#listeners.delete(listener);
-    };
+    return this.#replacements.listen(listener);
   }
 }
 

@@ -7,7 +7,7 @@
 import { forOperator, type History } from '@herald/wire';
 import { aborted } from '@herald/wire/wait';
 import type { Candidacy } from '../candidacy.ts';
-import { describeCause, timedOutExitCode } from '../term/cause.ts';
+import { describeCause, timedOutExitCode, type Cause } from '../term/cause.ts';
 import type { ElectorClock } from '../time/clock.ts';
 
 /** A program in Java or Rails can take this long to find that it cannot start. */
@@ -18,10 +18,7 @@ export const beforeItServed = 'it never served';
 const neverServed = new RegExp(`^${beforeItServed}$|did not serve within|^failed trial: `);
 const readAgainMs = 10_000;
 
-interface End {
-  readonly detail?: string | undefined;
-  readonly exitCode?: number | undefined;
-}
+type End = Pick<Cause, 'detail' | 'exitCode'>;
 
 export function isFailedStart({ detail = '', exitCode }: End, ledMs: number): boolean {
   if (exitCode === 0 || exitCode === timedOutExitCode) return false;

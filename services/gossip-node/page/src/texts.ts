@@ -1,24 +1,11 @@
 /** Formats numbers, lists and texts from other processes for display. */
-import { formatSpan } from '@herald/core/wording';
-
-/**
- * Matches invisible characters. Joiners after a non-ASCII character are exempt, because emoji and
- * some scripts need them.
- */
-const invisible = /(?!(?<=\P{ASCII})\p{Join_Control})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+import { formatSpan, visibleText } from '@herald/core/wording';
 
 /** Parses JSON from the node. Invisible characters are escaped, because they could reorder the text around them. */
 export function parseVisible(json: string): unknown {
   return JSON.parse(json, (_key, value: unknown) =>
-    typeof value === 'string' ? value.replace(invisible, escaped) : value,
+    typeof value === 'string' ? visibleText(value) : value,
   );
-}
-
-function escaped(character: string): string {
-  return character
-    .split('')
-    .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
-    .join('');
 }
 
 /** Keeps each number on one line with its unit. */
