@@ -38,4 +38,9 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'health.ts',
+    tests: ['./health'],
+    edits: [['K1', 'a result that is not ok passes', '.ok === false', '.ok === 0']],
+  },
 ];

@@ -15,7 +15,21 @@ export const lists = [
   {
     file: 'entries.ts',
     tests: ['packages/cli/src/secrets'],
-    edits: [['K12', "an earlier release's check is public", "rest['public'] !== true", 'false']],
+    edits: [
+      ['K12', "an earlier release's check is public", "rest['public'] !== true", 'false'],
+      [
+        'K12',
+        "an earlier release's step-down is public",
+        "code === 'step-down' && by === undefined",
+        'false',
+      ],
+      [
+        'K12',
+        'a stored reason keeps its password',
+        'withoutCredentials(textIn(value))',
+        'textIn(value)',
+      ],
+    ],
   },
   {
     file: 'list.ts',

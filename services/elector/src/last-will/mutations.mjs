@@ -189,4 +189,16 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: '../runtime.ts',
+    tests: ['./last-will'],
+    edits: [
+      [
+        'P16.7',
+        'a crash is recorded in any number of elections',
+        ' || histories.length > crashRecordsMax',
+        '',
+      ],
+    ],
+  },
 ];

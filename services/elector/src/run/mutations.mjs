@@ -133,4 +133,28 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'next-run.ts',
+    tests: ['packages/cli/src/secrets'],
+    edits: [
+      [
+        'K12',
+        "a missing command's name is stored",
+        'return publicTextOf(problem);',
+        'return problem.message;',
+      ],
+    ],
+  },
+  {
+    file: 'watch-command.ts',
+    tests: ['packages/cli/src/secrets'],
+    edits: [
+      [
+        'K12',
+        "a missing command's name is served",
+        'text: publicTextOf(problem)',
+        'text: fullText',
+      ],
+    ],
+  },
 ];
