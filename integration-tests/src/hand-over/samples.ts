@@ -1,4 +1,7 @@
-/** Restarts the samples of docs/HANDOVER.md under load, as they stand there. */
+/**
+ * Restarts the manual's servers under load, with uploads, compression and idle connections. `manual/recipes/` runs all
+ * recipes, but only before a release.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile, symlink, writeFile } from 'node:fs/promises';
@@ -23,7 +26,7 @@ import { beginUpload } from './upload.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const callers = 8;
-export const wholeService = 'Hono and gRPC';
+export const wholeService = 'A whole service';
 const payPath = '/shop.Payments/Pay';
 
 /** The code that the samples leave out. A payment fails if the database is closed while it runs. */
@@ -32,7 +35,7 @@ const files = {
   'service.js': `
     import { setTimeout as delay } from 'node:timers/promises';
     import { readFileSync } from 'node:fs';
-    import { compareTokens } from 'herald';
+    import { compareTokens, createElector, leaderGuard } from 'herald';
     const [etcd, cluster, listen, servicePort, stopTimeout, otherPort] = process.argv.slice(2);
     const log = (msg) => console.log(JSON.stringify({ msg }));
     let isOpen = true;
@@ -47,7 +50,12 @@ const files = {
     const [toBytes, toText] = [(text) => Buffer.from(text), String];
     export const payments = { pay: { path: '${payPath}', requestDeserialize: toText, responseSerialize: toBytes } };
     const elections = [{ name: 'payments', address: '127.0.0.1:' + port, metadata: { grpcPort: otherPort } }];
-    export const options = { etcd, cluster, listen, elections, ttlSeconds: 60, stopTimeoutMs: Number(stopTimeout), insecure: true };`,
+    export const options = { etcd, cluster, listen, elections, ttlSeconds: 60, stopTimeoutMs: Number(stopTimeout), insecure: true };
+    export let elector, guard;
+    export async function join() {
+      elector = await createElector(options);
+      guard = leaderGuard(elector, 'payments');
+    }`,
   fence: '0:0',
   'app.module.js': `
     import { Controller, Module, Post } from '@nestjs/common';
@@ -59,17 +67,31 @@ const files = {
     Module({ controllers: [Payments] })(AppModule);`,
 };
 
-const imports: Readonly<Record<string, string>> = {
-  NestJS: `import { NestFactory } from '@nestjs/core'; import { AppModule } from './app.module.js';`,
-  Express: `import plain from 'express';
+/** Replace a recipe's import of the same module, to add routes, compression and a check. */
+const wrappers: Readonly<Record<string, string>> = {
+  express: `import plain from 'express';
     const express = Object.assign(() => plain().get('/stream', (_, response) => response.write('open'))
       .post('/silent', () => {}).post('/early', (_, response) => response.end()), plain);`,
-  Fastify: `import plain from 'fastify'; import compress from '@fastify/compress';
+  fastify: `import plain from 'fastify'; import compress from '@fastify/compress';
     const made = plain(); await made.register(compress); const Fastify = () => made;`,
-  'node:http': `import { createServer } from 'node:http';`,
+  herald: `import { subscribe } from 'node:diagnostics_channel';
+    import * as herald from 'herald';
+    // Node warns of an eleventh listener, and a program's own middleware may have added ten.
+    const count = (each) => each.eventNames().flatMap((name) => each.listeners(name)).length;
+    function shutDownOnSignal(elector, server, close) {
+      let before;
+      const note = ({ request, response }) => (before = [request, response].map(count).join());
+      subscribe('http.server.request.start', note);
+      const closed = herald.shutDownOnSignal(elector, server, close);
+      subscribe('http.server.request.start', ({ request, response }) => {
+        if ([request, response].map(count).join() !== before) console.error('it adds a listener');
+      });
+      return closed;
+    }`,
 };
 
-const page = await readFile(join(root, 'docs/HANDOVER.md'), 'utf8');
+const read = (name: string): Promise<string> => readFile(join(root, 'docs', name), 'utf8');
+const page = (await read('HANDOVER.md')) + (await read('INTEGRATIONS.md'));
 
 export function sampleOf(heading: string): string {
   const words = `### ${heading}\n`;
@@ -80,26 +102,11 @@ export function sampleOf(heading: string): string {
 
 function mainOf(heading: string): string {
   if (heading === wholeService) return sampleOf(heading);
-  return `${imports[heading]}
-      import { database, options, pay, port } from './service.js';
-      import { subscribe } from 'node:diagnostics_channel';
-      import * as herald from 'herald';
-      const elector = await herald.createElector(options);
-      const guard = herald.leaderGuard(elector, 'payments');
-      const guarded = guard.middleware();
-      // Node warns of an eleventh listener, and a program's own middleware may have added ten.
-      const count = (each) => each.eventNames().flatMap((name) => each.listeners(name)).length;
-      function shutDownOnSignal(elector, server, close) {
-        let before;
-        const note = ({ request, response }) => (before = [request, response].map(count).join());
-        subscribe('http.server.request.start', note);
-        const closed = herald.shutDownOnSignal(elector, server, close);
-        subscribe('http.server.request.start', ({ request, response }) => {
-          if ([request, response].map(count).join() !== before) console.error('it adds a listener');
-        });
-        return closed;
-      }
-      ${sampleOf(heading)}`;
+  const wrapped = sampleOf(heading).replaceAll(
+    /^import .* from '(.*)';$/gm,
+    (line, name: string) => wrappers[name] ?? line,
+  );
+  return `import { join } from './service.js'; await join(); ${wrapped}`;
 }
 
 interface Payer extends Disposable {
@@ -110,7 +117,7 @@ interface Payer extends Disposable {
 function httpPayer(election: Election, isCompressed: boolean): Payer {
   return {
     async pay(signal) {
-      const answer = await election.fetch('/payments', { method: 'POST', body: 'order', signal });
+      const answer = await election.fetch('/payments', { method: 'POST', body: '{}', signal });
       const text = await answer.text();
       assert.ok(answer.ok, `${answer.status} ${text}`);
       assert.equal(answer.headers.has('content-encoding'), isCompressed);

@@ -1,4 +1,4 @@
-/** The samples of docs/HANDOVER.md that use the middleware. */
+/** The recipes of docs/INTEGRATIONS.md that use the middleware. */
 import { after, before, describe, test } from 'node:test';
 import { startEtcd, type EtcdServer } from '@herald/testbed';
 import { replaceCopies } from './samples.ts';

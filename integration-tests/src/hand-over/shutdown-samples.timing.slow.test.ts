@@ -1,4 +1,4 @@
-/** The samples of docs/HANDOVER.md that give the guard a function, each with compression. */
+/** The manual's servers that give the guard a function, each with compression. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { startEtcd, type EtcdServer } from '@herald/testbed';
