@@ -49,7 +49,7 @@ test('"herald elector" and "herald run" take --survive-outage or its variable, a
     assert.ok(outcome.kind === 'options');
     assert.equal(outcome.options.surviveOutageMs, 30_000);
   }
-  const once = ['nightly', '--schedule', '0 3 * * *'];
+  const once = ['nightly', '--insecure', '--schedule', '0 3 * * *'];
   const byFlag = readCommandLine(onceCommand, [...once, ...flag, '--', 'true'], {});
   assert.ok(byFlag.kind === 'refused');
   assert.equal(byFlag.problems[0]?.field, '--survive-outage');
