@@ -1,7 +1,12 @@
 /** `guard.respond` on the real Hono and Fastify, each with compression. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import type { Server, ServerResponse } from 'node:http';
+import {
+  request as httpRequest,
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import { Readable } from 'node:stream';
 import { describe, test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -180,6 +185,57 @@ describe('P12.12: guard.respond', () => {
       assert.ok(term.has());
       await Promise.all([assert.rejects(reader.read()), kit.revoke()]);
     }
+  });
+
+  test('Fastify: a refusal has the headers of hooks, and is sent once even if the reply was hijacked', async (t) => {
+    const guard = leaderGuard('orders');
+    const logged: string[] = [];
+    const app = Fastify({
+      logger: { level: 'warn', stream: { write: (line) => logged.push(line) } },
+    })
+      .addHook(
+        'onRequest',
+        async (_, reply) => void reply.headers({ early: 'a', 'cache-control': 'public' }),
+      )
+      .addHook('onSend', async (_, reply) => void (await nextTurn(), reply.header('late', 'b')))
+      .all('/', (_, reply) => guard.respond(reply, () => 'ran'))
+      .all('/hijacked', (_, reply) => guard.respond(reply.hijack(), () => 'ran'));
+    const url = await app.listen({ host: '127.0.0.1', port: 0 });
+    t.after(() => app.close());
+    for (const method of ['GET', 'HEAD', 'POST']) {
+      const answer = await fetch(url, { method });
+      const names = ['early', 'late', 'cache-control', 'herald-reason'];
+      assert.deepEqual(
+        [answer.status, ...names.map((name) => answer.headers.get(name)), await answer.text()],
+        [
+          421,
+          'a',
+          'b',
+          'no-store',
+          'NOT_LEADER',
+          method === 'HEAD' ? '' : 'this server does not lead orders\n',
+        ],
+      );
+      assert.equal((await fetch(`${url}/hijacked`, { method })).status, 421);
+    }
+    assert.deepEqual(logged, []);
+  });
+
+  test('Fastify: a refusal leaves at once, and its connection stays until the upload has arrived', async (t) => {
+    const app = Fastify().post('/', (_, reply) =>
+      leaderGuard('orders').respond(reply, () => 'ran'),
+    );
+    app.addContentTypeParser('*', (_request, _body, done) => done(null));
+    const url = await app.listen({ host: '127.0.0.1', port: 0 });
+    t.after(() => app.close());
+    const upload = httpRequest(url, { method: 'POST', headers: { 'content-type': 'a/b' } });
+    upload.write('first');
+    const [, response] = (await once(app.server, 'request')) as [unknown, ServerResponse];
+    const [answer] = (await once(upload, 'response')) as [IncomingMessage];
+    assert.deepEqual([answer.statusCode, response.writableEnded], [421, false]);
+    upload.end('second');
+    await once(response, 'finish');
+    answer.resume();
   });
 
   test("Hono's app.request() and Fastify's inject() need no server", async () => {

@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { callerIn } from '@herald/wire';
 import { FencedError } from '../errors.ts';
 import { GuardedCall, type CallGuard, type GuardedWork } from './guarded-call.ts';
-import { refuse, type HttpSettings } from './http-refusal.ts';
+import { endAfterUpload, refuse, sendAnswer, type HttpSettings } from './http-refusal.ts';
 import { admit } from './middleware.ts';
 
 /** The part of Fastify's `reply` that a guard uses. */
@@ -21,12 +21,13 @@ export async function respondToReply<T>(
   reply: GuardedReply,
   work: GuardedWork<T>,
   settings: HttpSettings,
-): Promise<T | undefined> {
+): Promise<T> {
   const raw: unknown = reply.raw;
   const response = raw as ServerResponse;
   const call = new GuardedCall(guard, 'promise');
   const state = endWaitAfterClose(reply, response, call);
-  if (!admit(guard, call, response.req, response, settings)) return undefined;
+  const send = senderOf(reply);
+  if (!admit(guard, call, response.req, response, settings, send)) return reply as T;
   try {
     // As in Fastify, a function that returns neither a promise nor a value answers through `reply`, perhaps later.
     return await call.run((leadership) => {
@@ -35,9 +36,36 @@ export async function respondToReply<T>(
     });
   } catch (error) {
     if (!(error instanceof FencedError) || state.isSent || response.headersSent) throw error;
-    refuse(guard, guard.refusal(callerIn(response.req.headers)), response.req, response, settings);
-    return undefined;
+    refuse(
+      guard,
+      guard.refusal(callerIn(response.req.headers)),
+      response.req,
+      response,
+      settings,
+      send,
+    );
+    return reply as T;
   }
+}
+
+interface FullReply {
+  readonly sent: boolean;
+  code(status: number): { headers(headers: object): { send(body: string): unknown } };
+}
+
+/** Sends the guard's own answer through `reply`, so that it gets the headers of hooks, such as those of CORS. */
+function senderOf(reply: GuardedReply & Partial<FullReply>): typeof sendAnswer {
+  return (request, response, answer) => {
+    // A hijacked reply sends nothing.
+    if (reply.sent !== false) return sendAnswer(request, response, answer);
+    const end = response.end.bind(response);
+    response.end = (body?: unknown) => {
+      response.end = end;
+      endAfterUpload(request, response, (body ?? '') as string);
+      return response;
+    };
+    reply.code?.(answer.status).headers(answer.headers).send(answer.body);
+  };
 }
 
 /**

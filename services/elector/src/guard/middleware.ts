@@ -16,7 +16,7 @@ import {
   onLateEnd,
   socketOf,
 } from './http-exchange.ts';
-import { refuse, type HttpSettings } from './http-refusal.ts';
+import { refuse, type sendAnswer, type HttpSettings } from './http-refusal.ts';
 import { eventStream, upgradedStream } from './http-stream.ts';
 import type { Connection } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
@@ -48,13 +48,14 @@ export function admit(
   request: IncomingMessage,
   response: ServerResponse,
   settings: HttpSettings,
+  send?: typeof sendAnswer,
 ): boolean {
   const isWaiting = (): boolean => !isReading(request.method) && !response.headersSent;
   // Express removes a router's own path from `url`.
   const { method = '', url = '', originalUrl = url } = request as RoutedRequest;
   const refusal = call.begin(callerIn(request.headers), isWaiting, `${method} ${originalUrl}`);
   if (refusal !== undefined) {
-    refuse(guard, refusal, request, response, settings);
+    refuse(guard, refusal, request, response, settings, send);
     return false;
   }
   const stream = (toEnd: (() => ResponseStream) | undefined, isWork = false): void =>

@@ -253,12 +253,7 @@ export const lists = [
     file: 'middleware.ts',
     tests: ['./hand-over'],
     edits: [
-      [
-        'P8.2',
-        'a refused HTTP request reaches its handler',
-        'settings);\n    return false;',
-        'settings);',
-      ],
+      ['P8.2', 'a refused HTTP request reaches its handler', 'send);\n    return false;', 'send);'],
     ],
   },
   {
