@@ -8,7 +8,8 @@ const words = (text) => text.split(/\s+/);
 const usualExports = {
   herald: words(`createElector ElectorOptions ElectionOptions EtcdOptions EtcdTls EtcdUser Elector
     Candidacy Leadership GracefulOptions StepDownOptions ScheduleOptions DueRun shutDownOnSignal
-    leaderGuard LeaderGuard GuardMiddlewareOptions GuardInterceptorOptions Fence fence compareTokens`),
+    leaderGuard LeaderGuard GuardMiddlewareOptions GuardInterceptorOptions FencedError Fence fence
+    compareTokens`),
   'herald/testing': words('startTestEtcd initCluster createTestElector'),
   '@herald/client': words(`createClient ClientOptions SecurityOptions HttpOptions AllowTargets
     Election Client CallOptions GetLeaderOptions LeaderResult LeaderFacts LeaderRequestInit
@@ -27,6 +28,7 @@ const rareMembers = {
   Elector: words('member history'),
   Candidacy: words('election epoch place trouble double version profile ledForMs job'),
   LeaderGuard: words('election'),
+  FencedError: words('code'),
   ClientOptions: words(`attemptTimeoutMs hedgeDelayMs backoffBaseMs backoffCapMs lastAnswerMs
     transport clock random`),
   Election: words('electionName isClosed follow hear convergence'),

@@ -59,13 +59,13 @@ describe('the payments service', { timeout: 60_000 }, () => {
     assert.deepEqual([...payments.keys()], ['a']);
   });
 
-  it('answers 421 if the fence refuses the write, and 500 if the outcome is unknown', async (t) => {
+  it('answers 500 if the fence refuses the write, or the database fails', async (t) => {
     const { campaign, kit, pay } = await start(t, {
       add: (_, { id }) => Promise.reject(id === 'fenced' ? new FencedError() : new Error('lost')),
     });
     campaign();
     await kit.grant();
-    assert.deepEqual([await pay('fenced'), await pay('lost')], [421, 500]);
+    assert.deepEqual([await pay('fenced'), await pay('lost')], [500, 500]);
   });
 
   it('finishes a call in progress before it hands over', async (t) => {

@@ -34,7 +34,8 @@ export async function addService(app: FastifyInstance, store: Store, sendToBank:
   const preHandler: preHandlerHookHandler = ({ raw }, reply, next) => guarded(raw, reply.raw, next);
   app.get('/feed', { websocket: true, preHandler }, () => undefined);
 
-  // A standby answers 421, and so does a leader whose store throws FencedError. Herald's client then repeats the call.
+  // A standby answers 421, and Herald's client retries the call at the leader. If the store throws FencedError, the
+  // caller learns that the outcome is unknown. It may send the payment again, because its id is stored only once.
   app.post<{ Body: Payment }>('/payments', { schema: { body } }, ({ body: { id, cents } }, reply) =>
     guard.respond(reply, async ({ token }) => {
       if (!(await store.add(token, { id, cents }))) return reply.code(409).send();

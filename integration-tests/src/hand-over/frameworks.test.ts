@@ -11,6 +11,8 @@ import { Readable } from 'node:stream';
 import { describe, test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fastifyCompress from '@fastify/compress';
+import { NotLeaderError } from '@herald/client';
+import { createTestTier } from '@herald/client/testing';
 import { eventually, portOf } from '@herald/testbed';
 import { getRequestListener, serve } from '@hono/node-server';
 import Fastify, { type FastifyReply } from 'fastify';
@@ -21,7 +23,7 @@ import { compress } from 'hono/compress';
 import { stream, streamSSE } from 'hono/streaming';
 
 const large = { text: 'a'.repeat(200_000) };
-const fenced = () => Promise.reject(new FencedError());
+const fenced = () => Promise.reject(new FencedError('fenced', { wroteNothing: true }));
 
 type Start = (guard: LeaderGuard, before: () => Promise<void>) => Promise<Server>;
 
@@ -153,7 +155,24 @@ describe('P12.12: guard.respond', () => {
     assert.ok(!term.has());
   });
 
-  test('P8.2: FencedError is a refusal, unless an answer was sent', async (t) => {
+  test('P8.2: a call whose second write was fenced fails with mayHaveRun, and runs once', async (t) => {
+    for (const framework of [hono, fastify]) {
+      const work = t.mock.fn(() => Promise.reject(new FencedError()));
+      const { server, untilIdle } = await lead(t, framework(work));
+      const tier = createTestTier({ election: 'orders' });
+      tier.elect({ address: `127.0.0.1:${portOf(server)}` });
+      await using client = tier.createClient({ timeoutMs: 60_000 });
+      // Without the caller's token, because the test tier and the test elector count their epochs separately.
+      const posting = client.withLeader(async ({ address }) =>
+        NotLeaderError.throwIfRefused(await fetch(`http://${address}`, { method: 'POST' })),
+      );
+      await assert.rejects(posting, { code: 'UNREACHABLE', mayHaveRun: true });
+      assert.equal(work.mock.callCount(), 1);
+      await untilIdle();
+    }
+  });
+
+  test('P8.2: FencedError with wroteNothing is a refusal, unless an answer was sent', async (t) => {
     for (const start of [hono(fenced), fastify(fenced)]) {
       const { post, untilIdle } = await lead(t, start);
       const { headers, status } = await post();

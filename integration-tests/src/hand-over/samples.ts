@@ -292,7 +292,7 @@ export async function replaceCopies(
   if (grpc !== undefined) {
     await writeFile(join(folder.path, 'fence'), '4000000000:1');
     const refused = await fetch(`http://127.0.0.1:${ports[0]}/payments`, { method: 'POST' });
-    assert.equal(refused.status, 421);
+    assert.deepEqual([refused.status, refused.headers.get('herald-outcome')], [500, 'unknown']);
   }
   return longestPauseMs;
 }

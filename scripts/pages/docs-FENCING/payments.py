@@ -25,7 +25,7 @@ class Payments(BaseHTTPRequestHandler):
         token = leadership()
         leads = token is not None and token >= known  # the guard
         written = leads and db.execute(WRITE, (self.path, amount, *token)).rowcount  # the fence
-        self.send_response(200 if written else 421)  # 421: nothing was done, the caller may go elsewhere
+        self.send_response(200 if written else 421)  # 421 claims no effect: after an earlier write, answer 500
         self.end_headers()
 
 HTTPServer(("127.0.0.1", 8080), Payments).serve_forever()

@@ -100,6 +100,15 @@ test('throwIfRefused throws only if the response is a 421 or an error with valid
   assert.doesNotThrow(check({ status: 425, headers: { ...mark, 'herald-epoch': 'soon' } }));
 });
 
+test("P5.3: the guard's answer for an unknown outcome counts as a lost connection, also within a library's error", () => {
+  const response = { status: 500, headers: { 'herald-outcome': 'unknown' } };
+  const isLost = (error: unknown): boolean => readSocketFailure(error, at)?.kind === 'lost';
+  assert.throws(() => NotLeaderError.throwIfRefused(response), isLost);
+  assert.ok(isLost(Object.assign(new Error('status 500'), { response })));
+  assert.doesNotThrow(() => NotLeaderError.throwIfRefused({ status: 500, headers: {} }));
+  assert.doesNotThrow(() => NotLeaderError.throwIfRefused({ ...response, status: 200 }));
+});
+
 test("undici's UND_ERR_INFO counts as a lost connection only if the server ended the stream", () => {
   for (const [message, kind] of [
     ['HTTP/2: "GOAWAY" frame received with code 0', 'lost'],

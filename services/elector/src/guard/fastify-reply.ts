@@ -3,7 +3,13 @@ import type { ServerResponse } from 'node:http';
 import { callerIn } from '@herald/wire';
 import { FencedError } from '../errors.ts';
 import { GuardedCall, type CallGuard, type GuardedWork } from './guarded-call.ts';
-import { endAfterUpload, refuse, sendAnswer, type HttpSettings } from './http-refusal.ts';
+import {
+  endAfterUpload,
+  refuse,
+  sendAnswer,
+  unknownOutcome,
+  type HttpSettings,
+} from './http-refusal.ts';
 import { admit } from './middleware.ts';
 
 /** The part of Fastify's `reply` that a guard uses. */
@@ -24,10 +30,11 @@ export async function respondToReply<T>(
 ): Promise<T> {
   const raw: unknown = reply.raw;
   const response = raw as ServerResponse;
+  const request = response.req;
   const call = new GuardedCall(guard, 'promise');
   const state = endWaitAfterClose(reply, response, call);
   const send = senderOf(reply);
-  if (!admit(guard, call, response.req, response, settings, send)) return reply as T;
+  if (!admit(guard, call, request, response, settings, send)) return reply as T;
   try {
     // As in Fastify, a function that returns neither a promise nor a value answers through `reply`, perhaps later.
     return await call.run((leadership) => {
@@ -36,14 +43,9 @@ export async function respondToReply<T>(
     });
   } catch (error) {
     if (!(error instanceof FencedError) || state.isSent || response.headersSent) throw error;
-    refuse(
-      guard,
-      guard.refusal(callerIn(response.req.headers)),
-      response.req,
-      response,
-      settings,
-      send,
-    );
+    const refusal = error.wroteNothing && guard.refusal(callerIn(request.headers));
+    if (refusal) refuse(guard, refusal, request, response, settings, send);
+    else send(request, response, unknownOutcome);
     return reply as T;
   }
 }

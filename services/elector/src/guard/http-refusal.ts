@@ -33,6 +33,13 @@ export interface HttpAnswer {
   readonly body: string;
 }
 
+/** The answer after a `FencedError`. It has no header of a refusal, so no client or proxy takes it for one. */
+export const unknownOutcome: HttpAnswer = {
+  status: 500,
+  headers: { 'herald-outcome': 'unknown', 'content-type': 'text/plain; charset=utf-8' },
+  body: 'a fence refused a write, so the call may have had a part of its effect\n',
+};
+
 const misdirectedRequest = 421;
 
 const grpcType = /^application\/grpc(?:[+;]|$)/i;

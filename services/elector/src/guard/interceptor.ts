@@ -4,7 +4,7 @@
  *
  * Rule P8.2: NOT_LEADER means that the call did not run, so its caller may send it elsewhere. Once
  * the handler runs, the guard never ends a call that way, because it may have taken effect. Only the handler can say
- * otherwise, by throwing `FencedError`.
+ * otherwise, by throwing a `FencedError` with `wroteNothing`.
  *
  * Rule P8.5: If the option `guards` throws, the call is guarded.
  */

@@ -116,7 +116,7 @@ export class LeaderGuard {
    * Runs `work` if this elector leads, in any protocol. A hand-over waits for its promise as for the body of a loop.
    *
    * @param caller As in `check`.
-   * @throws ElectorError `NOT_LEADER` if the work did not run, or threw `FencedError`
+   * @throws ElectorError `NOT_LEADER` if the work did not run, or threw a `FencedError` with `wroteNothing`
    */
   async run<T>(work: GuardedWork<T>, caller?: CallerLike | TokenLike | string): Promise<T> {
     checked(() => takeFunction(work, 'work'));
@@ -128,7 +128,9 @@ export class LeaderGuard {
     try {
       return await call.run(work);
     } catch (error) {
-      throw error instanceof FencedError ? notLeader({ cause: error }) : error;
+      throw error instanceof FencedError && error.wroteNothing
+        ? notLeader({ cause: error })
+        : error;
     }
   }
 
@@ -206,7 +208,7 @@ export class LeaderGuard {
   }
 
   /**
-   * The refusal for a call that did not run, for example because a fence rejected its write. It names the newest known
+   * The refusal for a call that has had no effect, for example because a fence rejected its only write. It names the newest known
    * leader, or when to retry.
    */
   refusal(given?: CallerLike | TokenLike | string): NotLeader {

@@ -307,6 +307,7 @@ export const lists = [
         'if (isWhole || response.body === null) {',
         'if (true) {',
       ],
+      ['P8.2', 'every FencedError of a Request is a refusal', 'if (error.wroteNothing) ', ''],
       ['P12.12', 'a large body is read ahead', ' && bytes <= bufferedBytesMax', ''],
       ['P12.12', 'a dropped body is awaited for ever', 'if (isUnread())', 'if (false)'],
       [
@@ -348,6 +349,7 @@ export const lists = [
         'false ?',
       ],
       ['P8.2', 'a reply that was sent is refused', ' || state.isSent', ''],
+      ['P8.2', 'every FencedError of a reply is a refusal', 'error.wroteNothing && ', ''],
     ],
   },
   {
@@ -360,7 +362,7 @@ export const lists = [
         ' && readNotLeader(error) === undefined',
         '',
       ],
-      ['P8.2', 'FencedError is no refusal in gRPC', 'error instanceof FencedError', 'false'],
+      ['P8.2', 'every FencedError is a refusal in gRPC', 'if (error.wroteNothing)', 'if (true)'],
     ],
   },
   {
@@ -373,6 +375,7 @@ export const lists = [
         'if (isMeant && own !== undefined &&',
         'if (isMeant && (own !== undefined || !this.#candidacy) &&',
       ],
+      ['P8.2', 'every FencedError of a function is a refusal', ' && error.wroteNothing', ''],
     ],
   },
   {

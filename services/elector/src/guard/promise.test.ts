@@ -37,7 +37,9 @@ async function lead(t: TestContext) {
 
 const post = (init?: RequestInit) => new Request('http://a.test/', { method: 'POST', ...init });
 const never = () => new Promise<never>(() => undefined);
-const fenced = () => Promise.reject(new FencedError());
+const firstWrite = new FencedError('fenced', { wroteNothing: true });
+const fenced = () => Promise.reject(firstWrite);
+const fencedLater = () => Promise.reject(new FencedError());
 const options = { timeout: patienceMs };
 
 describe('P12.12: guard.run', options, () => {
@@ -60,9 +62,10 @@ describe('P12.12: guard.run', options, () => {
     assert.ok(!term.has());
   });
 
-  test('rejects as a refusal only after FencedError, and for a caller that is ahead', async (t) => {
+  test('rejects as a refusal only if nothing was written, and for a caller that is ahead', async (t) => {
     const { guard, term, token } = await lead(t);
     await assert.rejects(guard.run(fenced), { code: 'NOT_LEADER' });
+    await assert.rejects(guard.run(fencedLater), FencedError);
     await assert.rejects(
       guard.run(() => assert.fail('lost')),
       { message: 'lost' },
@@ -92,7 +95,7 @@ describe('P12.12: guard.respond to a Request', options, () => {
     return { response: new Response(readable, { headers }), writer: writable.getWriter() };
   }
 
-  test('P8.2: refuses after FencedError once the upload has arrived, and passes on other errors', async (t) => {
+  test('P8.2: refuses after a fenced first write once the upload has arrived, and passes on other errors', async (t) => {
     const { guard, term } = await lead(t);
     const request = post({ body: 'order' });
     const { headers, status } = await guard.respond(request, fenced, { status: 425 });
@@ -106,6 +109,15 @@ describe('P12.12: guard.respond to a Request', options, () => {
       { code: 'NOT_LEADER' },
     );
     assert.ok(!term.has());
+  });
+
+  test('P8.2: reports an unknown outcome after any other FencedError', async (t) => {
+    const { guard, term } = await lead(t);
+    const { headers, status } = await guard.respond(post(), () => guard.run(fencedLater), {
+      status: 425,
+    });
+    const own = [...headers].filter(([name]) => name.startsWith('herald-'));
+    assert.deepEqual([status, own, term.has()], [500, [['herald-outcome', 'unknown']], false]);
   });
 
   test('refuses a caller that knows a later leader', async (t) => {
@@ -278,10 +290,11 @@ describe('P12.12: guard.unary', options, () => {
     };
   }
 
-  test('P8.2: answers NOT_LEADER only if the work did not run, or threw FencedError', async (t) => {
+  test('P8.2: answers NOT_LEADER only if the work did not run, or wrote nothing', async (t) => {
     const { guard, kit, term, token } = await lead(t);
     const errors: Record<string, unknown> = {
-      fenced: new FencedError(),
+      fenced: firstWrite,
+      fencedLater: new FencedError(),
       forwarded: Object.assign(new Error('refused elsewhere'), notLeaderStatus(guard.refusal())),
       missing: { code: status.NOT_FOUND },
       nothing: undefined,
@@ -299,6 +312,7 @@ describe('P12.12: guard.unary', options, () => {
     assert.deepEqual(await Promise.all(['ok', ...Object.keys(errors)].map(outcome)), [
       String(token.epoch),
       'refused',
+      status.UNAVAILABLE,
       status.UNKNOWN,
       status.NOT_FOUND,
       status.UNKNOWN,

@@ -1,10 +1,16 @@
 /** The guard for a handler of gRPC that answers once. */
-import type { handleUnaryCall, ServerUnaryCall, ServiceError } from '@grpc/grpc-js';
+import {
+  status,
+  type handleUnaryCall,
+  type ServerUnaryCall,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
 import { callerIn, notLeaderStatus, readNotLeader } from '@herald/wire';
 import { FencedError } from '../errors.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { GuardedCall, type CallGuard } from './guarded-call.ts';
+import { unknownOutcome } from './http-refusal.ts';
 
 /** The work of a unary method. Its result is the response. */
 export type UnaryWork<Request, Response> = (
@@ -31,11 +37,11 @@ export function guardUnary<Request, Response>(
     guarded
       .run((leadership) => work(call, leadership))
       .then((response) => answer(null, response))
-      .catch((error: unknown) =>
-        answer(
-          error instanceof FencedError ? notLeaderStatus(guard.refusal(caller)) : failureOf(error),
-        ),
-      );
+      .catch((error: unknown) => {
+        if (!(error instanceof FencedError)) answer(failureOf(error));
+        else if (error.wroteNothing) answer(notLeaderStatus(guard.refusal(caller)));
+        else answer({ code: status.UNAVAILABLE, details: unknownOutcome.body.trim() });
+      });
   };
 }
 
