@@ -1,13 +1,20 @@
 /** Stock gRPC clients follow a leader by xDS, without any code of Herald. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseClusterName, parseElectionName, parseNodeId, type LeaderRecord } from '@herald/core';
+import {
+  parseAddress,
+  splitAddress,
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  type LeaderRecord,
+} from '@herald/core';
 import { createGossipNode, type GossipNode } from '@herald/gossip-node';
 import { spreadOf } from '@herald/lab';
 import { eventually, patienceMs, temporaryFolder } from '@herald/testbed';
 import { whyMissing } from '../deploy/tools.ts';
 import { Replica } from './replica.ts';
-import { startClient, stockClients } from './stock-clients.ts';
+import { python, startClient, stockClients } from './stock-clients.ts';
 
 const cluster = parseClusterName('xds');
 const election = parseElectionName('payments');
@@ -25,7 +32,7 @@ class Election {
     this.#node = node;
   }
 
-  lead({ address }: Replica): void {
+  lead({ address }: Pick<Replica, 'address'>): void {
     this.#epoch = ++this.#revision;
     const leader = { id: issuer, address, metadata: {} };
     const validityMs = 3_600_000;
@@ -87,6 +94,13 @@ for (const [index, { install, language }] of stockClients.entries()) {
       assert.equal(a.calls + b.calls, calls);
       election.lead(b);
       await b.called();
+
+      if (language !== python.language) return;
+      election.lead({ address: parseAddress('127.0.0.1:1') });
+      const target = `xds:///payments:${splitAddress(a.address).port}`;
+      await using second = await startClient([...command, target], folder.path, server);
+      await a.called();
+      assert.deepEqual(second.failures, []);
     });
   });
 }

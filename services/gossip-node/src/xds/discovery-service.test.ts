@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { isDeepStrictEqual } from 'node:util';
 import {
   credentials,
   loadPackageDefinition,
@@ -224,4 +225,20 @@ test('an invalid request is refused with the field that is wrong', async () => {
   const { code, details } = await follower.ended;
   assert.equal(code, status.INVALID_ARGUMENT);
   assert.match(details, /resource_names: must have at most 256 entries/);
+});
+
+test("a name with a port means that port of the leader's host, and nobody while nobody leads", async () => {
+  await using node = await start();
+  lead(node, 1, '10.0.0.1:8080');
+  using follower = new Follower(node.address);
+  const until = async (...expected: string[]): Promise<void> => {
+    while (!isDeepStrictEqual(await follower.next(), expected));
+  };
+  follower.ask(['payments', 'payments:9090', 'payments:65536']);
+  const invalid = 'payments:65536=127.0.0.1:1';
+  await until('payments=10.0.0.1:8080', 'payments:9090=10.0.0.1:9090', invalid);
+  lead(node, 2, '[fd00::2]:8081');
+  await until('payments=fd00::2:8081', 'payments:9090=fd00::2:9090', invalid);
+  node.member.publish({ kind: 'vacancy', election, version: versionOf(2, 3), issuer });
+  await until('payments=127.0.0.1:1', 'payments:9090=127.0.0.1:1', invalid);
 });

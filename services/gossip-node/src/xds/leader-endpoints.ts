@@ -52,7 +52,7 @@ interface ElectionSubscription {
   endpoint: Resolved | undefined;
 }
 
-/** Watches each election once, however many streams follow it. */
+/** Watches once for each name, however many streams follow it. A name is an election, perhaps with a port: `orders:9090`. */
 export class LeaderEndpoints {
   readonly #member: LeaderSource;
   readonly #followed = new Map<string, ElectionSubscription>();
@@ -90,13 +90,13 @@ export class LeaderEndpoints {
       endpoint: undefined,
     };
     this.#followed.set(name, followed);
-    const election = tryRead(() => parseElectionName(name));
-    if (election === undefined) followed.endpoint = nowhere;
-    else void this.#watch(election, followed);
+    const target = tryRead(() => parseTarget(name));
+    if (target === undefined) followed.endpoint = nowhere;
+    else void this.#watch(target, followed);
     return followed;
   }
 
-  async #watch(election: ElectionName, followed: ElectionSubscription): Promise<void> {
+  async #watch({ election, port }: Target, followed: ElectionSubscription): Promise<void> {
     const options = { signal: followed.ended.signal, repeatMs: lookUpEveryMs };
     let joinedAnswers = 0;
     for await (const answer of this.#member.watch(election, options)) {
@@ -107,7 +107,7 @@ export class LeaderEndpoints {
       }
       const { address: addressBefore, endpoint: before } = followed;
       const address = addressOf(answer);
-      const found = address === undefined ? nowhere : await endpointAt(address);
+      const found = address === undefined ? nowhere : await endpointAt(address, port);
       // While the name cannot be resolved, the leader keeps its last address.
       const endpoint =
         found ?? (before === undefined || address === addressBefore ? before : nowhere);
@@ -118,6 +118,14 @@ export class LeaderEndpoints {
   }
 }
 
+type Target = ReturnType<typeof parseTarget>;
+
+function parseTarget(name: string): { readonly election: ElectionName; readonly port?: number } {
+  const { host, port } = splitAddress(name);
+  if (!(port >= 1 && port <= 65_535)) return { election: parseElectionName(name) };
+  return { election: parseElectionName(host), port };
+}
+
 /** The leader's address, if the leader's record has not expired and the address is `host:port`. */
 function addressOf({ carried, status }: LeaderAnswer): Address | undefined {
   const record = carried?.sealed.record;
@@ -126,8 +134,9 @@ function addressOf({ carried, status }: LeaderAnswer): Address | undefined {
 }
 
 /** Undefined if the host is not found within `lookUpTimeoutMs`. */
-async function endpointAt(address: Address): Promise<Resolved | undefined> {
-  const { host, port } = splitAddress(address);
+async function endpointAt(address: Address, otherPort?: number): Promise<Resolved | undefined> {
+  const { host, port: ownPort } = splitAddress(address);
+  const port = otherPort ?? ownPort;
   if (isIP(host) !== 0) return { host, port, addresses: [host] };
   const found = lookUpIPv4First(host).catch(() => undefined);
   const addresses = await Promise.race([found, delay(lookUpTimeoutMs, undefined, { ref: false })]);
