@@ -120,6 +120,42 @@ describe('P12.12: guard.respond to a Request', options, () => {
     assert.deepEqual([status, own, term.has()], [500, [['herald-outcome', 'unknown']], false]);
   });
 
+  test('states the length of a body that was given whole, and leaves the framing of others alone', async (t) => {
+    const { guard } = await lead(t);
+    const closedStream = (count: number) =>
+      new ReadableStream({
+        start(output) {
+          for (let i = 0; i < count; i++) output.enqueue(Buffer.from('ab'));
+          output.close();
+        },
+      });
+    const chunked = { headers: { 'transfer-encoding': 'chunked' } };
+    for (const [response, expected] of [
+      [new Response('grüß'), '6'],
+      [new Response(new Uint8Array(1e6)), '1000000'],
+      [new Response(closedStream(3)), '6'],
+      [new Response('a', chunked), null],
+      [source().response, null],
+    ] as const)
+      assert.equal(
+        (await guard.respond(post(), () => response)).headers.get('content-length'),
+        expected,
+      );
+  });
+
+  test('warns once that it cannot close a WebSocket, unless streams may stay', async (t) => {
+    const { guard } = await lead(t);
+    const { mock } = t.mock.method(process, 'emitWarning', () => undefined);
+    const upgrade = () => post({ method: 'GET', headers: { upgrade: 'WebSocket' } });
+    await guard.respond(upgrade(), () => new Response(), { endStreams: false });
+    await guard.respond(upgrade(), () => new Response('no socket here'));
+    await guard.respond(post(), () => new Response());
+    assert.equal(mock.callCount(), 0);
+    for (let i = 0; i < 2; i++) await guard.respond(upgrade(), () => new Response());
+    assert.equal(mock.callCount(), 1);
+    assert.match(String(mock.calls[0]?.arguments[0]), /cannot close a WebSocket/);
+  });
+
   test('refuses a caller that knows a later leader', async (t) => {
     const { guard, token } = await lead(t);
     const headers = {

@@ -2,7 +2,7 @@
  * The guard for a handler that takes a standard `Request` and returns a `Response`. No connection is visible here, so an
  * answer has left when the server has read its body to the end, or has cancelled it.
  */
-import { callerIn } from '@herald/wire';
+import { callerIn, warnOnce } from '@herald/wire';
 import { timeLimit } from '@herald/wire/clock';
 import { FencedError } from '../errors.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
@@ -17,6 +17,9 @@ const bufferedBytesMax = 65_536;
 /** If no server has begun to read a body by then, it was dropped, as for HEAD or by a middleware. */
 const unreadMs = 500;
 
+const webSocketWarning =
+  "guard.respond cannot close a WebSocket, so it stays with a former leader: close it at the leader's signal, pass each message through guard.run, and set endStreams: false (see INTEGRATIONS.md)";
+
 export async function respondToRequest(
   guard: CallGuard,
   request: Request,
@@ -29,7 +32,9 @@ export async function respondToRequest(
   let refusal = call.begin(caller, isWaiting, `${request.method} ${request.url}`);
   if (refusal === undefined) {
     try {
-      return follow(call, request, await call.run(work), settings);
+      // Deno hides the headers after an upgrade.
+      const isUpgrade = /^websocket$/i.test(request.headers.get('upgrade') ?? '');
+      return await follow(call, request, await call.run(work), settings, isUpgrade);
     } catch (error) {
       call.close();
       if (!(error instanceof FencedError)) throw error;
@@ -49,21 +54,27 @@ export async function respondToRequest(
 }
 
 /** Returns the same answer, with a body that reports its end to `call`. */
-function follow(
+async function follow(
   call: GuardedCall,
   request: Request,
   response: Response,
   { endStreams }: HttpSettings,
-): Response {
+  isUpgrade: boolean,
+): Promise<Response> {
   // Bun's handlers return nothing for a WebSocket.
-  const isWhole = (response as Response | undefined) === undefined || isSmallText(response);
+  const given = (response as Response | undefined) === undefined ? null : bodyGivenTo(response);
+  const isWhole = given === null || (typeof given === 'string' && given.length <= bufferedBytesMax);
   // Read the headers first, because Bun derives the type of a file from a body that is still untouched.
   const type = isWhole ? null : response.headers.get('content-type');
   if (isWhole || response.body === null) {
+    if (endStreams && isUpgrade) warnOnce(webSocketWarning);
     call.close();
     return response;
   }
-  const { body, cancel, isUnread, stream } = relay(response.body.getReader(), call);
+  // Bun chooses a missing type only as it sends the original body, so read a copy.
+  const isUntyped = type === null && 'bun' in process.versions;
+  const reader = ((isUntyped && response.clone().body) || response.body).getReader();
+  const { body, cancel, isUnread, length, stream } = relay(reader, call);
   if (isEventStream(type))
     call.stream(endStreams ? () => stream : undefined, !isReading(request.method));
   const forgetIfDropped = (): void => {
@@ -74,10 +85,16 @@ function follow(
       call.onClose = afterRealMs(unreadMs, forgetIfDropped, { ref: false });
   };
   call.onClose = afterRealMs(unreadMs, forgetIfDropped, { ref: false });
+  const bytes = isEventStream(type) || given instanceof ReadableStream ? Infinity : await length();
+  if (isUntyped && bytes <= bufferedBytesMax) return response;
   const relayed = new Response(body, response);
-  // Bun adds the type of a text only as it sends it. Without one, browsers would guess.
-  if (type === null && 'bun' in process.versions)
-    relayed.headers.set('content-type', 'text/plain;charset=utf-8');
+  const { headers } = relayed;
+  if (bytes < Infinity && !headers.has('content-length') && !headers.has('transfer-encoding'))
+    headers.set('content-length', String(bytes));
+  if (!isUntyped) return relayed;
+  response.body.cancel().catch(() => undefined);
+  // Without a type, browsers would guess.
+  headers.set('content-type', 'text/plain;charset=utf-8');
   return relayed;
 }
 
@@ -85,10 +102,9 @@ function follow(
  * Hono's Node server has a `Response` that keeps a text as it is, and writes it at once. Reading its `body` would turn
  * that text into a stream, which costs several times as much as the whole call.
  */
-function isSmallText(response: Response): boolean {
+function bodyGivenTo(response: Response): unknown {
   const key = Object.getOwnPropertySymbols(response).find((each) => each.description === 'cache');
-  const text = key && (Reflect.get(response, key) as readonly unknown[] | undefined)?.[1];
-  return text === null || (typeof text === 'string' && text.length <= bufferedBytesMax);
+  return key && (Reflect.get(response, key) as readonly unknown[] | undefined)?.[1];
 }
 
 function relay(reader: ReadableStreamDefaultReader<Uint8Array>, call: GuardedCall) {
@@ -114,13 +130,14 @@ function relay(reader: ReadableStreamDefaultReader<Uint8Array>, call: GuardedCal
       output.close();
       call.close();
     } else {
-      bytes += value.length;
+      bytes += Buffer.byteLength(value);
       chunks++;
       owesGoodbye = false;
       output.enqueue(value);
     }
   };
-  const pull = (): Promise<void> => reader.read().then(pass).catch(fail);
+  let pulling: Promise<void>;
+  const pull = (): Promise<void> => (pulling = reader.read().then(pass).catch(fail));
   const start = async (controller: typeof output): Promise<void> => {
     output = controller;
     while (!isOver && bytes <= bufferedBytesMax) await pull();
@@ -134,5 +151,11 @@ function relay(reader: ReadableStreamDefaultReader<Uint8Array>, call: GuardedCal
   const body = new ReadableStream({ start, pull, cancel }, { highWaterMark: 0 });
   // Bun reads a body without locking it.
   const isUnread = (): boolean => chunks > 0 && output.desiredSize === -chunks;
-  return { body, cancel, isUnread, stream };
+  /** Infinity unless the body ends at once, as a text or bytes do. `closed` resolves before the last chunk is counted. */
+  const length = () =>
+    new Promise<number>((resolve) => {
+      const stop = afterRealMs(0, () => resolve(Infinity));
+      void reader.closed.then(() => pulling.then(() => resolve(bytes))).then(stop, String);
+    });
+  return { body, cancel, isUnread, length, stream };
 }
