@@ -3,13 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { callerIn } from '@herald/wire';
 import { FencedError } from '../errors.ts';
 import { GuardedCall, type CallGuard, type GuardedWork } from './guarded-call.ts';
-import {
-  endAfterUpload,
-  refuse,
-  sendAnswer,
-  unknownOutcome,
-  type HttpSettings,
-} from './http-refusal.ts';
+import { refuse, type HttpAnswer, type HttpSettings } from './http-refusal.ts';
 import { admit } from './middleware.ts';
 
 /** The part of Fastify's `reply` that a guard uses. */
@@ -22,52 +16,39 @@ export interface GuardedReply {
   then(fulfilled: () => void, rejected: (error: Error) => void): void;
 }
 
-export async function respondToReply<T>(
-  guard: CallGuard,
-  reply: GuardedReply,
-  work: GuardedWork<T>,
-  settings: HttpSettings,
-): Promise<T> {
-  const raw: unknown = reply.raw;
-  const response = raw as ServerResponse;
-  const request = response.req;
-  const call = new GuardedCall(guard, 'promise');
-  const state = endWaitAfterClose(reply, response, call);
-  const send = senderOf(reply);
-  if (!admit(guard, call, request, response, settings, send)) return reply as T;
-  try {
-    // As in Fastify, a function that returns neither a promise nor a value answers through `reply`, perhaps later.
-    return await call.run((leadership) => {
-      const result = work(leadership);
-      return result === undefined ? (reply as T) : result;
-    });
-  } catch (error) {
-    if (!(error instanceof FencedError) || state.isSent || response.headersSent) throw error;
-    const refusal = error.wroteNothing && guard.refusal(callerIn(request.headers));
-    if (refusal) refuse(guard, refusal, request, response, settings, send);
-    else send(request, response, unknownOutcome);
-    return reply as T;
-  }
-}
-
 interface FullReply {
   readonly sent: boolean;
   code(status: number): { headers(headers: object): { send(body: string): unknown } };
 }
 
-/** Sends the guard's own answer through `reply`, so that it gets the headers of hooks, such as those of CORS. */
-function senderOf(reply: GuardedReply & Partial<FullReply>): typeof sendAnswer {
-  return (request, response, answer) => {
-    // A hijacked reply sends nothing.
-    if (reply.sent !== false) return sendAnswer(request, response, answer);
-    const end = response.end.bind(response);
-    response.end = (body?: unknown) => {
-      response.end = end;
-      endAfterUpload(request, response, (body ?? '') as string);
-      return response;
-    };
-    reply.code?.(answer.status).headers(answer.headers).send(answer.body);
-  };
+export async function respondToReply<T>(
+  guard: CallGuard,
+  reply: GuardedReply & Partial<FullReply>,
+  work: GuardedWork<T>,
+  settings: HttpSettings,
+): Promise<T> {
+  const raw: unknown = reply.raw;
+  const response = raw as ServerResponse;
+  const call = new GuardedCall(guard, 'promise');
+  const state = endWaitAfterClose(reply, response, call);
+  let refusal = admit(call, response.req, response, settings);
+  if (refusal === undefined) {
+    try {
+      // As in Fastify, a function that returns neither a promise nor a value answers through `reply`, perhaps later.
+      return await call.run((leadership) => {
+        const result = work(leadership);
+        return result === undefined ? (reply as T) : result;
+      });
+    } catch (error) {
+      if (!(error instanceof FencedError) || state.isSent || response.headersSent) throw error;
+      if (error.wroteNothing) refusal = guard.refusal(callerIn(response.req.headers));
+    }
+  }
+  // Only an answer through `reply` gets the headers of hooks, as for CORS. A hijacked one counts as sent.
+  const send = ({ body, headers, status }: HttpAnswer): unknown =>
+    reply.code?.(status).headers(headers).send(body);
+  refuse(guard, refusal, response.req, response, settings, reply.sent === false ? send : undefined);
+  return reply as T;
 }
 
 /**

@@ -22,6 +22,8 @@ import type { Work } from '../term/work.ts';
 /** Work that only the leader may do. It lasts until its promise has settled. */
 export type GuardedWork<T> = (leadership: Leadership) => T | PromiseLike<T>;
 
+export const unknownOutcome = 'a fence refused a write, but earlier writes may have succeeded';
+
 export interface CallGuard {
   readonly election: string;
   check(caller?: Caller): NotLeader | undefined;

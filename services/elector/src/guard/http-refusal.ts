@@ -9,7 +9,7 @@ import {
   type NotLeader,
 } from '@herald/wire';
 import { checked } from '../errors.ts';
-import type { CallGuard } from './guarded-call.ts';
+import { unknownOutcome, type CallGuard } from './guarded-call.ts';
 import { endConnection, isArriving } from './http-exchange.ts';
 
 export interface GuardMiddlewareOptions {
@@ -33,15 +33,8 @@ export interface HttpAnswer {
   readonly body: string;
 }
 
-/** The answer after a `FencedError`. It has no header of a refusal, so no client or proxy takes it for one. */
-export const unknownOutcome: HttpAnswer = {
-  status: 500,
-  headers: { 'herald-outcome': 'unknown', 'content-type': 'text/plain; charset=utf-8' },
-  body: 'a fence refused a write, so the call may have had a part of its effect\n',
-};
-
 const misdirectedRequest = 421;
-
+const unknownHeaders = { 'herald-outcome': 'unknown', 'content-type': 'text/plain; charset=utf-8' };
 const grpcType = /^application\/grpc(?:[+;]|$)/i;
 
 /** How long a refused caller may keep sending its request. */
@@ -69,14 +62,17 @@ export function takeHttpSettings(options: GuardMiddlewareOptions): HttpSettings 
  * would otherwise queue at the listener, from which a busy Node process accepts one connection in a
  * turn. If a balancer hides behind the published address, the caller's next request names the
  * successor's leadership, and that refusal closes the connection.
+ *
+ * @param refusal Undefined if the outcome is unknown. No client or proxy may take that answer for a refusal.
  */
 export function refusalOf(
   guard: CallGuard,
-  refusal: NotLeader,
+  refusal: NotLeader | undefined,
   asked: IncomingMessage['headers'],
   mayClose: boolean,
   status = misdirectedRequest,
 ): HttpAnswer {
+  if (refusal === undefined) return { status: 500, headers: unknownHeaders, body: unknownOutcome };
   const caller = callerIn(asked);
   const address = caller && guard.addressMeantBy(caller);
   const isDirect = address !== undefined && hasDialled(asked, address);
@@ -93,16 +89,26 @@ export function refusalOf(
 
 export function refuse(
   guard: CallGuard,
-  refusal: NotLeader,
+  refusal: NotLeader | undefined,
   request: IncomingMessage,
   response: ServerResponse,
   { status }: HttpSettings,
-  send = sendAnswer,
+  send?: (answer: HttpAnswer) => unknown,
 ): void {
   const { headers, httpVersionMajor: version } = request;
-  if (version === 2 && status === undefined && grpcType.test(headers['content-type'] ?? ''))
-    refuseGrpc(refusal, response);
-  else send(request, response, refusalOf(guard, refusal, headers, version === 1, status));
+  const isGrpc = version === 2 && grpcType.test(headers['content-type'] ?? '');
+  if (refusal && isGrpc && status === undefined) return refuseGrpc(refusal, response);
+  const answer = refusalOf(guard, refusal, headers, version === 1, status);
+  if (send === undefined) {
+    response.writeHead(answer.status, answer.headers);
+    return endAfterUpload(request, response, answer.body);
+  }
+  const end = response.end.bind(response);
+  response.end = (body?: unknown) => {
+    endAfterUpload(request, Object.assign(response, { end }), (body ?? '') as string);
+    return response;
+  };
+  send(answer);
 }
 
 /** Without `writeHead`, Node sends one frame that also ends the stream, which gRPC calls "Trailers-Only". */
@@ -111,29 +117,12 @@ function refuseGrpc(refusal: NotLeader, response: ServerResponse): void {
   const own = { 'grpc-status': code, 'grpc-message': encodeURI(details) };
   const headers = { ...metadata.toHttp2Headers(), ...own, 'content-type': 'application/grpc' };
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, String(value));
-  response.end();
   // A stream with an unread upload would never close.
-  response.req.resume();
+  response.end().req.resume();
 }
 
-export function sendAnswer(
-  request: IncomingMessage,
-  response: ServerResponse,
-  answer: HttpAnswer,
-): void {
-  response.writeHead(answer.status, answer.headers);
-  endAfterUpload(request, response, answer.body);
-}
-
-export function endAfterUpload(
-  request: IncomingMessage,
-  response: ServerResponse,
-  body: string,
-): void {
-  if (!isArriving(request)) {
-    endConnection(request, response, body);
-    return;
-  }
+function endAfterUpload(request: IncomingMessage, response: ServerResponse, body: string): void {
+  if (!isArriving(request)) return endConnection(request, response, body);
   response.write(body);
   const end = (): void => {
     clearTimeout(limit);

@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Stream } from 'node:stream';
-import { callerIn } from '@herald/wire';
+import { callerIn, type NotLeader } from '@herald/wire';
 import { GuardedCall, type CallGuard } from './guarded-call.ts';
 import {
   isReading,
@@ -16,7 +16,7 @@ import {
   onLateEnd,
   socketOf,
 } from './http-exchange.ts';
-import { refuse, type sendAnswer, type HttpSettings } from './http-refusal.ts';
+import { refuse, type HttpSettings } from './http-refusal.ts';
 import { eventStream, upgradedStream } from './http-stream.ts';
 import type { Connection } from './late-output.ts';
 import type { ResponseStream } from '../term/stream-ending.ts';
@@ -33,7 +33,8 @@ type RoutedRequest = IncomingMessage & { readonly originalUrl?: string };
 export function guardMiddleware(guard: CallGuard, settings: HttpSettings): GuardMiddleware {
   return (request, response, next) => {
     const call = new GuardedCall(guard);
-    if (!admit(guard, call, request, response, settings)) return;
+    const refusal = admit(call, request, response, settings);
+    if (refusal !== undefined) return refuse(guard, refusal, request, response, settings);
     // `response.end(await work())` looks up `end` before its caller can leave, so replacing it only then is too late.
     // A test's mock keeps its own `end`, on which the test may assert.
     if (response instanceof Stream) onLateEnd(response, () => call.answerIfClosed());
@@ -41,23 +42,18 @@ export function guardMiddleware(guard: CallGuard, settings: HttpSettings): Guard
   };
 }
 
-/** Begins `call`, and reports the end of the exchange to it. Returns false if it has sent a refusal instead. */
+/** Begins `call`, and reports the end of the exchange to it. Returns the refusal if it may not begin. */
 export function admit(
-  guard: CallGuard,
   call: GuardedCall,
   request: IncomingMessage,
   response: ServerResponse,
   settings: HttpSettings,
-  send?: typeof sendAnswer,
-): boolean {
+): NotLeader | undefined {
   const isWaiting = (): boolean => !isReading(request.method) && !response.headersSent;
   // Express removes a router's own path from `url`.
   const { method = '', url = '', originalUrl = url } = request as RoutedRequest;
   const refusal = call.begin(callerIn(request.headers), isWaiting, `${method} ${originalUrl}`);
-  if (refusal !== undefined) {
-    refuse(guard, refusal, request, response, settings, send);
-    return false;
-  }
+  if (refusal !== undefined) return refusal;
   const stream = (toEnd: (() => ResponseStream) | undefined, isWork = false): void =>
     call.stream(settings.endStreams ? toEnd : undefined, isWork);
   const socket = socketOf(request, response);
@@ -81,5 +77,5 @@ export function admit(
     else onLateEnd(response, () => call.answer());
     call.close();
   });
-  return true;
+  return undefined;
 }

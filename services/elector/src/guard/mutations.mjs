@@ -252,9 +252,7 @@ export const lists = [
   {
     file: 'middleware.ts',
     tests: ['./hand-over'],
-    edits: [
-      ['P8.2', 'a refused HTTP request reaches its handler', 'send);\n    return false;', 'send);'],
-    ],
+    edits: [['P8.2', 'a refused HTTP request reaches its handler', 'return refuse(', 'refuse(']],
   },
   {
     file: 'guarded-call.ts',
@@ -349,7 +347,7 @@ export const lists = [
         'false ?',
       ],
       ['P8.2', 'a reply that was sent is refused', ' || state.isSent', ''],
-      ['P8.2', 'every FencedError of a reply is a refusal', 'error.wroteNothing && ', ''],
+      ['P8.2', 'every FencedError of a reply is a refusal', 'if (error.wroteNothing) ', ''],
     ],
   },
   {

@@ -9,7 +9,7 @@ import type { ResponseStream } from '../term/stream-ending.ts';
 import { afterRealMs } from '../time/real-timers.ts';
 import { GuardedCall, type CallGuard, type GuardedWork } from './guarded-call.ts';
 import { isEventStream, isReading } from './http-exchange.ts';
-import { discardMs, refusalOf, unknownOutcome, type HttpSettings } from './http-refusal.ts';
+import { discardMs, refusalOf, type HttpSettings } from './http-refusal.ts';
 
 /** This much of a body is read without waiting for the server, as a socket would buffer it. */
 const bufferedBytesMax = 65_536;
@@ -47,9 +47,7 @@ export async function respondToRequest(
     ?.pipeTo(new WritableStream(), { signal: limit.signal, preventCancel: true })
     .catch(() => undefined);
   const asked = Object.fromEntries(request.headers);
-  const { body, ...head } = refusal
-    ? refusalOf(guard, refusal, asked, true, settings.status)
-    : unknownOutcome;
+  const { body, ...head } = refusalOf(guard, refusal, asked, true, settings.status);
   return new Response(body, head);
 }
 

@@ -9,8 +9,7 @@ import { messageOf } from '@herald/core';
 import { callerIn, notLeaderStatus, readNotLeader } from '@herald/wire';
 import { FencedError } from '../errors.ts';
 import type { Leadership } from '../term/leadership.ts';
-import { GuardedCall, type CallGuard } from './guarded-call.ts';
-import { unknownOutcome } from './http-refusal.ts';
+import { GuardedCall, unknownOutcome, type CallGuard } from './guarded-call.ts';
 
 /** The work of a unary method. Its result is the response. */
 export type UnaryWork<Request, Response> = (
@@ -40,7 +39,7 @@ export function guardUnary<Request, Response>(
       .catch((error: unknown) => {
         if (!(error instanceof FencedError)) answer(failureOf(error));
         else if (error.wroteNothing) answer(notLeaderStatus(guard.refusal(caller)));
-        else answer({ code: status.UNAVAILABLE, details: unknownOutcome.body.trim() });
+        else answer({ code: status.UNAVAILABLE, details: unknownOutcome });
       });
   };
 }

@@ -90,16 +90,18 @@ export class LeaderEndpoints {
       endpoint: undefined,
     };
     this.#followed.set(name, followed);
-    const target = tryRead(() => parseTarget(name));
-    if (target === undefined) followed.endpoint = nowhere;
-    else void this.#watch(target, followed);
+    const { host, port } = splitAddress(name);
+    const hasPort = port >= 1 && port <= 65_535;
+    const election = tryRead(() => parseElectionName(hasPort ? host : name));
+    if (election === undefined) followed.endpoint = nowhere;
+    else void this.#watch(election, followed, hasPort ? port : undefined);
     return followed;
   }
 
-  async #watch({ election, port }: Target, followed: ElectionSubscription): Promise<void> {
+  async #watch(name: ElectionName, followed: ElectionSubscription, port?: number): Promise<void> {
     const options = { signal: followed.ended.signal, repeatMs: lookUpEveryMs };
     let joinedAnswers = 0;
-    for await (const answer of this.#member.watch(election, options)) {
+    for await (const answer of this.#member.watch(name, options)) {
       if (answer.status === 'unknown' && followed.endpoint === undefined) {
         // A member can hear of an elector just before it gets the records, so wait for the next repeat.
         joinedAnswers = this.#member.liveElectors().members.length > 0 ? joinedAnswers + 1 : 0;
@@ -118,14 +120,6 @@ export class LeaderEndpoints {
   }
 }
 
-type Target = ReturnType<typeof parseTarget>;
-
-function parseTarget(name: string): { readonly election: ElectionName; readonly port?: number } {
-  const { host, port } = splitAddress(name);
-  if (!(port >= 1 && port <= 65_535)) return { election: parseElectionName(name) };
-  return { election: parseElectionName(host), port };
-}
-
 /** The leader's address, if the leader's record has not expired and the address is `host:port`. */
 function addressOf({ carried, status }: LeaderAnswer): Address | undefined {
   const record = carried?.sealed.record;
@@ -135,8 +129,7 @@ function addressOf({ carried, status }: LeaderAnswer): Address | undefined {
 
 /** Undefined if the host is not found within `lookUpTimeoutMs`. */
 async function endpointAt(address: Address, otherPort?: number): Promise<Resolved | undefined> {
-  const { host, port: ownPort } = splitAddress(address);
-  const port = otherPort ?? ownPort;
+  const { host, port } = { ...splitAddress(address), ...(otherPort && { port: otherPort }) };
   if (isIP(host) !== 0) return { host, port, addresses: [host] };
   const found = lookUpIPv4First(host).catch(() => undefined);
   const addresses = await Promise.race([found, delay(lookUpTimeoutMs, undefined, { ref: false })]);
