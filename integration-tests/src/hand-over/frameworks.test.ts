@@ -271,21 +271,90 @@ describe('P12.12: guard.respond', () => {
     assert.deepEqual(await statuses(), [200, 200]);
     await eventually('no work is left', () => kit.elector.election('orders').term?.has() === false);
   });
+});
 
-  test("a small text of Hono's Node server is not turned into a stream", async (t) => {
+describe("P12.12: guard.respond with the Response of Hono's Node server", () => {
+  function replaceGlobals(t: TestContext): void {
     const globals = Object.getOwnPropertyDescriptors(globalThis);
     t.after(() =>
       Object.defineProperties(globalThis, { Request: globals.Request, Response: globals.Response }),
     );
     getRequestListener(() => new Response());
+  }
+
+  test('a small text or a few bytes are not turned into a stream', async (t) => {
+    replaceGlobals(t);
     await using kit = createTestElector({ elections: ['orders'] });
     await kit.grant();
     const guard = leaderGuard(kit.elector, 'orders');
-    for (const answer of [{}, large]) {
-      const response = Response.json(answer);
-      const guarded = await guard.respond(new Request('http://a.test'), () => response);
-      assert.equal(guarded === response, answer !== large);
-      assert.deepEqual(await guarded.json(), answer);
+    for (const text of ['a', large.text]) {
+      for (const response of [new Response(text), new Response(Buffer.from(text))]) {
+        const guarded = await guard.respond(new Request('http://a.test'), () => response);
+        assert.equal(guarded === response, text !== large.text);
+        assert.equal(await guarded.text(), text);
+      }
+    }
+  });
+
+  test('a hand-over waits until a large Buffer has left, and it keeps its length', async (t) => {
+    replaceGlobals(t);
+    const size = 64e6;
+    const { kit, post, server } = await lead(
+      t,
+      hono((c) => c.body(Buffer.alloc(size), 200, { 'content-type': 'application/zip' })),
+    );
+    const [answer, [{ socket }]] = await Promise.all([
+      post(),
+      once(server, 'request') as Promise<[IncomingMessage]>,
+    ]);
+    // The process would exit here.
+    const handingOver = kit.handOver().then(() => socket.destroy());
+    assert.deepEqual(
+      ['content-length', 'connection'].map((name) => answer.headers.get(name)),
+      [String(size), 'close'],
+    );
+    assert.equal((await answer.arrayBuffer()).byteLength, size);
+    await handingOver;
+  });
+
+  test('an event stream is aborted without a line on the console', async (t) => {
+    replaceGlobals(t);
+    const lines = (['error', 'info'] as const).map((name) => t.mock.method(console, name).mock);
+    const aborted = Promise.withResolvers<undefined>();
+    const { kit, post } = await lead(
+      t,
+      hono((c) =>
+        streamSSE(c, async (out) => {
+          out.onAbort(() => aborted.resolve(undefined));
+          await out.writeSSE({ data: 'a' });
+          await aborted.promise;
+        }),
+      ),
+    );
+    const reader = (await post()).body!.getReader();
+    await reader.read();
+    await Promise.all([assert.rejects(reader.read()), kit.revoke(), aborted.promise]);
+    assert.deepEqual(
+      lines.map((each) => each.callCount()),
+      [0, 0],
+    );
+  });
+
+  test('an event stream still fails for a reader that accepts any chunk, and for one that has stalled', async (t) => {
+    replaceGlobals(t);
+    for (const isReading of [true, false]) {
+      await using kit = createTestElector({ elections: ['orders'] });
+      await kit.grant();
+      const headers = { 'content-type': 'text/event-stream' };
+      const answer = await leaderGuard(kit.elector, 'orders').respond(
+        new Request('http://a.test'),
+        () => new Response(new ReadableStream(), { headers }),
+      );
+      const reader = answer.body!.getReader();
+      const readAll = async (): Promise<void> => {
+        while (!(await reader.read()).done);
+      };
+      await Promise.all([assert.rejects(isReading ? readAll() : reader.closed), kit.handOver()]);
     }
   });
 });

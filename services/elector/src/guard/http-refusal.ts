@@ -97,18 +97,20 @@ export function refuse(
 ): void {
   const { headers, httpVersionMajor: version } = request;
   const isGrpc = version === 2 && grpcType.test(headers['content-type'] ?? '');
-  if (refusal && isGrpc && status === undefined) return refuseGrpc(refusal, response);
   const answer = refusalOf(guard, refusal, headers, version === 1, status);
-  if (send === undefined) {
+  if (refusal && isGrpc && status === undefined) {
+    refuseGrpc(refusal, response);
+  } else if (send === undefined) {
     response.writeHead(answer.status, answer.headers);
-    return endAfterUpload(request, response, answer.body);
+    endAfterUpload(request, response, answer.body);
+  } else {
+    const end = response.end.bind(response);
+    response.end = (body?: unknown) => {
+      endAfterUpload(request, Object.assign(response, { end }), (body ?? '') as string);
+      return response;
+    };
+    send(answer);
   }
-  const end = response.end.bind(response);
-  response.end = (body?: unknown) => {
-    endAfterUpload(request, Object.assign(response, { end }), (body ?? '') as string);
-    return response;
-  };
-  send(answer);
 }
 
 /** Without `writeHead`, Node sends one frame that also ends the stream, which gRPC calls "Trailers-Only". */
@@ -122,7 +124,10 @@ function refuseGrpc(refusal: NotLeader, response: ServerResponse): void {
 }
 
 function endAfterUpload(request: IncomingMessage, response: ServerResponse, body: string): void {
-  if (!isArriving(request)) return endConnection(request, response, body);
+  if (!isArriving(request)) {
+    endConnection(request, response, body);
+    return;
+  }
   response.write(body);
   const end = (): void => {
     clearTimeout(limit);

@@ -34,7 +34,10 @@ export function guardMiddleware(guard: CallGuard, settings: HttpSettings): Guard
   return (request, response, next) => {
     const call = new GuardedCall(guard);
     const refusal = admit(call, request, response, settings);
-    if (refusal !== undefined) return refuse(guard, refusal, request, response, settings);
+    if (refusal !== undefined) {
+      refuse(guard, refusal, request, response, settings);
+      return;
+    }
     // `response.end(await work())` looks up `end` before its caller can leave, so replacing it only then is too late.
     // A test's mock keeps its own `end`, on which the test may assert.
     if (response instanceof Stream) onLateEnd(response, () => call.answerIfClosed());

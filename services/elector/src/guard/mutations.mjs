@@ -252,7 +252,14 @@ export const lists = [
   {
     file: 'middleware.ts',
     tests: ['./hand-over'],
-    edits: [['P8.2', 'a refused HTTP request reaches its handler', 'return refuse(', 'refuse(']],
+    edits: [
+      [
+        'P8.2',
+        'a refused HTTP request reaches its handler',
+        'settings);\n      return;',
+        'settings);',
+      ],
+    ],
   },
   {
     file: 'guarded-call.ts',
@@ -306,7 +313,9 @@ export const lists = [
         'if (true) {',
       ],
       ['P8.2', 'every FencedError of a Request is a refusal', 'if (error.wroteNothing) ', ''],
-      ['P12.12', 'a large body is read ahead', ' && bytes <= bufferedBytesMax', ''],
+      ['P12.12', 'a large chunk is passed on whole', 'rest.length > bufferedBytesMax', 'false'],
+      ['P12.8', 'a result that ended before the signal is cut', '||= !hasEnded', '= true'],
+      ['P12.12', 'a large body is read ahead', '!isOver && bytes <= bufferedBytesMax', '!isOver'],
       ['P12.12', 'a dropped body is awaited for ever', 'if (isUnread())', 'if (false)'],
       [
         'P12.7',

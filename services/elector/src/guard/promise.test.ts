@@ -184,14 +184,16 @@ describe('P12.12: guard.respond to a Request', options, () => {
     }
   });
 
-  test('counts until the server asks for more than a large body', async (t) => {
+  test('passes a large body on in pieces, and counts until the server asks for more', async (t) => {
     const { guard, term } = await lead(t);
     const reader = (
       await guard.respond(post(), () => new Response(new Uint8Array(1e6)))
     ).body!.getReader();
-    await reader.read();
+    const pieces: number[] = [];
+    for (let bytes = 0; bytes < 1e6; bytes += pieces.at(-1)!)
+      pieces.push(((await reader.read()).value as Uint8Array).length);
     await nextTurn();
-    assert.ok(term.has());
+    assert.deepEqual([Math.max(...pieces), term.has()], [65_536, true]);
     await reader.read();
     assert.ok(!term.has());
   });
@@ -244,6 +246,18 @@ describe('P12.12: guard.respond to a Request', options, () => {
       await (last === 'a lost lease' ? kit.revoke() : writer.close());
       assert.deepEqual([await text, term.has()], [expected, false], last);
     }
+  });
+
+  test("a POST's large result is complete if its stream had ended before the signal", async (t) => {
+    const { guard, stepDown } = await lead(t);
+    const headers = { 'content-type': 'text/event-stream' };
+    const answer = await guard.respond(
+      post(),
+      () => new Response(new Uint8Array(1e6), { headers }),
+    );
+    await nextTurn();
+    stepDown();
+    assert.equal((await answer.arrayBuffer()).byteLength, 1e6);
   });
 
   test("a POST's event stream that nobody reads stops counting, but still ends with the leadership", async (t) => {

@@ -61,7 +61,8 @@ async function follow(
 ): Promise<Response> {
   // Bun's handlers return nothing for a WebSocket.
   const given = (response as Response | undefined) === undefined ? null : bodyGivenTo(response);
-  const isWhole = given === null || (typeof given === 'string' && given.length <= bufferedBytesMax);
+  const isFlat = typeof given === 'string' || given instanceof Uint8Array;
+  const isWhole = given === null || (isFlat && given.length <= bufferedBytesMax);
   // Read the headers first, because Bun derives the type of a file from a body that is still untouched.
   const type = isWhole ? null : response.headers.get('content-type');
   if (isWhole || response.body === null) {
@@ -71,7 +72,7 @@ async function follow(
   }
   // Bun chooses a missing type only as it sends the original body, so read a copy.
   const isUntyped = type === null && 'bun' in process.versions;
-  const reader = ((isUntyped && response.clone().body) || response.body).getReader();
+  const reader = ((isUntyped ? response.clone().body : null) ?? response.body).getReader();
   const { body, cancel, isUnread, length, stream } = relay(reader, call);
   if (isEventStream(type))
     call.stream(endStreams ? () => stream : undefined, !isReading(request.method));
@@ -89,6 +90,9 @@ async function follow(
   const { headers } = relayed;
   if (bytes < Infinity && !headers.has('content-length') && !headers.has('transfer-encoding'))
     headers.set('content-length', String(bytes));
+  // Node's `fetch` loses the end of such a body if a connection that should stay open closes before it has read all.
+  if (bytes > 2 ** 20 && bytes < Infinity && request.headers.get('connection') === 'keep-alive')
+    headers.set('connection', 'close');
   if (!isUntyped) return relayed;
   response.body.cancel().catch(() => undefined);
   // Without a type, browsers would guess.
@@ -97,8 +101,8 @@ async function follow(
 }
 
 /**
- * Hono's Node server has a `Response` that keeps a text as it is, and writes it at once. Reading its `body` would turn
- * that text into a stream, which costs several times as much as the whole call.
+ * Hono's Node server has a `Response` that keeps a text or bytes as given, and writes them at once. Reading its `body`
+ * would turn them into a stream, which costs several times as much as the whole call.
  */
 function bodyGivenTo(response: Response): unknown {
   const key = Object.getOwnPropertySymbols(response).find((each) => each.description === 'cache');
@@ -107,7 +111,7 @@ function bodyGivenTo(response: Response): unknown {
 
 function relay(reader: ReadableStreamDefaultReader<Uint8Array>, call: GuardedCall) {
   let output: ReadableStreamDefaultController<Uint8Array>;
-  let [bytes, chunks, isOver, owesGoodbye] = [0, 0, false, false];
+  let [bytes, chunks, isOver, owesGoodbye, hasEnded] = [0, 0, false, false, false];
   const cancel = (reason?: unknown): void => {
     isOver = true;
     call.close();
@@ -117,7 +121,12 @@ function relay(reader: ReadableStreamDefaultReader<Uint8Array>, call: GuardedCal
     output.error(error);
     cancel(error);
   };
-  const cut = (): void => fail(new Error('the leadership has ended'));
+  /** Hono's Node server logs each body that fails. If it is reading, a chunk that is not bytes aborts the answer silently. */
+  const cut = (): void => {
+    const isQuiet = !isOver && bodyGivenTo(new Response()) === null;
+    if (isQuiet) output.enqueue({} as never);
+    (isQuiet && output.desiredSize === 0 ? cancel : fail)(new Error('the leadership has ended'));
+  };
   const pass = ({ done, value }: Awaited<ReturnType<typeof reader.read>>): void => {
     if (isOver) return;
     // P12.8: a bare end after a signal must not look complete.
@@ -129,9 +138,14 @@ function relay(reader: ReadableStreamDefaultReader<Uint8Array>, call: GuardedCal
       call.close();
     } else {
       bytes += Buffer.byteLength(value);
-      chunks++;
       owesGoodbye = false;
-      output.enqueue(value);
+      // A server takes a large chunk at once, and would read the end long before that chunk has left.
+      let rest = value;
+      for (chunks++; rest instanceof Uint8Array && rest.length > bufferedBytesMax; chunks++) {
+        output.enqueue(rest.subarray(0, bufferedBytesMax));
+        rest = rest.subarray(bufferedBytesMax);
+      }
+      output.enqueue(rest);
     }
   };
   let pulling: Promise<void>;
@@ -142,18 +156,28 @@ function relay(reader: ReadableStreamDefaultReader<Uint8Array>, call: GuardedCal
   };
   const stream: ResponseStream = {
     mute: () => undefined,
-    expectGoodbye: () => void (owesGoodbye = true),
+    expectGoodbye: () => void (owesGoodbye ||= !hasEnded),
     written: () => bytes,
     cut,
   };
-  const body = new ReadableStream({ start, pull, cancel }, { highWaterMark: 0 });
+  const body = new ReadableStream(
+    { start, pull: () => (isOver ? cut() : pull()), cancel },
+    { highWaterMark: 0 },
+  );
   // Bun reads a body without locking it.
   const isUnread = (): boolean => chunks > 0 && output.desiredSize === -chunks;
-  /** Infinity unless the body ends at once, as a text or bytes do. `closed` resolves before the last chunk is counted. */
+  // The source closes before its last chunk is counted, and perhaps long before the server has read that chunk.
+  const ended = reader.closed
+    .then(() => pulling)
+    .then(
+      () => (hasEnded = true),
+      () => false,
+    );
+  /** Infinity unless the body ends at once, as a text or bytes do. */
   const length = () =>
     new Promise<number>((resolve) => {
       const stop = afterRealMs(0, () => resolve(Infinity));
-      void reader.closed.then(() => pulling.then(() => resolve(bytes))).then(stop, String);
+      void ended.then((isWhole) => resolve(isWhole ? bytes : Infinity)).then(stop);
     });
   return { body, cancel, isUnread, length, stream };
 }
