@@ -117,12 +117,14 @@ test('K12: of any other error, a logger gets a bounded, cleaned text with the cl
   }
 });
 
-test('K7: reading an error ends although its getter does not', async () => {
-  const endless = (): never => {
-    for (;;);
-  };
-  const thrown = Object.defineProperty(new RangeError('no'), 'body', { get: endless });
-  assert.match(inspect(await loggedOf(thrown)), /^RangeError: no\n +at /);
+test('K7: only the first keys of a huge object are read', async () => {
+  let reads = 0;
+  const data = {};
+  for (let index = 0; index < 50_000; index++)
+    Object.defineProperty(data, `key${index}`, { enumerable: true, get: () => ++reads });
+  const logged = await loggedOf(Object.assign(new RangeError('no'), { data }));
+  assert.match(inspect(logged), /^RangeError: no\n +at /);
+  assert.ok(reads < 10_000, `${reads} reads`);
 });
 
 test('K12: only short identifiers and numbers of an error are public', () => {

@@ -3,8 +3,7 @@
  * the event loop was blocked. Jobs run unattended, so without a logger these details go to standard
  * error.
  */
-import { inspect } from 'node:util';
-import { runInNewContext } from 'node:vm';
+import { inspect, type InspectOptions } from 'node:util';
 import {
   isInstance,
   messageOf,
@@ -25,8 +24,8 @@ import type { DueRun } from './job-plan.ts';
 const tickMs = 500;
 /** etcd grants no lease below 2 s, so a stall of less than half of that cannot cost the lease. */
 const stallMsMin = 1_000;
-/** How much of a thrown value is read. It needs a time limit, because `inspect` has no limit on keys or messages. */
-const readMax = { characters: 65_536, ms: stallMsMin / 2 };
+/** How much of a thrown value is read. */
+const readMax = { characters: 65_536, depth: 32 };
 
 interface Shown {
   readonly due?: Date;
@@ -59,23 +58,32 @@ function describeThrown(thrown: unknown): string {
  * may print all of it, and a request's body of 100 MB would cost the lease. So this reads one level more at a time.
  */
 function loggable(thrown: unknown): unknown {
-  let shown = tryRead(() => (thrown as Error).stack) ?? thrown;
-  const isSmallAndClean = (): boolean => {
-    for (let depth = 0, last = ''; last.length < readMax.characters; depth++) {
-      const all = inspect(thrown, { depth, getters: true, showHidden: true });
-      if (all === last) return withoutCredentials(all) === all && !/\.\.\. \d+ more /.test(all);
-      last = all;
-      // Credentials are recognised only in a whole URL. So drop the fields of a `URL`, and the last word of a shortened string.
-      shown = inspect(thrown, { depth })
-        .replace(/\bURL \{\s+href: (\S+),[^]*?\bhash: \S+\s+\}/g, 'URL $1')
-        .replace(/(?<!\S)\S*(?=\.\.\. \d+ more char)/g, '');
-    }
-    return false;
-  };
-  const timeout = readMax.ms;
-  if (tryRead<unknown>(() => runInNewContext('run()', { run: isSmallAndClean }, { timeout })))
-    return thrown;
+  let shown = messageOf(tryRead(() => (thrown as Error).stack) ?? thrown);
+  for (let depth = 0, last = ''; depth < readMax.depth; depth++) {
+    const all = inspectIfSmall(thrown, { depth, getters: true, showHidden: true });
+    if (all === last && withoutCredentials(all) === all && !/\.\.\. \d+ more /.test(all))
+      return thrown;
+    if (all === last || all === undefined) break;
+    last = all;
+    // Credentials are recognised only in a whole URL. So drop the fields of a `URL`, and the last word of a shortened string.
+    shown = (inspectIfSmall(thrown, { depth }) ?? shown)
+      .replace(/\bURL \{\s+href: (\S+),[^]*?\bhash: \S+\s+\}/g, 'URL $1')
+      .replace(/(?<!\S)\S*(?=\.\.\. \d+ more char)/g, '');
+  }
   return Object.assign(new Error(messageOf(thrown)), { stack: messageOf(shown) });
+}
+
+/** `inspect` has no limit on an object's keys. But it passes each key and value to `stylize`, which can stop it. */
+function inspectIfSmall(value: unknown, options: InspectOptions): string | undefined {
+  let left = readMax.characters;
+  const stylize = (text: string): string => {
+    if ((left -= text.length) < 0) throw new RangeError('too large');
+    return text;
+  };
+  return tryRead(() => {
+    stylize((value as Error | undefined)?.stack ?? ''); // `inspect` would format all of a huge message first
+    return inspect(value, { ...options, stylize } as InspectOptions);
+  });
 }
 
 interface Reporting {
