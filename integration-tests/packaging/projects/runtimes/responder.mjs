@@ -3,6 +3,8 @@ import { leaderGuard } from 'herald';
 import { createTestElector } from 'herald/testing';
 
 const { Bun, Deno } = globalThis;
+// Its server would keep it waiting for an event that never comes.
+setTimeout(() => process.exit(1), 60_000);
 const kit = createTestElector({ elections: ['files'] });
 const guard = leaderGuard(kit.elector, 'files');
 await kit.grant();
@@ -12,6 +14,7 @@ const endless = (cancel) =>
   new ReadableStream({ start: (out) => out.enqueue(Buffer.from('data: a\n\n')), cancel });
 const answers = {
   text: () => new Response('grüß'),
+  empty: () => new Response(null, { status: 204 }),
   json: () => Response.json({ a: 1 }, { status: 201 }),
   bytes: () => new Response(new Uint8Array([0, 255])),
   largeText: () => new Response('ü'.repeat(2e6)),
@@ -43,7 +46,7 @@ async function summaryOf(path) {
 }
 
 const differences = [];
-for (const name of ['text', 'json', 'bytes', 'largeText', 'largeBytes']) {
+for (const name of ['text', 'empty', 'json', 'bytes', 'largeText', 'largeBytes']) {
   const [plain, guarded] = [await summaryOf(`plain/${name}`), await summaryOf(`guarded/${name}`)];
   for (const key in plain) if (plain[key] !== guarded[key]) differences.push(`${name} ${key}`);
 }

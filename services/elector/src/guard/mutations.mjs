@@ -306,12 +306,7 @@ export const lists = [
         'if (!(error instanceof FencedError)) throw error;',
         '',
       ],
-      [
-        'P12.12',
-        'a body is not awaited',
-        'if (isWhole || response.body === null) {',
-        'if (true) {',
-      ],
+      ['P12.12', 'a body is not awaited', 'if (source === null) {', 'if (true) {'],
       ['P8.2', 'every FencedError of a Request is a refusal', 'if (error.wroteNothing) ', ''],
       ['P12.12', 'a large chunk is passed on whole', 'rest.length > bufferedBytesMax', 'false'],
       ['P12.8', 'a result that ended before the signal is cut', '||= !hasEnded', '= true'],

@@ -65,15 +65,16 @@ async function follow(
   const isWhole = given === null || (isFlat && given.length <= bufferedBytesMax);
   // Read the headers first, because Bun derives the type of a file from a body that is still untouched.
   const type = isWhole ? null : response.headers.get('content-type');
-  if (isWhole || response.body === null) {
+  // Bun chooses a missing type only as it sends an untouched body, so read a copy. In 1.4, that turns a text into bytes.
+  const isUntyped = !isWhole && type === null && 'bun' in process.versions;
+  const isCopied = isUntyped && !process.versions['bun']?.startsWith('1.4.');
+  const source = isWhole ? null : (isCopied ? response.clone() : response).body;
+  if (source === null) {
     if (endStreams && isUpgrade) warnOnce(webSocketWarning);
     call.close();
     return response;
   }
-  // Bun chooses a missing type only as it sends the original body, so read a copy.
-  const isUntyped = type === null && 'bun' in process.versions;
-  const reader = ((isUntyped ? response.clone().body : null) ?? response.body).getReader();
-  const { body, cancel, isUnread, length, stream } = relay(reader, call);
+  const { body, cancel, isUnread, length, stream } = relay(source.getReader(), call);
   if (isEventStream(type))
     call.stream(endStreams ? () => stream : undefined, !isReading(request.method));
   const forgetIfDropped = (): void => {
@@ -85,7 +86,7 @@ async function follow(
   };
   call.onClose = afterRealMs(unreadMs, forgetIfDropped, { ref: false });
   const bytes = isEventStream(type) || given instanceof ReadableStream ? Infinity : await length();
-  if (isUntyped && bytes <= bufferedBytesMax) return response;
+  if (isCopied && bytes <= bufferedBytesMax) return response;
   const relayed = new Response(body, response);
   const { headers } = relayed;
   if (bytes < Infinity && !headers.has('content-length') && !headers.has('transfer-encoding'))
@@ -93,10 +94,9 @@ async function follow(
   // Node's `fetch` loses the end of such a body if a connection that should stay open closes before it has read all.
   if (bytes > 2 ** 20 && bytes < Infinity && request.headers.get('connection') === 'keep-alive')
     headers.set('connection', 'close');
-  if (!isUntyped) return relayed;
-  response.body.cancel().catch(() => undefined);
+  if (isCopied) response.body?.cancel().catch(() => undefined);
   // Without a type, browsers would guess.
-  headers.set('content-type', 'text/plain;charset=utf-8');
+  if (isUntyped) headers.set('content-type', 'text/plain;charset=utf-8');
   return relayed;
 }
 
