@@ -138,7 +138,12 @@ for (const security of ['with keys', 'insecure']) {
     const end = { cause: 'failed-check', detail: ownText, at };
     const leaderships = [
       { token: '0:1', id: 'old', began: at, end },
-      { token: '0:2', id: 'old', began: at, end: { ...end, cause: 'step-down' } },
+      ...['step-down', 'etcd-refused', 'etcd-unreachable'].map((cause, index) => ({
+        token: `0:${4 + index}`,
+        id: 'old',
+        began: at,
+        end: { ...end, cause },
+      })),
       {
         token: '0:3',
         id: 'old',

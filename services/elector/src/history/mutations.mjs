@@ -17,12 +17,7 @@ export const lists = [
     tests: ['packages/cli/src/secrets'],
     edits: [
       ['K12', "an earlier release's check is public", "rest['public'] !== true", 'false'],
-      [
-        'K12',
-        "an earlier release's step-down is public",
-        "code === 'step-down' && by === undefined",
-        'false',
-      ],
+      ['K12', "an earlier release's step-down is public", '|step-down|', '|'],
       [
         'K12',
         'a stored reason keeps its password',
