@@ -78,6 +78,10 @@ test('K7: a logger gets a small error without credentials as it is', async () =>
   class LedgerError extends Error {
     readonly seen = new Map([['at', new Date()]]);
     readonly self = this;
+    readonly stderr = Buffer.alloc(300);
+    get details(): never {
+      return assert.fail('a getter may have effects');
+    }
   }
   let error = new Error('the root', { cause: new Response('', { status: 500 }) });
   for (let count = 0; count < 6; count++) error = new LedgerError('no', { cause: error });
@@ -99,11 +103,13 @@ test('K12: of any other error, a logger gets a bounded, cleaned text with the cl
     request: new Request('http://api/report?token=s3cret'),
     map: new Map([['db', secret]]),
     getter: Object.defineProperty({}, 'url', { enumerable: true, get: () => secret }),
-    changedMessage: Object.assign(new Error('no'), { message: secret }),
+    subclass: new (class Endpoint extends URL {})(secret),
+    custom: { url: secret, [inspect.custom]: () => 'hidden' },
+    hugeCustom: { text, [inspect.custom]: () => 'hidden' },
+    hugeError: new Error(text),
     deep: nested(12),
     veryDeep: nested(100),
-    // Node.js shows 10,000 characters of a string, which end within the password.
-    cutUrl: `${'x '.repeat(4_989)} ${secret}`,
+    long: `${'x '.repeat(9_000)} ${secret}`,
   };
   for (const [name, data] of Object.entries(bodies)) {
     const cause = new Error('a wrapper', { cause: new SyntaxError('the root') });
@@ -117,14 +123,27 @@ test('K12: of any other error, a logger gets a bounded, cleaned text with the cl
   }
 });
 
-test('K7: only the first keys of a huge object are read', async () => {
+test("K12: a cause's message is cleaned, even if it was changed after its stack was taken", async () => {
+  const cause = new Error('no');
+  assert.ok(cause.stack !== undefined);
+  cause.message = 'postgres://app:s3cret@db';
+  const thrown = new AggregateError([new Error('a'), new Error('b', { cause })]);
+  assert.notEqual(await loggedOf(thrown), thrown);
+});
+
+test('K7: only the first keys of a huge object are read, and nothing behind a huge cause', async () => {
   let reads = 0;
-  const data = {};
-  for (let index = 0; index < 50_000; index++)
-    Object.defineProperty(data, `key${index}`, { enumerable: true, get: () => ++reads });
+  const counted = {};
+  Object.defineProperty(counted, Symbol.toStringTag, { get: () => `read ${++reads}` });
+  const data = Object.fromEntries(Array.from({ length: 50_000 }, (_, at) => [`key${at}`, counted]));
   const logged = await loggedOf(Object.assign(new RangeError('no'), { data }));
   assert.match(inspect(logged), /^RangeError: no\n +at /);
-  assert.ok(reads < 10_000, `${reads} reads`);
+  assert.ok(reads > 0 && reads < 20_000, `${reads} reads`);
+  reads = 0;
+  await loggedOf(
+    Object.assign(new Error('no', { cause: new Error('x'.repeat(1e6)) }), { counted }),
+  );
+  assert.equal(reads, 0);
 });
 
 test('K12: only short identifiers and numbers of an error are public', () => {

@@ -3,7 +3,7 @@
  * the event loop was blocked. Jobs run unattended, so without a logger these details go to standard
  * error.
  */
-import { inspect, type InspectOptions } from 'node:util';
+import { inspect } from 'node:util';
 import {
   isInstance,
   messageOf,
@@ -16,6 +16,7 @@ import {
 import { formatTime } from '@herald/core/wording';
 import { silentLogger } from '@herald/program/embedding';
 import type { Logger } from '@herald/program/log';
+import { isPlainObject } from '../etcd/stored-json.ts';
 import type { ElectorClock } from '../time/clock.ts';
 import { CommandFailed } from './command-outcome.ts';
 import type { DueRun } from './job-plan.ts';
@@ -25,7 +26,7 @@ const tickMs = 500;
 /** etcd grants no lease below 2 s, so a stall of less than half of that cannot cost the lease. */
 const stallMsMin = 1_000;
 /** How much of a thrown value is read. */
-const readMax = { characters: 65_536, depth: 32 };
+const readMax = { characters: 65_536, causes: 32 };
 
 interface Shown {
   readonly due?: Date;
@@ -55,35 +56,50 @@ function describeThrown(thrown: unknown): string {
 
 /**
  * Returns a thrown value itself if it is small and has no credentials, and otherwise an error with its cleaned text. A logger
- * may print all of it, and a request's body of 100 MB would cost the lease. So this reads one level more at a time.
+ * may print all of it, and a request's body of 100 MB would cost the lease.
  */
 function loggable(thrown: unknown): unknown {
-  let shown = messageOf(tryRead(() => (thrown as Error).stack) ?? thrown);
-  for (let depth = 0, last = ''; depth < readMax.depth; depth++) {
-    const all = inspectIfSmall(thrown, { depth, getters: true, showHidden: true });
-    if (all === last && withoutCredentials(all) === all && !/\.\.\. \d+ more /.test(all))
-      return thrown;
-    if (all === last || all === undefined) break;
-    last = all;
-    // Credentials are recognised only in a whole URL. So drop the fields of a `URL`, and the last word of a shortened string.
-    shown = (inspectIfSmall(thrown, { depth }) ?? shown)
-      .replace(/\bURL \{\s+href: (\S+),[^]*?\bhash: \S+\s+\}/g, 'URL $1')
-      .replace(/(?<!\S)\S*(?=\.\.\. \d+ more char)/g, '');
+  const chain = new Set([thrown]);
+  for (const each of chain) {
+    const causes = tryRead(() => [(each as Error).cause, (each as AggregateError).errors].flat());
+    for (const cause of causes ?? []) if (cause && chain.size < readMax.causes) chain.add(cause);
   }
-  return Object.assign(new Error(messageOf(thrown)), { stack: messageOf(shown) });
+  // A logger of JSON ignores a custom `inspect`, but only that shows the URL of a `Response`.
+  if (tryRead(() => isSmallAndClean(chain, false) && isSmallAndClean(chain, true))) return thrown;
+  const texts = Array.from(chain, (each) => tryRead(() => textOf(each)) ?? messageOf(each));
+  const stack = messageOf(texts.join('\ncaused by: '));
+  return Object.assign(new Error(messageOf(thrown)), { stack });
 }
 
-/** `inspect` has no limit on an object's keys. But it passes each key and value to `stylize`, which can stop it. */
-function inspectIfSmall(value: unknown, options: InspectOptions): string | undefined {
+/** @throws RangeError if it is large. `inspect` has no limit on keys, but passes each to `stylize`, which can stop it. */
+function isSmallAndClean(chain: ReadonlySet<unknown>, customInspect: boolean): boolean {
   let left = readMax.characters;
   const stylize = (text: string): string => {
     if ((left -= text.length) < 0) throw new RangeError('too large');
     return text;
   };
-  return tryRead(() => {
-    stylize((value as Error | undefined)?.stack ?? ''); // `inspect` would format all of a huge message first
-    return inspect(value, { ...options, stylize } as InspectOptions);
-  });
+  const messages = Array.from(chain, (each) => stylize((each as Error | null)?.message ?? ''));
+  const options = {
+    customInspect,
+    depth: null,
+    maxArrayLength: left,
+    maxStringLength: left,
+    stylize,
+  };
+  const text = [inspect([...chain][0], options), ...messages].join('\n');
+  return (
+    text.length < readMax.characters &&
+    !text.includes('[Getter') &&
+    withoutCredentials(text) === text
+  );
+}
+
+/** The stack, and the fields that are not objects, such as `code`. */
+function textOf(thrown: unknown): string {
+  const fields = Object.entries(isPlainObject(thrown) ? thrown : {})
+    .filter(([, value]) => Object(value) !== value)
+    .map(([name, value]) => `\n  ${name}: ${messageOf(value)}`);
+  return messageOf((thrown as Error).stack ?? thrown) + fields.join('');
 }
 
 interface Reporting {
