@@ -87,11 +87,8 @@ function isSmallAndClean(chain: ReadonlySet<unknown>, customInspect: boolean): b
     stylize,
   };
   const text = [inspect([...chain][0], options), ...messages].join('\n');
-  return (
-    text.length < readMax.characters &&
-    !text.includes('[Getter') &&
-    withoutCredentials(text) === text
-  );
+  const isAbridged = !customInspect && /\[Getter|\d more /.test(text);
+  return text.length < readMax.characters && !isAbridged && withoutCredentials(text) === text;
 }
 
 /** The stack, and the fields that are not objects, such as `code`. */
