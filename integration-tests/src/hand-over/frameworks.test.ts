@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import {
+  createServer,
   request as httpRequest,
   type IncomingMessage,
   type Server,
@@ -13,7 +14,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import fastifyCompress from '@fastify/compress';
 import { NotLeaderError } from '@herald/client';
 import { createTestTier } from '@herald/client/testing';
-import { eventually, portOf } from '@herald/testbed';
+import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
 import { getRequestListener, serve } from '@hono/node-server';
 import Fastify, { type FastifyReply } from 'fastify';
 import { FencedError, leaderGuard, type LeaderGuard } from 'herald';
@@ -206,7 +207,7 @@ describe('P12.12: guard.respond', () => {
     }
   });
 
-  test('Fastify: a refusal has the headers of hooks, and is sent once even if the reply was hijacked', async (t) => {
+  test('Fastify: a refusal has the headers of earlier hooks, runs no onSend hook, and is sent once even if the reply was hijacked', async (t) => {
     const guard = leaderGuard('orders');
     const logged: string[] = [];
     const app = Fastify({
@@ -229,7 +230,7 @@ describe('P12.12: guard.respond', () => {
         [
           421,
           'a',
-          'b',
+          null,
           'no-store',
           'NOT_LEADER',
           method === 'HEAD' ? '' : 'this server does not lead orders\n',
@@ -315,6 +316,24 @@ describe("P12.12: guard.respond with the Response of Hono's Node server", () => 
     );
     assert.equal((await answer.arrayBuffer()).byteLength, size);
     await handingOver;
+  });
+
+  test('a page arrives whole after a later middleware has made it longer', async (t) => {
+    replaceGlobals(t);
+    await using kit = createTestElector({ elections: ['orders'] });
+    await kit.grant();
+    const guard = leaderGuard(kit.elector, 'orders');
+    const page = 'x'.repeat(100_000);
+    const app = new Hono()
+      .use(async (c, next) => {
+        await next();
+        c.res = new Response(`${await c.res.text()}<script>`, c.res);
+      })
+      .get('/', (c) => guard.respond(c.req.raw, () => c.html(page)));
+    const server = createServer((...both) => void getRequestListener(app.fetch)(...both));
+    t.after(() => server.close());
+    const answer = await fetch(`http://127.0.0.1:${await listenOnLoopback(server)}`);
+    assert.equal((await answer.text()).length, `${page}<script>`.length);
   });
 
   test('an event stream is aborted without a line on the console', async (t) => {

@@ -1,9 +1,9 @@
 /** The guard for a handler of Fastify, which answers through Node's response. */
-import type { ServerResponse } from 'node:http';
+import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { callerIn } from '@herald/wire';
 import { FencedError } from '../errors.ts';
 import { GuardedCall, type CallGuard, type GuardedWork } from './guarded-call.ts';
-import { refuse, type HttpAnswer, type HttpSettings } from './http-refusal.ts';
+import { refuse, type HttpSettings } from './http-refusal.ts';
 import { admit } from './middleware.ts';
 
 /** The part of Fastify's `reply` that a guard uses. */
@@ -16,17 +16,12 @@ export interface GuardedReply {
   then(fulfilled: () => void, rejected: (error: Error) => void): void;
 }
 
-interface FullReply {
-  readonly sent: boolean;
-  code(status: number): { headers(headers: object): { send(body: string): unknown } };
-}
-
 export async function respondToReply<T>(
   guard: CallGuard,
-  reply: GuardedReply & Partial<FullReply>,
+  reply: GuardedReply & { getHeaders?(): OutgoingHttpHeaders },
   work: GuardedWork<T>,
   settings: HttpSettings,
-): Promise<T> {
+): Promise<T | undefined> {
   const raw: unknown = reply.raw;
   const response = raw as ServerResponse;
   const call = new GuardedCall(guard, 'promise');
@@ -44,11 +39,11 @@ export async function respondToReply<T>(
       if (error.wroteNothing) refusal = guard.refusal(callerIn(response.req.headers));
     }
   }
-  // Only an answer through `reply` gets the headers of hooks, as for CORS. A hijacked one counts as sent.
-  const send = ({ body, headers, status }: HttpAnswer): unknown =>
-    reply.code?.(status).headers(headers).send(body);
-  refuse(guard, refusal, response.req, response, settings, reply.sent === false ? send : undefined);
-  return reply as T;
+  // Take the headers of earlier hooks, as for CORS. `onSend` hooks must not run, because they may store or change a refusal.
+  for (const [name, value] of Object.entries(reply.getHeaders?.() ?? {}))
+    if (value !== undefined) response.setHeader(name, value);
+  refuse(guard, refusal, response.req, response, settings);
+  return undefined;
 }
 
 /**

@@ -27,14 +27,13 @@ export interface HttpSettings {
   readonly endStreams: boolean;
 }
 
-export interface HttpAnswer {
+interface HttpAnswer {
   readonly status: number;
   readonly headers: Record<string, string>;
   readonly body: string;
 }
 
 const misdirectedRequest = 421;
-const unknownHeaders = { 'herald-outcome': 'unknown', 'content-type': 'text/plain; charset=utf-8' };
 const grpcType = /^application\/grpc(?:[+;]|$)/i;
 
 /** How long a refused caller may keep sending its request. */
@@ -72,19 +71,18 @@ export function refusalOf(
   mayClose: boolean,
   status = misdirectedRequest,
 ): HttpAnswer {
-  if (refusal === undefined) return { status: 500, headers: unknownHeaders, body: unknownOutcome };
-  const caller = callerIn(asked);
-  const address = caller && guard.addressMeantBy(caller);
-  const isDirect = address !== undefined && hasDialled(asked, address);
-  const body = `this server does not lead ${refusal.election}\n`;
-  const headers = {
-    ...notLeaderHeaders(refusal),
+  const body = refusal ? `this server does not lead ${refusal.election}\n` : unknownOutcome;
+  const plain = {
     'cache-control': 'no-store',
     'content-type': 'text/plain; charset=utf-8',
     'content-length': String(Buffer.byteLength(body)),
-    ...(mayClose && !isDirect && { connection: 'close' }),
   };
-  return { status, headers, body };
+  if (!refusal) return { status: 500, headers: { ...plain, 'herald-outcome': 'unknown' }, body };
+  const caller = callerIn(asked);
+  const address = caller && guard.addressMeantBy(caller);
+  const isDirect = address !== undefined && hasDialled(asked, address);
+  const closing = mayClose && !isDirect && { connection: 'close' };
+  return { status, headers: { ...notLeaderHeaders(refusal), ...plain, ...closing }, body };
 }
 
 export function refuse(
@@ -93,37 +91,15 @@ export function refuse(
   request: IncomingMessage,
   response: ServerResponse,
   { status }: HttpSettings,
-  send?: (answer: HttpAnswer) => unknown,
 ): void {
   const { headers, httpVersionMajor: version } = request;
   const isGrpc = version === 2 && grpcType.test(headers['content-type'] ?? '');
-  const answer = refusalOf(guard, refusal, headers, version === 1, status);
   if (refusal && isGrpc && status === undefined) {
     refuseGrpc(refusal, response);
-  } else if (send === undefined) {
-    response.writeHead(answer.status, answer.headers);
-    endAfterUpload(request, response, answer.body);
-  } else {
-    const end = response.end.bind(response);
-    response.end = (body?: unknown) => {
-      endAfterUpload(request, Object.assign(response, { end }), (body ?? '') as string);
-      return response;
-    };
-    send(answer);
+    return;
   }
-}
-
-/** Without `writeHead`, Node sends one frame that also ends the stream, which gRPC calls "Trailers-Only". */
-function refuseGrpc(refusal: NotLeader, response: ServerResponse): void {
-  const { code, details, metadata } = notLeaderStatus(refusal);
-  const own = { 'grpc-status': code, 'grpc-message': encodeURI(details) };
-  const headers = { ...metadata.toHttp2Headers(), ...own, 'content-type': 'application/grpc' };
-  for (const [name, value] of Object.entries(headers)) response.setHeader(name, String(value));
-  // A stream with an unread upload would never close.
-  response.end().req.resume();
-}
-
-function endAfterUpload(request: IncomingMessage, response: ServerResponse, body: string): void {
+  const { body, ...head } = refusalOf(guard, refusal, headers, version === 1, status);
+  response.writeHead(head.status, head.headers);
   if (!isArriving(request)) {
     endConnection(request, response, body);
     return;
@@ -135,4 +111,14 @@ function endAfterUpload(request: IncomingMessage, response: ServerResponse, body
   };
   const limit = setTimeout(end, discardMs).unref();
   request.once('end', end).resume();
+}
+
+/** Without `writeHead`, Node sends one frame that also ends the stream, which gRPC calls "Trailers-Only". */
+function refuseGrpc(refusal: NotLeader, response: ServerResponse): void {
+  const { code, details, metadata } = notLeaderStatus(refusal);
+  const own = { 'grpc-status': code, 'grpc-message': encodeURI(details) };
+  const headers = { ...metadata.toHttp2Headers(), ...own, 'content-type': 'application/grpc' };
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, String(value));
+  // A stream with an unread upload would never close.
+  response.end().req.resume();
 }

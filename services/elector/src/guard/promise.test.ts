@@ -120,7 +120,7 @@ describe('P12.12: guard.respond to a Request', options, () => {
     assert.deepEqual([status, own, term.has()], [500, [['herald-outcome', 'unknown']], false]);
   });
 
-  test('states the length of a body that was given whole, and leaves the framing of others alone', async (t) => {
+  test('states the length of a large body that was given whole, and leaves the framing of others alone', async (t) => {
     const { guard } = await lead(t);
     const closedStream = (count: number) =>
       new ReadableStream({
@@ -131,10 +131,11 @@ describe('P12.12: guard.respond to a Request', options, () => {
       });
     const chunked = { headers: { 'transfer-encoding': 'chunked' } };
     for (const [response, expected] of [
-      [new Response('grüß'), '6'],
-      [new Response(new Uint8Array(1e6)), '1000000'],
-      [new Response(closedStream(3)), '6'],
-      [new Response('a', chunked), null],
+      [new Response('grüß'), null],
+      [new Response(new Uint8Array(1e6)), null],
+      [new Response(new Uint8Array(2e6)), '2000000'],
+      [new Response(closedStream(3)), null],
+      [new Response(new Uint8Array(2e6), chunked), null],
       [source().response, null],
     ] as const)
       assert.equal(

@@ -14,6 +14,8 @@ import { discardMs, refusalOf, type HttpSettings } from './http-refusal.ts';
 /** This much of a body is read without waiting for the server, as a socket would buffer it. */
 const bufferedBytesMax = 65_536;
 
+/** A shorter body gets no `content-length`, because a middleware that rewrites a page would copy it, and truncate that page. */
+const lengthBytesMin = 2 ** 20;
 /** If no server has begun to read a body by then, it was dropped, as for HEAD or by a middleware. */
 const unreadMs = 500;
 
@@ -86,14 +88,17 @@ async function follow(
   };
   call.onClose = afterRealMs(unreadMs, forgetIfDropped, { ref: false });
   const bytes = isEventStream(type) || given instanceof ReadableStream ? Infinity : await length();
-  if (isCopied && bytes <= bufferedBytesMax) return response;
-  const relayed = new Response(body, response);
+  const isSmall = bytes <= bufferedBytesMax;
+  if (isCopied && isSmall) return response;
+  // A server finds the length of small bytes by itself.
+  const pieces = isSmall && (await Array.fromAsync(body, (each: Uint8Array) => Buffer.from(each)));
+  const relayed = new Response(pieces ? Buffer.concat(pieces) : body, response);
   const { headers } = relayed;
-  if (bytes < Infinity && !headers.has('content-length') && !headers.has('transfer-encoding'))
+  if (bytes > lengthBytesMin && bytes < Infinity && !headers.has('transfer-encoding')) {
     headers.set('content-length', String(bytes));
-  // Node's `fetch` loses the end of such a body if a connection that should stay open closes before it has read all.
-  if (bytes > 2 ** 20 && bytes < Infinity && request.headers.get('connection') === 'keep-alive')
-    headers.set('connection', 'close');
+    // Node's `fetch` loses the end of such a body if a connection that should stay open closes before it has read all.
+    if (request.headers.get('connection') === 'keep-alive') headers.set('connection', 'close');
+  }
   if (isCopied) response.body?.cancel().catch(() => undefined);
   // Without a type, browsers would guess.
   if (isUntyped) headers.set('content-type', 'text/plain;charset=utf-8');
