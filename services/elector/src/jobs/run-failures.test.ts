@@ -83,9 +83,12 @@ test('K7: a logger gets a small error without credentials as it is', async () =>
       return assert.fail('a getter may have effects');
     }
   }
+  const errno = { enumerable: true, get: () => 21 };
+  const withGetter = Object.defineProperty(new Error('3 more attempts'), 'errno', errno);
   let error = new Error('the root', { cause: new Response('', { status: 500 }) });
   for (let count = 0; count < 6; count++) error = new LedgerError('no', { cause: error });
-  for (const thrown of [error, 'a text', undefined]) assert.equal(await loggedOf(thrown), thrown);
+  for (const thrown of [error, withGetter, 'a text', undefined])
+    assert.equal(await loggedOf(thrown), thrown);
 });
 
 test('K12: of any other error, a logger gets a bounded, cleaned text with the class and the root cause', async () => {
@@ -106,6 +109,7 @@ test('K12: of any other error, a logger gets a bounded, cleaned text with the cl
     subclass: new (class Endpoint extends URL {})(secret),
     custom: { url: secret, [inspect.custom]: () => 'hidden' },
     hugeCustom: { text, [inspect.custom]: () => 'hidden' },
+    hugeGetter: Object.defineProperty({}, 'text', { enumerable: true, get: () => text }),
     hugeError: new Error(text),
     deep: nested(12),
     veryDeep: nested(100),
@@ -139,6 +143,11 @@ test('K7: only the first keys of a huge object are read, and nothing behind a hu
   const logged = await loggedOf(Object.assign(new RangeError('no'), { data }));
   assert.match(inspect(logged), /^RangeError: no\n +at /);
   assert.ok(reads > 0 && reads < 20_000, `${reads} reads`);
+  reads = 0;
+  await loggedOf(Object.assign(new Error('no'), { message: {}, data }));
+  assert.ok(reads < 20_000, `${reads} reads`);
+  const wide = Object.fromEntries(Object.keys(data).map((name) => [name, 1]));
+  assert.match(inspect(await loggedOf(new Error('no', { cause: wide }))), /key31: 1\W*$/);
   reads = 0;
   await loggedOf(
     Object.assign(new Error('no', { cause: new Error('x'.repeat(1e6)) }), { counted }),

@@ -26,7 +26,7 @@ const tickMs = 500;
 /** etcd grants no lease below 2 s, so a stall of less than half of that cannot cost the lease. */
 const stallMsMin = 1_000;
 /** How much of a thrown value is read. */
-const readMax = { characters: 65_536, causes: 32 };
+const readMax = { characters: 65_536, causes: 32, fields: 32 };
 
 interface Shown {
   readonly due?: Date;
@@ -61,7 +61,7 @@ function describeThrown(thrown: unknown): string {
 function loggable(thrown: unknown): unknown {
   const chain = new Set([thrown]);
   for (const each of chain) {
-    const causes = tryRead(() => [(each as Error).cause, (each as AggregateError).errors].flat());
+    const causes = tryRead(() => causesOf(each as AggregateError));
     for (const cause of causes ?? []) if (cause && chain.size < readMax.causes) chain.add(cause);
   }
   // A logger of JSON ignores a custom `inspect`, but only that shows the URL of a `Response`.
@@ -71,6 +71,10 @@ function loggable(thrown: unknown): unknown {
   return Object.assign(new Error(messageOf(thrown)), { stack });
 }
 
+function causesOf({ cause, errors }: AggregateError): readonly unknown[] {
+  return [cause, ...(Array.isArray(errors) ? (errors as unknown[]).slice(0, readMax.causes) : [])];
+}
+
 /** @throws RangeError if it is large. `inspect` has no limit on keys, but passes each to `stylize`, which can stop it. */
 function isSmallAndClean(chain: ReadonlySet<unknown>, customInspect: boolean): boolean {
   let left = readMax.characters;
@@ -78,22 +82,32 @@ function isSmallAndClean(chain: ReadonlySet<unknown>, customInspect: boolean): b
     if ((left -= text.length) < 0) throw new RangeError('too large');
     return text;
   };
-  const messages = Array.from(chain, (each) => stylize((each as Error | null)?.message ?? ''));
+  const messages = Array.from(chain, (each) =>
+    stylize(String((each as Partial<Error> | null)?.message)),
+  );
   const options = {
     customInspect,
+    getters: true,
     depth: null,
     maxArrayLength: left,
     maxStringLength: left,
     stylize,
   };
   const text = [inspect([...chain][0], options), ...messages].join('\n');
-  const isAbridged = !customInspect && /\[Getter|\d more /.test(text);
-  return text.length < readMax.characters && !isAbridged && withoutCredentials(text) === text;
+  const isAbridged = !customInspect && /\.\.\. \d+ more (?:item|byte|char)/.test(text);
+  return (
+    left >= 0 &&
+    text.length < readMax.characters &&
+    !isAbridged &&
+    withoutCredentials(text) === text
+  );
 }
 
 /** The stack, and the fields that are not objects, such as `code`. */
 function textOf(thrown: unknown): string {
-  const fields = Object.entries(isPlainObject(thrown) ? thrown : {})
+  const fields = Object.keys(isPlainObject(thrown) ? thrown : {})
+    .slice(0, readMax.fields)
+    .map((name) => [name, Reflect.get(thrown as object, name) as unknown] as const)
     .filter(([, value]) => Object(value) !== value)
     .map(([name, value]) => `\n  ${name}: ${messageOf(value)}`);
   return messageOf((thrown as Error).stack ?? thrown) + fields.join('');
