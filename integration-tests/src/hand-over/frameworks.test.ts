@@ -215,7 +215,13 @@ describe('P12.12: guard.respond', () => {
     })
       .addHook(
         'onRequest',
-        async (_, reply) => void reply.headers({ early: 'a', 'cache-control': 'public' }),
+        async (_, reply) =>
+          void reply.headers({
+            early: 'a',
+            'cache-control': 'public',
+            'content-encoding': 'gzip',
+            'transfer-encoding': 'chunked',
+          }),
       )
       .addHook('onSend', async (_, reply) => void (await nextTurn(), reply.header('late', 'b')))
       .all('/', (_, reply) => guard.respond(reply, () => 'ran'))

@@ -41,7 +41,8 @@ export async function respondToReply<T>(
   }
   // Take the headers of earlier hooks, as for CORS. `onSend` hooks must not run, because they may store or change a refusal.
   for (const [name, value] of Object.entries(reply.getHeaders?.() ?? {}))
-    if (value !== undefined) response.setHeader(name, value);
+    if (value !== undefined && !/^(?:content|transfer)-(?!security)/.test(name))
+      response.setHeader(name, value);
   refuse(guard, refusal, response.req, response, settings);
   return undefined;
 }
