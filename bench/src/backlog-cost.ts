@@ -12,34 +12,40 @@ export interface BacklogCost {
 export interface TimedCall {
   readonly sentMs: number;
   readonly endMs: number;
-  readonly hasFailed: boolean;
 }
 
-/** Failed calls have a column of their own, so one that hangs at the former leader does not count here. */
+/** @param calls Those that succeeded. Failed calls have a column of their own. */
 export function backlogOf(
   calls: readonly TimedCall[],
   startMs: number,
   connections: number,
 ): BacklogCost {
-  const waiting = calls.filter(
-    ({ endMs, hasFailed, sentMs }) => sentMs <= startMs && startMs < endMs && !hasFailed,
-  );
+  const waiting = calls.filter(({ endMs, sentMs }) => sentMs <= startMs && startMs < endMs);
   const lastMs = waiting.reduce((last, { endMs }) => Math.max(last, endMs), startMs);
   return { waiting: waiting.length, answeredMs: lastMs - startMs, connections };
 }
 
+interface BusyEvent {
+  readonly failed: number;
+  /** Set if calls did not recover. */
+  readonly failure?: string | undefined;
+  readonly backlog?: BacklogCost | undefined;
+}
+
 export const backlogTitles = ['failed', 'waited and succeeded', 'answered after', 'connections'];
 
-/** The medians of some events, in the order of `backlogTitles`. */
-export function backlogCells(
-  events: readonly { readonly failed: number; readonly backlog?: BacklogCost | undefined }[],
-): string[] {
-  const middle = (of: keyof BacklogCost): number =>
-    median(events.flatMap(({ backlog }) => backlog?.[of] ?? []));
+/** The medians of some events, in the order of `backlogTitles`. Failures also have their maximum, because a median hides a collapse. */
+export function backlogCells(events: readonly BusyEvent[]): string[] {
+  const costs = events.flatMap(({ backlog }) => backlog ?? []);
+  const middle = (of: keyof BacklogCost): string => grouped(median(costs.map((cost) => cost[of])));
+  // A backlog whose calls have all failed was not answered in 0 s.
+  const answeredMs = costs.filter(({ waiting }) => waiting > 0).map((cost) => cost.answeredMs);
+  const failed = events.map((event) => event.failed);
+  const stuck = events.filter(({ failure }) => failure !== undefined).length;
   return [
-    grouped(median(events.map(({ failed }) => failed))),
-    grouped(middle('waiting')),
-    middle('waiting') === 0 ? unknown : `${(middle('answeredMs') / 1_000).toFixed(2)} s`,
-    grouped(middle('connections')),
+    `${grouped(median(failed))} (${grouped(Math.max(...failed))})${stuck > 0 ? `, ${stuck} not recovered` : ''}`,
+    middle('waiting'),
+    answeredMs.length === 0 ? unknown : `${(median(answeredMs) / 1_000).toFixed(2)} s`,
+    middle('connections'),
   ];
 }

@@ -6,9 +6,11 @@ import { setMaxListeners } from 'node:events';
 import { accessSync, constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { startLab, Terminal, type Lab, type LabOptions, type Leaderships } from '@herald/lab';
 import {
   defineCommand,
+  heraldVersion,
   parsedBy,
   ProcessError,
   wholeNumber,
@@ -17,7 +19,7 @@ import {
   type OptionTable,
   type ParsedOptions,
 } from '@herald/program';
-import { findEtcd } from '@herald/testbed';
+import { findEtcd, runProgram, TestbedError } from '@herald/testbed';
 import {
   circumstancesOf,
   markdownTables,
@@ -26,6 +28,7 @@ import {
   type Table,
 } from './figures.ts';
 import { findOverlaps } from './overlaps.ts';
+import { packedPackage } from './packed.ts';
 
 /**
  * The shutdown time limit, which is long because hundreds of processes and connections have to end.
@@ -56,7 +59,7 @@ export class BenchContext<Options = unknown> {
   readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
   readonly #terminal = new Terminal(process.stdout);
   readonly #broken: string[] = [];
-  readonly #remarks: string[] = [];
+  readonly #remarks = new Set<string>();
   readonly #leadershipsOfLabs: Leaderships[] = [];
 
   constructor(name: string, options: Options, signal: AbortSignal) {
@@ -79,7 +82,7 @@ export class BenchContext<Options = unknown> {
 
   /** Adds a sentence to the caption below the table. */
   remark(sentence: string): void {
-    this.#remarks.push(sentence);
+    this.#remarks.add(sentence);
   }
 
   async startLab(options: LabOptions): Promise<Lab> {
@@ -124,7 +127,18 @@ async function measuredHere(): Promise<string> {
   const etcd = await findEtcd();
   const version = etcd.kind === 'docker' ? `of ${etcd.image}` : etcd.version;
   const { date, machine } = circumstancesOf(version);
-  return `Measured on ${date}: ${machine}.`;
+  return `Measured on ${date}: ${machine}, Herald ${heraldVersion} as packed.`;
+}
+
+/** Builds the packed package, and has the testbed start its `herald`. `page` and the test runner do so once for all their processes. */
+export async function usePackedPackage(): Promise<void> {
+  const program = fileURLToPath(new URL('bin/herald.js', packedPackage));
+  if (process.env['HERALD_TEST_PROGRAM'] === program) return;
+  const cwd = fileURLToPath(new URL('../../', import.meta.url));
+  const words = [process.execPath, 'scripts/pack.mjs', '--folder'];
+  const { exit, stderr } = await runProgram(words, { cwd });
+  if (exit !== 0) throw new TestbedError('failed', `Herald could not be packed: ${stderr}`);
+  process.env['HERALD_TEST_PROGRAM'] = program;
 }
 
 type WithJson<Options extends OptionTable> = ParsedOptions<Options> & { readonly json?: string };
@@ -149,6 +163,7 @@ export function defineBenchmark<const Options extends OptionTable>({
       const own = given as unknown as WithJson<Options>;
       // Every process has a listener on the signal.
       setMaxListeners(0, signal);
+      if (caption === undefined) await usePackedPackage();
       const bench = new BenchContext(name, own, signal);
       requirePromisesKept(await bench.report(await run(bench), own.json, caption));
     },

@@ -3,8 +3,6 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { monotonicNowMs } from '@herald/wire/clock';
 
-export const busyRates = { posts: 500, grpc: 2_000 } as const;
-
 /** Begins calls at this rate. A late tick catches up, because a caller that is busy with retries would otherwise make fewer. */
 export function callAtRate(perSecond: number, call: () => void): NodeJS.Timeout {
   const firstMs = monotonicNowMs();

@@ -37,10 +37,7 @@ export function joined([first = [], ...others]: readonly Table[]): Table {
 
 /** Tables with different rows, one below the other. Each keeps its head. */
 export function stacked(tables: readonly Table[]): Table {
-  const columns = Math.max(...tables.map(([head = []]) => head.length));
-  return tables
-    .flatMap((table, index) => (index === 0 ? table : [[], ...table]))
-    .map((row) => Array.from({ length: columns }, (_, column) => row[column] ?? ''));
+  return tables.flatMap((table, index) => (index === 0 ? table : [[], ...table]));
 }
 
 /** In Markdown, laid out as prettier does it. */

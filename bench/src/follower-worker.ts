@@ -3,7 +3,7 @@
  * would report to its user.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { createClient, type Client } from '@herald/client';
+import type { Client } from '@herald/client';
 import { parseAddress, parseClusterName, parseNodeId, pickSome } from '@herald/core';
 import { addNodeRoutes, createGossipNode } from '@herald/gossip-node';
 import { labNames, readKeys } from '@herald/lab';
@@ -19,6 +19,9 @@ import {
   type Tell,
 } from './etcd-ways.ts';
 import { allWays, type Way } from './ways.ts';
+import { loadHeraldClient } from './packed.ts';
+
+const { createClient } = await loadHeraldClient();
 
 /** What a follower reported from this moment until its next statement. */
 export interface Statement {

@@ -1,38 +1,59 @@
 /** A server that does no work, in a process of its own. */
-import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type handleUnaryCall } from '@grpc/grpc-js';
-import { createElector, leaderGuard } from '@herald/elector';
+import type { LeaderGuard } from '@herald/elector';
 import { eventually, serveWorker } from '@herald/testbed';
-import { nodeService } from '@herald/wire';
-import { cluster, election, host, payPath, same, tlsIn, type Target } from './setting.ts';
+import { loadHerald } from '../packed.ts';
+import { cluster, election, host, payPath, same, type Target } from './setting.ts';
 
-const portIn = (address: string): number => Number(address.split(':')[1]);
+const { createElector, leaderGuard } = await loadHerald();
 
-async function serveHttp(address: string, listener: RequestListener): Promise<void> {
-  await once(createServer(listener).listen(portIn(address), host), 'listening');
-}
+const servers = {
+  async http(port, guard) {
+    const pay: RequestListener = (request, response) => {
+      request.resume().on('end', () => response.end('paid'));
+    };
+    const middleware = guard?.middleware();
+    const listener: RequestListener = middleware
+      ? (request, response) => middleware(request, response, () => pay(request, response))
+      : pay;
+    await once(createServer(listener).listen(port, host), 'listening');
+  },
+  async hono(port, guard) {
+    const [{ Hono }, { serve }] = await Promise.all([import('hono'), import('@hono/node-server')]);
+    const { fetch } = new Hono().post('/orders', (context) => {
+      const pay = async (): Promise<Response> => {
+        await context.req.text();
+        return context.text('paid');
+      };
+      return guard ? guard.respond(context.req.raw, pay) : pay();
+    });
+    await once(serve({ fetch, port, hostname: host }), 'listening');
+  },
+  async grpc(port, guard) {
+    const paid = Buffer.from('paid');
+    const pay: handleUnaryCall<Buffer, Buffer> = guard
+      ? guard.unary(() => paid)
+      : (_call, answer) => answer(null, paid);
+    const server = new Server();
+    server.register(payPath, pay, same, same, 'unary');
+    await promisify(server.bindAsync.bind(server))(
+      `${host}:${port}`,
+      ServerCredentials.createInsecure(),
+    );
+  },
+} satisfies Record<string, (port: number, guard: LeaderGuard | undefined) => Promise<void>>;
 
-async function serveGrpc(
-  server: Server,
-  address: string,
-  path: string,
-  answer: Buffer,
-  credentials = ServerCredentials.createInsecure(),
-): Promise<void> {
-  const handler: handleUnaryCall<Buffer, Buffer> = (_call, done) => done(null, answer);
-  server.register(path, handler, same, same, 'unary');
-  await promisify(server.bindAsync.bind(server))(address, credentials);
-}
+export type ServerKind = keyof typeof servers;
 
 const functions = {
   /** Leads and serves. An unguarded server leads too, so that only the guard differs. */
   lead: async (
     { address, keys, seed }: Target,
     etcd: string,
-    protocol: 'http' | 'grpc',
+    kind: ServerKind,
     isGuarded: boolean,
   ): Promise<void> => {
     const elections = { [election]: address };
@@ -44,38 +65,8 @@ const functions = {
       keys: `${keys}/elector`,
     });
     const guard = leaderGuard(elector, election);
-    if (protocol === 'grpc') {
-      const server = new Server(isGuarded ? { interceptors: [guard.interceptor()] } : {});
-      await serveGrpc(server, address, payPath, Buffer.from('paid'));
-    } else {
-      const pay: RequestListener = (request, response) => {
-        request.resume().on('end', () => response.end('paid'));
-      };
-      const middleware = guard.middleware();
-      const guarded: RequestListener = (request, response) =>
-        middleware(request, response, () => pay(request, response));
-      await serveHttp(address, isGuarded ? guarded : pay);
-    }
+    await servers[kind](Number(address.split(':')[1]), isGuarded ? guard : undefined);
     await eventually('the elector leads', () => guard.check() === undefined);
-  },
-
-  /** Repeats one answer of a node, which is the least that a lookup can cost. */
-  repeat: async (
-    { address, keys }: Target,
-    protocol: 'grpc' | 'http' | 'dns',
-    bytes: Uint8Array,
-  ): Promise<void> => {
-    const answer = Buffer.from(bytes);
-    if (protocol === 'grpc') {
-      const { ca, cert, key } = tlsIn(`${keys}/node`);
-      const own = ServerCredentials.createSsl(ca, [{ private_key: key, cert_chain: cert }], true);
-      await serveGrpc(new Server(), address, nodeService.getLeader.path, answer, own);
-    } else if (protocol === 'http') {
-      await serveHttp(address, (_request, response) => response.end(answer));
-    } else {
-      const socket = createSocket('udp4', (_query, from) => socket.send(answer, from.port, host));
-      await once(socket.bind(portIn(address), host), 'listening');
-    }
   },
 };
 

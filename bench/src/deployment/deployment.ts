@@ -1,7 +1,7 @@
-import { oneOf, onOff } from '@herald/program';
+import { oneOf } from '@herald/program';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import { eventNames } from './routes/events.ts';
-import { measureBusyRoutes, measureRoutes } from './routes/measure-routes.ts';
+import { measureRoutes } from './routes/measure-routes.ts';
 
 export const deployment = defineBenchmark({
   name: 'deployment',
@@ -9,11 +9,6 @@ export const deployment = defineBenchmark({
     'what a change of leader costs the callers on each route; needs Linux, npm, haproxy, nginx, caddy and traefik',
   options: {
     repeats: countOption('repeats', 5, 'How often the routes go through each event'),
-    busy: {
-      flag: '--busy',
-      schema: onOff(),
-      description: 'A busy caller, on the routes of the client',
-    },
     event: {
       flag: '--event <name>',
       schema: oneOf(eventNames),
@@ -22,11 +17,7 @@ export const deployment = defineBenchmark({
     },
   },
   run: (bench) => {
-    const { busy, repeats, event } = bench.options;
-    return (busy ? measureBusyRoutes : measureRoutes)(
-      bench,
-      event === undefined ? eventNames : [event],
-      repeats,
-    );
+    const { repeats, event } = bench.options;
+    return measureRoutes(bench, event === undefined ? eventNames : [event], repeats);
   },
 });

@@ -1,9 +1,9 @@
 /** The ways in which callers reach the leader. None of them repeats a call that may have run. */
 import { randomUUID } from 'node:crypto';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import { createClient } from '@herald/client';
-import { leaderChannel } from '@herald/client/grpc';
+import type { Client as HeraldClient } from '@herald/client';
 import { eventually, type WaitLimits } from '@herald/testbed';
+import { loadHeraldClient, loadHeraldGrpc } from '../packed.ts';
 import type { RoutedCopy } from './routes/stage.ts';
 import { election, payPath } from './service.ts';
 
@@ -22,7 +22,8 @@ export async function firstCall(front: Front, name: string, limits: WaitLimits):
   await eventually(`a call through ${name} to succeed`, answer, limits);
 }
 
-export function clientOf(copies: readonly RoutedCopy[], name: string = election) {
+export async function clientOf(copies: readonly RoutedCopy[], name: string = election) {
+  const { createClient } = await loadHeraldClient();
   const seeds = copies.map(({ electorPort }) => `127.0.0.1:${electorPort}`);
   return createClient({
     seeds,
@@ -50,7 +51,8 @@ export function payByGrpc(stub: Client, id: string, metadata: Metadata): Promise
 }
 
 /** A stub that follows the leader with the help of `client`, and closes it. */
-export function stubOf(client: ReturnType<typeof clientOf>): Front {
+export async function stubOf(client: HeraldClient): Promise<Front> {
+  const { leaderChannel } = await loadHeraldGrpc();
   const { target, options } = leaderChannel(client);
   const stub = new Client(target, credentials.createInsecure(), options);
   return {

@@ -2,8 +2,11 @@
  * A process with electors: either one that campaigns in many elections, like a service with many
  * shards, or many small ones.
  */
-import { createElector, type Elector } from '@herald/elector';
+import type { Elector } from '@herald/elector';
 import { serveWorker } from '@herald/testbed';
+import { loadHerald } from '../packed.ts';
+
+const { createElector } = await loadHerald();
 
 export interface ElectorPlan {
   readonly id: string;

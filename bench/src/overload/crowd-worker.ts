@@ -1,10 +1,13 @@
 /** A process with many watching clients. It records what they report and what they cost. */
-import { createClient, type Client } from '@herald/client';
+import type { Client } from '@herald/client';
 import { readKeys } from '@herald/lab';
 import { countHandshakes, serveWorker } from '@herald/testbed';
 import { monotonicNowMs } from '@herald/wire/clock';
 import type { Counts } from './growth.ts';
 import type { ClientUpdate } from './recovery.ts';
+import { loadHeraldClient } from '../packed.ts';
+
+const { createClient } = await loadHeraldClient();
 
 export interface CrowdPlan {
   /** The addresses of the electors. */

@@ -3,11 +3,14 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createElector, type Elector } from '@herald/elector';
+import type { Elector } from '@herald/elector';
 import { labNames } from '@herald/lab';
 import { portOf, serveWorker } from '@herald/testbed';
 import { monotonicNowMs } from '@herald/wire/clock';
 import type { HeldLeadership } from './recovery.ts';
+import { loadHerald } from '../packed.ts';
+
+const { createElector } = await loadHerald();
 
 interface ServicePlan {
   readonly id: string;

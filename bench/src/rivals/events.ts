@@ -6,6 +6,8 @@ import { limits, type Lane } from './lane.ts';
 import type { Service } from './service.ts';
 
 const faultMs = 10_000;
+/** Calls that are not back after ten leases count as not recovered. */
+const recovery = { ...limits, timeoutMs: 30_000 };
 
 interface LaneEvent {
   readonly title: string;
@@ -57,15 +59,6 @@ export const events = {
       await callsSucceedFor(lane, 2_000);
     },
   },
-  'store-leader': {
-    title: "store's leader killed",
-    async inject(lane) {
-      await killAll([await lane.storeLeader()]);
-      await lane.storeLeader();
-      // Longer than a tuned lease, which the store's new leader restarts.
-      await callsSucceedFor(lane, 4_000);
-    },
-  },
   'store-down': {
     title: 'store down for 10 s',
     async inject(lane) {
@@ -91,7 +84,7 @@ async function terminate(lane: Lane, { program }: Service): Promise<void> {
 
 export async function callsSucceedFor({ traffic }: Lane, durationMs: number): Promise<void> {
   const fromMs = monotonicNowMs();
-  await eventually('calls to succeed', () => traffic.isSteady(durationMs, fromMs), limits);
+  await eventually('calls to succeed', () => traffic.isSteady(durationMs, fromMs), recovery);
 }
 
 export async function killAll(services: readonly Service[]): Promise<void> {

@@ -1,10 +1,14 @@
 /** Measures all processes of some machines, so that Herald's guardian and Consul's agent count. */
+import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { runProgram, TestbedError, totalUsage, type ProcessUsage } from '@herald/testbed';
+import { sum } from '../figures.ts';
 import type { Service } from './service.ts';
 
 export interface Footprint {
   readonly rssMiB: number;
+  /** The part of `rssMiB` that is not mapped from a file, such as Node.js itself, which processes share. */
+  readonly privateMiB: number;
   readonly cores: number;
 }
 
@@ -17,7 +21,13 @@ export async function footprintOf(
   const before = await usageOf(pids);
   await delay(1_000 * seconds);
   const { rssMiB, cpuSeconds } = await usageOf(pids);
-  return { rssMiB, cores: (cpuSeconds - before.cpuSeconds) / seconds };
+  const privateMiB = sum(await Promise.all(pids.map(privateMiBOf)));
+  return { rssMiB, privateMiB, cores: (cpuSeconds - before.cpuSeconds) / seconds };
+}
+
+async function privateMiBOf(pid: number): Promise<number> {
+  const status = await readFile(`/proc/${pid}/status`, 'utf8');
+  return Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)?.[1]) / 1_024;
 }
 
 async function pidsBeside({ machine }: Service): Promise<number[]> {

@@ -72,7 +72,7 @@ export function judge(history: readonly Entry[], { beginMs, endMs, leader }: Tri
   const successor = terms.find(({ host }) => host !== leader);
   const peaks = only(during, 'connections').map(({ count }) => count);
   const answered = only(since, 'succeeded').map(({ atMs, id }) => {
-    return { sentMs: sentAt.get(id) ?? beginMs, endMs: atMs, hasFailed: false };
+    return { sentMs: sentAt.get(id) ?? beginMs, endMs: atMs };
   });
   return {
     ...(successor &&

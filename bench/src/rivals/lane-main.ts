@@ -3,7 +3,7 @@ import { loadavg } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventually, ownNetwork, TestbedError } from '@herald/testbed';
 import { monotonicNowMs } from '@herald/wire/clock';
-import type { CallerName } from './callers.ts';
+import type { Workload } from './callers.ts';
 import { callsSucceedFor, events, killAll, type EventName } from './events.ts';
 import { footprintOf } from './footprint.ts';
 import { judge } from './judge.ts';
@@ -13,7 +13,8 @@ import { systems, type SystemName } from './systems.ts';
 
 export interface LaneOptions {
   readonly system: SystemName;
-  readonly caller: CallerName;
+  readonly workload: Workload;
+  readonly isAlone: boolean;
   readonly steps: readonly Result['event'][];
   readonly restSeconds: number;
   readonly keys: string;
@@ -21,17 +22,18 @@ export interface LaneOptions {
   readonly file: string;
 }
 
-const { system, caller, steps, restSeconds, keys, file } = JSON.parse(
+const { system, workload, isAlone, steps, restSeconds, keys, file } = JSON.parse(
   process.argv[2] ?? '',
 ) as LaneOptions;
-const lane = new Lane(ownNetwork(), systems[system], caller);
+const lane = new Lane(ownNetwork(), systems[system], workload);
+const { caller } = workload;
 const { services, traffic } = lane;
 
-/** A busy caller's idle connections close after 4 s, and must not count towards the next event's peak. */
-const settleMs = caller === 'light' ? 1_000 : 5_000;
+/** A busy caller's idle HTTP connections close after 4 s, and must not count towards the next event's peak. */
+const settleMs = caller === 'posts' ? 5_000 : 1_000;
 
-/** Restarted replicas join during this pause. It is random, so that events do not keep step with renewals. */
-const settle = () => callsSucceedFor(lane, settleMs + 2_000 * Math.random());
+/** Restarted replicas join during this pause. It is random, so that events do not keep step with renewals or checks, which are a second apart. */
+const settle = () => callsSucceedFor(lane, settleMs + 1_000 * Math.random());
 
 const untilCallsHaveEnded = (sentByMs: number) =>
   eventually('the last calls to end', () => !traffic.hasCallsFromBefore(sentByMs), limits);
@@ -66,7 +68,7 @@ async function measureEvent(event: EventName): Promise<void> {
   const endMs = monotonicNowMs();
   await untilCallsHaveEnded(endMs);
   const outcome = judge(traffic.takeHistory(), { beginMs, endMs, leader });
-  appendResult(file, { system, event, failure, load: loadavg()[0] ?? 0, ...outcome });
+  appendResult(file, { system, event, failure, isAlone, load: loadavg()[0] ?? 0, ...outcome });
   console.log(
     `${event}: out for ${Math.round(outcome.outageMs)} ms, ${outcome.failed} failed`,
     ...outcome.reasons,

@@ -3,14 +3,14 @@ import { flushCompileCache } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/wire/clock';
 import { callAtRate, watchConnections } from '../busy-caller.ts';
-import { callers, slowCallMs, type CallerName } from './callers.ts';
+import { callers, slowCallMs, type Workload } from './callers.ts';
 import type { Entry } from './judge.ts';
 import type { Handler, Place, Recipe, Send } from './recipes/recipe.ts';
 import type { Usage } from './systems.ts';
 
 export type PartyOptions = Usage & {
   readonly role: 'replica' | 'caller';
-  readonly caller: CallerName;
+  readonly workload: Workload;
   readonly place: Place;
 };
 export type PartyMessage = readonly Entry[] | 'ready';
@@ -20,7 +20,8 @@ export type PartyOrder = 'begin' | 'slow';
 const workMs = 10;
 
 const options = JSON.parse(process.argv[2] ?? '') as PartyOptions;
-const { caller, role, place, recipe: name, tuning } = options;
+const { workload, role, place, recipe: name, tuning } = options;
+const { caller } = workload;
 const file = name === 'herald' && callers[caller].protocol === 'grpc' ? 'herald-grpc' : name;
 const recipe = (await import(`./recipes/${file}.ts`)) as Recipe;
 const { host } = place;
@@ -62,7 +63,7 @@ async function startCaller(): Promise<(order: PartyOrder) => void> {
   const begin = async (): Promise<void> => {
     // Wait for a first answer, so that no system begins with a backlog.
     while (!(await next())) await delay(tickMs);
-    callAtRate(callers[caller].perSecond, () => void next());
+    callAtRate(workload.perSecond, () => void next());
     if (isBusy) setInterval(reportPeak, batchMs);
   };
   return (order) => void (order === 'slow' ? next('slow-') : begin());

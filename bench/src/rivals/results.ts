@@ -10,6 +10,8 @@ export interface EventResult extends Outcome {
   readonly event: EventName;
   /** Set if the lane did not recover. The outcome is then a lower bound. */
   readonly failure: string | undefined;
+  /** Whether its system had the machine to itself. */
+  readonly isAlone: boolean;
   /** The machine's load average over one minute. */
   readonly load: number;
 }
@@ -22,6 +24,9 @@ export interface RestResult {
 }
 
 export type Result = EventResult | RestResult;
+
+export const trialsOf = (results: readonly Result[]) =>
+  results.filter((each) => each.event !== 'rest');
 
 export function appendResult(file: string, result: Result): void {
   appendFileSync(file, `${JSON.stringify(result)}\n`);

@@ -63,7 +63,7 @@ export const kubernetes: Store = {
   },
 };
 
-export function consul(tuning: object = {}): Store {
+export function consul(tuning: object): Store {
   const agent = (host: string, members: readonly string[], role: object = {}) => {
     const config = JSON.stringify({
       node_name: host.replaceAll('.', '-'),

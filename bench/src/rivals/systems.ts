@@ -1,4 +1,5 @@
 /** The rows of the table, with all their settings. "Tuned" aims at Herald's default lease of 3 s. */
+import type { EventName } from './events.ts';
 import type * as Consul from './recipes/consul.ts';
 import type * as Etcd3 from './recipes/etcd3.ts';
 import type * as Herald from './recipes/herald.ts';
@@ -19,6 +20,10 @@ export interface System {
   readonly title: string;
   readonly store: Store;
   readonly usage: Usage;
+  /** The events besides SIGTERM whose outage is known to be short. Listing one only saves its trial on the shared machine. */
+  readonly short?: readonly EventName[];
+  /** The only events of the row, if it leaves some out. */
+  readonly only?: readonly EventName[];
 }
 
 function herald(title: string, tuning: Herald.Tuning, store = etcd): System {
@@ -37,24 +42,19 @@ function tunedEtcd3(title: string, ttlSeconds: number, store = etcd): System {
 
 const surviveOutageMs = 30_000;
 
+/** These rows show what a lease of 1 s gains if a machine goes down. */
+const silentOnly = { only: ['silent'], short: ['silent'] } as const;
+
 export const systems = {
   herald: herald('defaults', {}),
-  'herald-will': herald('last will', { elector: { lastWill: true } }),
-  'herald-verify': herald('`verify`', { call: { verify: true } }),
-  'herald-survive': herald('survives 30 s', { elector: { surviveOutageMs } }),
-  'herald-all': herald('survives 30 s, last will, `verify`', {
-    elector: { surviveOutageMs, lastWill: true },
-    call: { verify: true },
-  }),
-  'herald-second': herald(
-    'lease of 1 s',
-    { elector: { ttlSeconds: 1, surviveOutageMs, lastWill: true }, call: { verify: true } },
-    quickEtcd,
-  ),
-  etcd3: { title: '`etcd3`, defaults', store: etcd, usage: { recipe: 'etcd3', tuning: {} } },
+  'herald-all': {
+    ...herald('all options', {
+      elector: { surviveOutageMs, lastWill: true },
+      call: { verify: true },
+    }),
+    short: ['kill', 'store-down'],
+  },
   'etcd3-tuned': tunedEtcd3('tuned', 3),
-  'etcd3-second': tunedEtcd3('lease of 1 s', 1, quickEtcd),
-  consul: { title: 'Consul, defaults', store: consul(), usage: { recipe: 'consul', tuning: {} } },
   'consul-tuned': {
     title: 'Consul, tuned',
     store: consul({ session_ttl_min: '1s', performance: { raft_multiplier: 1 } }),
@@ -63,21 +63,12 @@ export const systems = {
       // Consul doubles each TTL.
       tuning: { ttlMs: 1_500, leadMs: 2_700, lockdelay: '1ms', checkInterval: '1s' },
     },
-  },
-  zookeeper: {
-    title: 'ZooKeeper, defaults',
-    store: zookeeper('tickTime=2000', 'initLimit=10', 'syncLimit=5'),
-    usage: { recipe: 'zookeeper', tuning: {} },
+    short: ['kill'],
   },
   'zookeeper-tuned': {
     title: 'ZooKeeper, tuned',
     store: zookeeper('tickTime=500', 'initLimit=20', 'syncLimit=2'),
     usage: { recipe: 'zookeeper', tuning: { sessionTimeout: 3_000, spinDelay: 100 } },
-  },
-  kubernetes: {
-    title: 'Kubernetes, defaults',
-    store: kubernetes,
-    usage: { recipe: 'kubernetes', tuning: {} },
   },
   'kubernetes-tuned': {
     title: 'Kubernetes, tuned',
@@ -87,18 +78,23 @@ export const systems = {
       tuning: { leaseDurationSeconds: 3, renewDeadlineMs: 2_700, retryMs: 400 },
     },
   },
+  'herald-second': {
+    ...herald(
+      'all options, lease of 1 s',
+      { elector: { ttlSeconds: 1, surviveOutageMs, lastWill: true }, call: { verify: true } },
+      quickEtcd,
+    ),
+    ...silentOnly,
+  },
+  'etcd3-second': { ...tunedEtcd3('lease of 1 s', 1, quickEtcd), ...silentOnly },
 } satisfies Record<string, System>;
 
 export type SystemName = keyof typeof systems;
 
 export const systemNames = Object.keys(systems) as SystemName[];
 
-/** Lanes with long leases or slow restarts begin first, so that all end at about the same time. */
+/** Lanes with slow restarts begin first, so that all end at about the same time. */
 export const longestFirst = new Set<SystemName>([
-  'etcd3',
-  'consul',
-  'zookeeper',
-  'kubernetes',
   'zookeeper-tuned',
   'consul-tuned',
   'kubernetes-tuned',

@@ -14,10 +14,10 @@ function outline(text: string) {
   });
 }
 
-test('the rivals are written as two tables, with the heads and rows of docs/BENCHMARKS.md', async () => {
+test('the rivals are written as three tables, with the heads and rows of docs/BENCHMARKS.md', async () => {
   const page = await readFile(new URL('../../../docs/BENCHMARKS.md', import.meta.url), 'utf8');
   const [printed = ''] = /<!-- table rivals: [^]*?<!-- end/.exec(page) ?? [];
   const written = outline(markdownTables(rivalsTable(systemNames, [], 5)));
-  assert.equal(written.length, 2);
+  assert.equal(written.length, 3);
   assert.deepEqual(outline(printed), written);
 });

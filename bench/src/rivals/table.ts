@@ -2,14 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { backlogCells, backlogTitles } from '../backlog-cost.ts';
 import { grouped, median, percent, stacked, sum, unknown, type Table } from '../figures.ts';
-import { callers, type CallerName } from './callers.ts';
+import { callers, type Workload } from './callers.ts';
 import { events } from './events.ts';
 import type { Footprint } from './footprint.ts';
-import type { EventResult, Result } from './results.ts';
+import { trialsOf, type EventResult, type Result } from './results.ts';
 import { systems, type RecipeName, type SystemName } from './systems.ts';
 
-const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
-const trialsOf = (results: readonly Result[]) => results.filter((each) => each.event !== 'rest');
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(ms < 1_000 ? 2 : 1)} s`;
 
 export function rivalsTable(
   names: readonly SystemName[],
@@ -18,15 +17,16 @@ export function rivalsTable(
 ): Table {
   const eventNames = callers.light.events;
   const outages = [['outage, failed calls', ...eventNames.map((event) => events[event].title)]];
-  const others = [
+  const safety = [
+    ['', 'failed at any SIGTERM', 'two leaders', "after the store's return", "user's lines"],
+  ];
+  const atRest = [
     [
-      '',
-      'failed at any SIGTERM',
-      'two leaders',
-      "after the store's return",
-      "user's lines",
-      'three replicas at rest',
-      'store at rest',
+      'at rest',
+      'three replicas: private (resident)',
+      'their CPU',
+      'store: private (resident)',
+      'its CPU',
     ],
   ];
   for (const name of names) {
@@ -36,22 +36,21 @@ export function rivalsTable(
     const at = (event: EventResult['event']) => trials.filter((each) => each.event === event);
     const rest = own.find((each) => each.event === 'rest');
     outages.push([title, ...eventNames.map((event) => outageCell(at(event), repeats))]);
-    others.push([
+    safety.push([
       title,
       totalFailedCell(at('sigterm')),
       overlapCell(trials),
       returnCell(at('store-down')),
       grouped(linesOf(usage.recipe)),
-      footprintCell(rest?.replicas),
-      footprintCell(rest?.store),
     ]);
+    atRest.push([title, ...footprintCells(rest?.replicas), ...footprintCells(rest?.store)]);
   }
-  return stacked([outages, others]);
+  return stacked([outages, safety, atRest]);
 }
 
 /** One row for each event and system, so that the systems of an event stand together. */
 export function busyTable(
-  caller: CallerName,
+  { caller, perSecond }: Workload,
   names: readonly SystemName[],
   results: readonly Result[],
 ): Table {
@@ -65,14 +64,20 @@ export function busyTable(
         : [[events[event].title, systems[name].title, ...backlogCells(trials)]];
     }),
   );
-  return [[callers[caller].title, 'system', ...backlogTitles], ...rows];
+  const title = `${grouped(perSecond)} ${callers[caller].unit} a second`;
+  return [[title, 'system', ...backlogTitles], ...rows];
 }
 
 export function describeLoad(results: readonly Result[]): string {
-  const loads = trialsOf(results).map(({ load }) => load);
-  const pauses = trialsOf(results).map(({ callerPauseMs }) => callerPauseMs);
-  const load = `${median(loads).toFixed(1)} (at most ${Math.max(...loads).toFixed(1)})`;
-  return `The median load was ${load}, and no caller stalled for more than ${seconds(Math.max(...pauses))}.`;
+  const trials = trialsOf(results);
+  const loads = [true, false].flatMap((isAlone) => {
+    const own = trials.filter((each) => each.isAlone === isAlone).map(({ load }) => load);
+    return own.length === 0
+      ? []
+      : `${median(own).toFixed(1)} ${isAlone ? 'alone' : 'side by side'}`;
+  });
+  const pauseMs = Math.max(...trials.map(({ callerPauseMs }) => callerPauseMs));
+  return `The median load was ${loads.join(' and ')}, and no caller stalled for more than ${seconds(pauseMs)}.`;
 }
 
 export function brokenByHerald(results: readonly Result[]): string[] {
@@ -87,7 +92,9 @@ export function brokenByHerald(results: readonly Result[]): string[] {
     );
 }
 
-function outageCell(trials: readonly EventResult[], repeats: number): string {
+function outageCell(all: readonly EventResult[], repeats: number): string {
+  const alone = all.filter(({ isAlone }) => isAlone);
+  const trials = alone.length > 0 ? alone : all;
   if (trials.length === 0) return unknown;
   const stuck = trials.filter(({ failure }) => failure !== undefined).length;
   return [
@@ -123,8 +130,10 @@ function returnCell(trials: readonly EventResult[]): string {
   return seconds(median(times)) + share;
 }
 
-function footprintCell(footprint: Footprint | undefined): string {
-  return footprint ? `${grouped(footprint.rssMiB)} MiB, ${percent(footprint.cores)}` : unknown;
+function footprintCells(footprint: Footprint | undefined): string[] {
+  if (footprint === undefined) return [unknown, unknown];
+  const { cores, privateMiB, rssMiB } = footprint;
+  return [`${grouped(privateMiB)} (${grouped(rssMiB)}) MiB`, percent(cores)];
 }
 
 /** Blank lines, comments, imports and the type of the settings do not count. */

@@ -3,10 +3,12 @@ import { once } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
 import { messageOf } from '@herald/core';
-import { createElector } from '@herald/elector';
 import { createLogger } from '@herald/program/log';
 import { serveWorker, type EtcdUser } from '@herald/testbed';
 import type { Outcome } from './outcomes.ts';
+import { loadHerald } from '../packed.ts';
+
+const { createElector } = await loadHerald();
 
 /** What a production etcd asks of its clients. */
 export interface Access {

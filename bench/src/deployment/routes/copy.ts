@@ -7,10 +7,12 @@ import { createServer, ServerResponse, type IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type handleUnaryCall } from '@grpc/grpc-js';
-import { createElector, leaderGuard } from '@herald/elector';
 import { WebSocketServer } from 'ws';
 import { election, payPath } from '../service.ts';
 import { grpcElection, type RoutedCopy } from './stage.ts';
+import { loadHerald } from '../../packed.ts';
+
+const { createElector, leaderGuard } = await loadHerald();
 
 const callMs = 10;
 const eventEveryMs = 50;

@@ -12,8 +12,7 @@ import {
 } from '@herald/testbed';
 import { monotonicNowMs } from '@herald/wire/clock';
 import type { BenchContext } from '../../benchmark.ts';
-import { backlogCells, backlogOf, backlogTitles, type BacklogCost } from '../../backlog-cost.ts';
-import { callAtRate, watchConnections } from '../../busy-caller.ts';
+import { callAtRate } from '../../busy-caller.ts';
 import { grouped, median, sum, unknown, type Table } from '../../figures.ts';
 import { keyVariables, makeKeys } from '../../keys.ts';
 import { brokenOnRoute } from '../../promises.ts';
@@ -36,7 +35,7 @@ interface Caller {
   readonly front: Front;
   /** Those that had not ended when the previous event was over. */
   calls: Call[];
-  readonly costs: Record<EventName, (Cost & { readonly backlog: BacklogCost })[]>;
+  readonly costs: Record<EventName, Cost[]>;
 }
 
 export async function measureRoutes(
@@ -44,7 +43,7 @@ export async function measureRoutes(
   names: readonly EventName[],
   repeats: number,
 ): Promise<Table> {
-  const callers = await callThroughEvents(bench, names, repeats, routes, 1_000 / callEveryMs);
+  const callers = await callThroughEvents(bench, names, repeats);
   return [
     ['route', ...names.flatMap((name) => [events[name].title, 'failed'])],
     ...callers.map(({ route, costs }) => [
@@ -54,38 +53,10 @@ export async function measureRoutes(
   ];
 }
 
-/** Measures one route after the other, because a busy caller needs a core. */
-export async function measureBusyRoutes(
-  bench: BenchContext,
-  names: readonly EventName[],
-  repeats: number,
-): Promise<Table> {
-  const rows = [['busy caller', 'event', ...backlogTitles]];
-  const peak = watchConnections();
-  for (const route of routes) {
-    if (route.busyRate === undefined) continue;
-    const title = `${route.name}, ${grouped(route.busyRate)} a second`;
-    for (const { costs } of await callThroughEvents(
-      bench,
-      names,
-      repeats,
-      [route],
-      route.busyRate,
-      peak,
-    ))
-      rows.push(...names.map((name) => [title, events[name].title, ...backlogCells(costs[name])]));
-  }
-  return rows;
-}
-
-/** @param peak See `watchConnections`. */
 async function callThroughEvents(
   bench: BenchContext,
   names: readonly EventName[],
   repeats: number,
-  chosen: readonly Route[],
-  perSecond: number,
-  peak = (): number => 0,
 ): Promise<readonly Caller[]> {
   await using etcd = await startEtcd();
   await foundCluster(etcd, 'bench');
@@ -103,21 +74,21 @@ async function callThroughEvents(
   const callers: Caller[] = [];
   const loads: NodeJS.Timeout[] = [];
   try {
-    for (const route of chosen) {
+    for (const route of routes) {
       const front = await route.open(stage, proxies);
       callers.push({ route, front, calls: [], costs: { planned: [], crash: [], freeze: [] } });
       await firstCall(front, route.name, bench.limits);
     }
     // The routes take turns, so that none always waits behind the others.
     for (const caller of callers) {
-      loads.push(callAtRate(perSecond, () => call(caller)));
+      loads.push(callAtRate(1_000 / callEveryMs, () => call(caller)));
       await delay(callEveryMs / callers.length);
     }
     // The repeats of one event follow each other, so that it hits every position in a proxy's list of servers.
     let former: number | undefined;
     for (const name of names.flatMap((each) => Array<EventName>(repeats).fill(each))) {
       if (former !== undefined) await copies.start(await copies.kill(former), bench.limits);
-      former = await changeLeader(bench, name, copies, callers, peak);
+      former = await changeLeader(bench, name, copies, callers);
     }
   } finally {
     loads.forEach(clearInterval);
@@ -158,12 +129,10 @@ async function changeLeader(
   name: EventName,
   copies: Copies,
   callers: readonly Caller[],
-  peak: () => number,
 ): Promise<number> {
   const former = await eventually('all routes to reach one copy', () => leaderOf(callers), limits);
   await delay(Math.random() * longestPeriodMs, undefined, limits);
   const { program, options } = copies.find(former);
-  peak();
   const change = { former, atMs: monotonicNowMs() };
   await events[name].befall(program);
   const isOver = (): boolean => {
@@ -178,14 +147,7 @@ async function changeLeader(
   for (const caller of callers) {
     const { route, calls, costs } = caller;
     const cost = costOf(calls, change);
-    // This process does not see the successor's start, so its first answer stands for that.
-    const startMs = calls.reduce(
-      (first, { answeredBy = former, endMs }) =>
-        answeredBy === former || endMs < change.atMs ? first : Math.min(first, endMs),
-      Infinity,
-    );
-    const timed = calls.map((each) => ({ ...each, hasFailed: each.answeredBy === undefined }));
-    costs[name].push({ ...cost, backlog: backlogOf(timed, startMs, peak()) });
+    costs[name].push(cost);
     const last = calls.findLast(({ failure }) => failure !== undefined)?.failure;
     const failures = last === undefined ? '' : `, ${cost.failed} failed, the last with: ${last}`;
     log(`  ${route.name}: ${seconds(cost.outageMs)} s${failures}`);

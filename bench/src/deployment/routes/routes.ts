@@ -1,5 +1,4 @@
 /** The routes to the leader that the manual offers, and what each must achieve. */
-import { busyRates } from '../../busy-caller.ts';
 import { clientOf, paid, stubOf, type Front } from '../fronts.ts';
 import type { EventName } from './events.ts';
 import type { Goal } from './outage.ts';
@@ -14,22 +13,20 @@ export interface Route {
   /** Beyond these, every route must reach the successor after every event. */
   readonly goals?: Readonly<Partial<Record<EventName, Goal>>>;
   readonly isStream?: true;
-  /** The calls a second of a busy caller, if the route has a row for one. */
-  readonly busyRate?: number;
 }
 
 const handOverMsMax = 500;
 
-function clientFetch({ copies }: Stage): Front {
-  const client = clientOf(copies);
+async function clientFetch({ copies }: Stage): Promise<Front> {
+  const client = await clientOf(copies);
   return {
     pay: async (id) => await paid(await client.fetch(`/${id}`, { method: 'POST' })),
     close: () => client.close(),
   };
 }
 
-function grpcStub({ copies }: Stage): Front {
-  return stubOf(clientOf(copies, grpcElection));
+async function grpcStub({ copies }: Stage): Promise<Front> {
+  return await stubOf(await clientOf(copies, grpcElection));
 }
 
 const haproxyHttp = haproxy('haproxy-http.cfg');
@@ -38,8 +35,8 @@ const zeroDowntime = { planned: { failsNoCall: true } };
 const leavesFrozenLeader = { freeze: { outageMsMax: 5_000 + reconnectMs } };
 
 export const routes: readonly Route[] = [
-  { name: '`client.fetch`', open: clientFetch, goals: zeroDowntime, busyRate: busyRates.posts },
-  { name: 'gRPC stub', open: grpcStub, goals: zeroDowntime, busyRate: busyRates.grpc },
+  { name: '`client.fetch`', open: clientFetch, goals: zeroDowntime },
+  { name: 'gRPC stub', open: grpcStub, goals: zeroDowntime },
   { name: 'xDS', open: xdsClient },
   { name: 'HAProxy, HTTP', open: through(haproxyHttp, posts), goals: zeroDowntime },
   { name: 'HAProxy, TCP', open: through(haproxy('haproxy.cfg'), posts) },

@@ -8,7 +8,7 @@ import {
   status,
   type ServiceError,
 } from '@grpc/grpc-js';
-import { listen, pay } from './grpc.ts';
+import { listen, pay, serverOptions } from './grpc.ts';
 import { port, report, timeoutMs, type Answer, type Handler } from './recipe.ts';
 
 const redial = { 'grpc.initial_reconnect_backoff_ms': 100, 'grpc.max_reconnect_backoff_ms': 1_000 };
@@ -17,7 +17,7 @@ export function serveWhile(leads: () => boolean, resign: () => unknown, handle: 
   const calls = new Set<Promise<void>>();
   const stop = new AbortController();
   const accepts = () => !stop.signal.aborted && leads();
-  listen(new Server(), ({ request: url }, answer) => {
+  listen(new Server(serverOptions), ({ request: url }, answer) => {
     if (!accepts()) {
       answer({ code: status.FAILED_PRECONDITION });
       return;

@@ -1,9 +1,14 @@
 /** The service over gRPC, for the busy caller. A call's request is the path that it would have over HTTP. */
 import { ServerCredentials, type Client, type handleUnaryCall, type Server } from '@grpc/grpc-js';
+import type { PartyOptions } from '../party-main.ts';
 import { port, report, type Answer } from './recipe.ts';
 
 const method = '/bench.Payments/Pay';
 const toBytes = (text: string): Buffer => Buffer.from(text);
+const { maxStreams } = (JSON.parse(process.argv[2] ?? '') as PartyOptions).workload;
+
+/** The servers of all systems have the same limit. */
+export const serverOptions = maxStreams > 0 ? { 'grpc.max_concurrent_streams': maxStreams } : {};
 
 export function listen(server: Server, pay: handleUnaryCall<string, string>): void {
   server.register(method, pay, toBytes, String, 'unary');

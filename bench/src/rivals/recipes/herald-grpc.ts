@@ -1,11 +1,13 @@
 /** As `herald.ts`, over gRPC. Recipes share no code, because their lines are counted. */
 import { Client, credentials, Server } from '@grpc/grpc-js';
-import { createClient } from '@herald/client';
-import { leaderChannel } from '@herald/client/grpc';
-import { createElector, leaderGuard } from '@herald/elector';
-import { listen, pay } from './grpc.ts';
+import { listen, pay, serverOptions } from './grpc.ts';
 import type { Tuning } from './herald.ts';
 import { election, port, timeoutMs, type Handler, type Place } from './recipe.ts';
+import { loadHeraldClient, loadHeraldGrpc, loadHerald } from '../../packed.ts';
+
+const { createClient } = await loadHeraldClient();
+const { leaderChannel } = await loadHeraldGrpc();
+const { createElector, leaderGuard } = await loadHerald();
 
 const membersOf = ({ replicas }: Place) => replicas.map((replica) => `${replica}:7400`);
 
@@ -17,7 +19,10 @@ export async function serve(place: Place, handle: Handler, tuning: Tuning) {
     etcd: store.map((member) => `http://${member}:2379`),
     ...tuning.elector,
   });
-  const server = new Server({ interceptors: [leaderGuard(elector, election).interceptor()] });
+  const server = new Server({
+    ...serverOptions,
+    interceptors: [leaderGuard(elector, election).interceptor()],
+  });
   listen(server, ({ request: url }, answer) => {
     void handle({ url }, { end: (text) => answer(null, text) });
   });

@@ -1,6 +1,7 @@
 /** Each role imports only its own library, because its memory is measured. */
 import { createServer } from 'node:http';
 import type { ElectorOptions } from '@herald/elector';
+import { loadHeraldClient, loadHerald } from '../../packed.ts';
 import { election, port, post, timeoutMs, type Handler, type Place } from './recipe.ts';
 
 export interface Tuning {
@@ -9,7 +10,7 @@ export interface Tuning {
 }
 
 export async function serve(place: Place, handle: Handler, tuning: Tuning) {
-  const { createElector, leaderGuard } = await import('@herald/elector');
+  const { createElector, leaderGuard } = await loadHerald();
   const server = createServer().listen(port);
   const elector = await createElector({
     elections: { [election]: `${place.host}:${port}` },
@@ -28,7 +29,7 @@ export async function serve(place: Place, handle: Handler, tuning: Tuning) {
 }
 
 export async function connect({ replicas, keys }: Place, tuning: Tuning) {
-  const { createClient } = await import('@herald/client');
+  const { createClient } = await loadHeraldClient();
   const seeds = replicas.map((replica) => `${replica}:7400`);
   const client = createClient({ seeds, election, keys: `${keys}/client`, timeoutMs });
   return (path: string) => client.fetch(path, { ...post, ...tuning.call });
