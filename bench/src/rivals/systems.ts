@@ -1,11 +1,13 @@
 /** The rows of the table, with all their settings. "Tuned" aims at Herald's default lease of 3 s. */
-import type { EventName } from './events.ts';
+import type { callers } from './callers.ts';
 import type * as Consul from './recipes/consul.ts';
 import type * as Etcd3 from './recipes/etcd3.ts';
 import type * as Herald from './recipes/herald.ts';
 import type * as Kubernetes from './recipes/kubernetes.ts';
 import type * as ZooKeeper from './recipes/zookeeper.ts';
 import { consul, etcd, kubernetes, quickEtcd, zookeeper, type Store } from './stores.ts';
+
+type EventName = (typeof callers)[keyof typeof callers]['events'][number];
 
 export type Usage =
   | { readonly recipe: 'herald'; readonly tuning: Herald.Tuning }
