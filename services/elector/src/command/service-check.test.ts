@@ -12,9 +12,9 @@ import {
   eventually,
   listenOnLoopback,
   patienceMs,
-  portOf,
   startEtcd,
   startHerald,
+  takeFreePorts,
   type EtcdServer,
 } from '@herald/testbed';
 import { CheckError, healthOf, problemOf } from '../health/health.ts';
@@ -259,9 +259,10 @@ class Service implements AsyncDisposable {
   }
 
   async start(): Promise<void> {
+    // While it is stopped, the system could give an ordinary port to any other server.
+    if (this.port === 0) [this.port] = (await takeFreePorts(1)) as [number];
     this.#server = createServer(this.#answer).listen(this.port, '127.0.0.1');
     await once(this.#server, 'listening');
-    this.port = portOf(this.#server);
   }
 
   async stop(): Promise<void> {
