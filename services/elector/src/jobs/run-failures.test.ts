@@ -120,6 +120,7 @@ test('K12: of any other error, a logger gets a bounded, cleaned text with the cl
     const logged = await loggedOf(
       Object.assign(new RangeError('no upload', { cause }), { status: 500, config: { data } }),
     );
+    assert.ok(!(logged instanceof RangeError), `${name} is passed on unchanged`);
     const printed = inspect(logged, { depth: null, maxArrayLength: null, maxStringLength: null });
     assert.ok(printed.length < 10_000 && !printed.includes('s3cret'), `${name}: ${printed}`);
     assert.match(printed, /RangeError: no upload\n +at [^]*status: 500/, name);
