@@ -77,7 +77,7 @@ const STEP = new RegExp(
 const UNPRINTED = 'scripts/pages/guides/setup-choices.md';
 
 /** RUN.md includes all blocks of these pages, which make or need its cluster. */
-const INCLUDED = ['docs/KEYS-AND-ETCD.md', 'docs/ROLLOUT.md', 'docs/SIDECAR.md', 'docs/STANDBY.md'];
+const INCLUDED = ['docs/KEYS-AND-ETCD.md', 'docs/ROLLOUT.md'];
 
 export const documents = [...pages.filter((path) => !INCLUDED.includes(path)), UNPRINTED]
   .map(readDocument)

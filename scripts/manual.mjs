@@ -1,6 +1,7 @@
 /** The manual inside a published package, so that the links of its README work without the repository or a site. */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { forContributors } from '../site/pages.mjs';
 
 const FOLDER = 'manual';
 
@@ -11,7 +12,7 @@ const leftOut = /^(<!--.*?-->|<picture>.*?<\/picture>)\n+/gms;
 
 /**
  * Copies every file that a README's links lead to, directly or through other pages, to `manual/` of a package. The files
- * keep their paths from the repository, so their own links stay as they are.
+ * keep their paths from the repository, so their own links stay as they are. Pages for contributors are left out.
  *
  * @param source the README's folder in the repository
  * @param folder the package
@@ -25,10 +26,19 @@ export function withManual(readme, source, folder) {
     const copy = join(folder, FOLDER, file);
     mkdirSync(dirname(copy), { recursive: true });
     if (file.endsWith('.md')) {
-      const page = readFileSync(file, 'utf8').replaceAll(leftOut, '');
+      const page = forUsers(readFileSync(file, 'utf8'), dirname(file));
       writeFileSync(copy, page);
       for (const next of linkedFrom(page, dirname(file))) files.add(next);
     } else cpSync(file, copy);
   }
   return readme.replaceAll(linkedPath, (path) => join(FOLDER, source, path));
+}
+
+/** A page of the folder `from`, in which each link to a page for contributors is reduced to its text. */
+function forUsers(page, from) {
+  return page
+    .replaceAll(leftOut, '')
+    .replaceAll(/\[([^\]]+)\]\(([^)\s#:]+)[^)]*\)/g, (link, text, path) =>
+      forContributors.includes(join(from, path)) ? text : link,
+    );
 }

@@ -10,7 +10,7 @@ const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), '
 const library = new URL('../../packages/cli/src/index.ts', import.meta.url);
 const options = { elections: ['a'], listen: '127.0.0.1:0', insecure: true, ttlSeconds: 60 };
 
-test("the README's handler cleans up after the work, and code after the loop is cut without it", async (t) => {
+test('the handler of WORKER.md cleans up after the work, and code after the loop is cut without it', async (t) => {
   const etcd = await startTestEtcd();
   t.after(etcd.close);
   const outputOf = async ({ before = '', after = '', endMs }) => {
@@ -34,7 +34,7 @@ test("the README's handler cleans up after the work, and code after the loop is 
     await eventually('its end', () => program.exit !== undefined);
     return program.stdout.trim().split('\n');
   };
-  const [, sample] = /^## Signals\n[^#]*?```js\n([^]*?)```/m.exec(read('packages/cli/README.md'));
+  const [, sample] = /^## Signals\n[^#]*?```js\n([^]*?)```/m.exec(read('docs/WORKER.md'));
   assert.deepEqual(await outputOf({ before: sample, endMs: 500 }), ['leads', 'worked', 'closed']);
   const cut = await outputOf({ after: 'await database.end();', endMs: 600_000 });
   assert.deepEqual(cut, ['leads', 'worked']);
