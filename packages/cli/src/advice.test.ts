@@ -48,9 +48,9 @@ test('each command that a message or the troubleshooting page names has the flag
 });
 
 for (const [file, commands] of [
-  ['program/src/verdict/election-problems.ts', ['doctor', 'status', 'top']],
-  ['program/src/verdict/member-problems.ts', ['doctor', 'status', 'top']],
-  ['program/src/verdict/notes.ts', ['doctor', 'status', 'top']],
+  ['diagnosis/src/verdict/election-problems.ts', ['doctor', 'status', 'top']],
+  ['diagnosis/src/verdict/member-problems.ts', ['doctor', 'status', 'top']],
+  ['diagnosis/src/verdict/notes.ts', ['doctor', 'status', 'top']],
   ['cli/src/ask/command-io.ts', ['leader', 'step-down', 'watch']],
 ] as const) {
   test(`${commands.join(', ')} share remedies, so a flag that only some have is named with its command`, () => {

@@ -4,7 +4,7 @@
  */
 export { takeEndpoint } from './endpoint.ts';
 export { processLimits } from './limits.ts';
-export { electorPorts, isHostAlone, isLoopback, parseListenAddress } from './listen-address.ts';
+export { electorPorts, isHostAlone, parseListenAddress } from './listen-address.ts';
 export type { ListenAddress } from './listen-address.ts';
 export { silentLogger } from './log/log-levels.ts';
 export { warnOfLoopbackNames } from './loopback-names.ts';

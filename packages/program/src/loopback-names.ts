@@ -4,7 +4,8 @@
  */
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
-import { bareHost, hostKind, hostOf, joinAddress, plainPeer, type Warn } from '@herald/core';
+import type { Warn } from '@herald/base';
+import { bareHost, hostKind, hostOf, joinAddress, plainPeer } from '@herald/core';
 import { lookUpHost, type Addresses } from '@herald/wire/look-up-host';
 import type { ListenAddress } from './listen-address.ts';
 import type { NetworkOptions } from './reachable.ts';

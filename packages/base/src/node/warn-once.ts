@@ -1,5 +1,5 @@
 /** Emits each warning about keys only once, because many clients of one process may use the same keys. */
-import { dropOldest } from './oldest.ts';
+import { dropOldest } from '../oldest.ts';
 
 const topics = new Set<string>();
 const topicsMax = 256;

@@ -1,5 +1,5 @@
 /** `herald history` lists the last leaderships of an election, and why they ended. */
-import { historyRows, historyTitles, type HistoryRow } from '@herald/core/wording';
+import { historyRows, historyTitles, type HistoryRow } from '@herald/diagnosis/history';
 import { etcdProblems } from '@herald/elector/command';
 import { exitCodes } from '@herald/program';
 import type { ListedLeadership } from '@herald/wire';

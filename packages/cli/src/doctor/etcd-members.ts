@@ -2,8 +2,8 @@
  * Checks that `--etcd` names every member of etcd. Electors use only the named members, so they
  * lose etcd if those members are replaced.
  */
+import { isLoopback } from '@herald/core';
 import type { EtcdMember } from '@herald/elector/inspect-etcd';
-import { isLoopback } from '@herald/program';
 import { finding, skipped, type Finding } from './finding.ts';
 
 export interface EtcdMemberView {

@@ -84,3 +84,8 @@ export function dialableHost(host: string): string {
   if (hostKind(host) !== 'wildcard') return bracketed(host);
   return host.includes(':') && !/ffff/i.test(host) ? '[::1]' : '127.0.0.1';
 }
+
+/** Whether `host:port` or a URL can only be reached from this machine. */
+export function isLoopback(address: string): boolean {
+  return hostKind(hostOf(address)) === 'loopback';
+}

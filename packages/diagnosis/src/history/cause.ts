@@ -3,7 +3,7 @@
  * detail may repeat the label or begin with a secondary cause. Summaries stay in etcd across upgrades, so they are
  * reworded on display.
  */
-import { formatSpan } from './time.ts';
+import { formatSpan } from '@herald/base';
 
 const lostLease =
   /^(etcd unreachable|refused by etcd|revoked in etcd|event loop blocked): (?:this process was (blocked for \d+ ms or more)(?:, and |$))?(.*)$/s;

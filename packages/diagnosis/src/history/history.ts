@@ -1,6 +1,6 @@
 /** The table of an election's leaderships. */
+import { formatMoment, formatSpan } from '@herald/base';
 import { formatCause } from './cause.ts';
-import { formatMoment, formatSpan } from './time.ts';
 
 /** The columns, from left to right. */
 export const historyTitles = {

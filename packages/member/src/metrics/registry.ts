@@ -3,7 +3,7 @@
  * does not import prom-client, and works with any installed copy. A registry rejects duplicate names, so the members of
  * one process share a collector for each name.
  */
-import type { Warn } from '@herald/core';
+import type { Warn } from '@herald/base';
 import type { Labels, Metric, Metrics } from './metrics.ts';
 
 /** A `Registry` of prom-client 14 or 15. */

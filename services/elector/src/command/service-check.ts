@@ -10,8 +10,8 @@ import {
 } from '@grpc/grpc-js';
 import { channelOptions, clientOf, readableReason } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
-import { bareHost, hostOf, joinAddress } from '@herald/core';
-import { isLoopback, isLoopbackOnlyHere } from '@herald/program';
+import { bareHost, hostOf, isLoopback, joinAddress } from '@herald/core';
+import { isLoopbackOnlyHere } from '@herald/program';
 import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
 import { NoAnswer, type HealthCheck } from '../health/health.ts';
 import { pace } from '../config.ts';

@@ -1,7 +1,7 @@
 /** The last leaderships of the chosen election, and why they ended. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { historyRows, historyTitles, type HistoryRow } from '@herald/core/wording';
+import { historyRows, historyTitles, type HistoryRow } from '@herald/diagnosis/history';
 import type { ElectionFacts } from './contract.ts';
 import { keepUnits } from './texts.ts';
 import { useHistory } from './use-history.ts';

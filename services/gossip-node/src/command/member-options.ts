@@ -2,6 +2,7 @@
  * Options that electors and nodes have in common, because both are members. If cluster or id are not given, they come
  * from the certificate.
  */
+import type { Warn } from '@herald/base';
 import {
   limits,
   parseAddress,
@@ -11,7 +12,6 @@ import {
   type Address,
   type ClusterName,
   type NodeId,
-  type Warn,
 } from '@herald/core';
 import { defaultNodeId } from '@herald/member';
 import {

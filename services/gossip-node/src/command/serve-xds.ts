@@ -3,9 +3,9 @@
  * a certificate to an xDS server.
  */
 import type { Member } from '@herald/member';
-import { isLoopback, listenAddress, type CommandContext } from '@herald/program';
+import { listenAddress, type CommandContext } from '@herald/program';
 import { Counter, type Registry } from '@prometheus-io/client';
-import { joinAddress } from '@herald/core';
+import { isLoopback, joinAddress } from '@herald/core';
 import { startPlainDiscovery, type DiscoveryOptions } from '../xds/index.ts';
 import { startError } from './serve.ts';
 
