@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutCredentials } from './credentials.ts';
 import { describeGiven } from './errors.ts';
-import { messageOf } from './thrown.ts';
+import { redactedMessage } from './thrown.ts';
 
 test('K12: credentials are removed from URLs, and the rest stays', () => {
   for (const [text, cleaned] of [
@@ -103,7 +103,7 @@ test('texts that only resemble credentials stay as they are', () => {
 
 test('K12: a text is cleaned before it is shortened', () => {
   const long = `${'x'.repeat(4_070)} http://app:s3cret${'y'.repeat(9_000)}@db`;
-  assert.doesNotMatch(messageOf(new Error(long)), /s3cret/);
+  assert.doesNotMatch(redactedMessage(new Error(long)), /s3cret/);
   assert.equal(describeGiven(`http://app:${'s3cret'.repeat(20)}@db`), '"http://…@db"');
   assert.equal(describeGiven('app:s3cret@db:2379'), '"…@db:2379"');
   assert.equal(describeGiven('https://app:12/s3 cret@db'), '"https://…@db"');
@@ -116,8 +116,11 @@ test('K7: a URL of many megabytes is cleaned too', () => {
 
 test('K7: only the ends of a huge message, and the start of a huge list, are read', () => {
   const unread = { toString: () => assert.fail('it was read') };
-  assert.match(messageOf([...Array<string>(10_000).fill('row'), unread]), /^row,.*….*,row$/);
+  assert.match(redactedMessage([...Array<string>(10_000).fill('row'), unread]), /^row,.*….*,row$/);
   // Cleaning all of it would remove everything after the key's first line.
   const half = ' '.repeat(100_000);
-  assert.match(messageOf(`start${half}-----BEGIN PRIVATE KEY-----${half}end`), /^start +… +end$/);
+  assert.match(
+    redactedMessage(`start${half}-----BEGIN PRIVATE KEY-----${half}end`),
+    /^start +… +end$/,
+  );
 });

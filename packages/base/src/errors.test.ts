@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { InvalidValueError } from './errors.ts';
-import { messageOf } from './thrown.ts';
+import { redactedMessage } from './thrown.ts';
 
 test('instanceof recognises only a real InvalidValueError, even from another module copy', async () => {
   const url = new URL('./errors.ts?copy', import.meta.url).href;
@@ -19,6 +19,6 @@ test('instanceof recognises only a real InvalidValueError, even from another mod
   assert.ok(!(renamed instanceof Special));
 });
 
-test('messageOf reads the message of an error from another realm', () => {
-  assert.equal(messageOf(runInNewContext('new Error("foreign")')), 'foreign');
+test('redactedMessage reads the message of an error from another realm', () => {
+  assert.equal(redactedMessage(runInNewContext('new Error("foreign")')), 'foreign');
 });

@@ -30,7 +30,7 @@ export function isInstance<Instance>(
 }
 
 /** The message of any thrown value, as well-formed text of a bounded length, without credentials. */
-export function messageOf(thrown: unknown): string {
+export function redactedMessage(thrown: unknown): string {
   // `instanceof Error` is not used, because it fails for errors from another realm, such as Node's
   // own errors under Jest.
   const message = tryRead(() => (thrown as { readonly message?: unknown }).message);
