@@ -1,8 +1,9 @@
 /**
- * A package's bill of materials (CycloneDX): the libraries that are bundled into it, and those that are installed with it,
- * in the versions that it was tested with.
+ * A package's bill of materials (CycloneDX): the libraries that are bundled into it, and those that are installed with
+ * it, in the versions that it was tested with.
  *
- * Refused: `npm sbom --omit=dev`, which leaves out each library that a development tool uses too, and those of the web UI.
+ * Refused: `npm sbom --omit=dev`, which leaves out each library that a development tool uses too, and those of the web
+ * UI.
  */
 import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -34,7 +34,8 @@ export function declarationsOf(source) {
 }
 
 /**
- * Copies the declarations of these source files, and of all that they import. Those of a library that is not installed with the package are copied too.
+ * Copies the declarations of these source files, and of all that they import. Those of a library that is not installed
+ * with the package are copied too.
  *
  * @param placeOf gives the path of a file's copy
  * @param isInstalled tells by the name in an import

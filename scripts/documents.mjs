@@ -5,19 +5,19 @@
  *   ```ts check        is compiled
  *   ```ts run          is compiled and run; it has to end by itself, with exit code 0
  *   ```sh run          is run by bash, likewise
- *   ```sh start        each line is a program that goes on running until the end of the page; so is a block of `ts` or `js`
+ *   ```sh start each line is a program that goes on running until the end of the page; so is a block of `ts` or `js`
  *   ```js run x.mjs    is run as it stands; its types are checked as far as they follow from ours
  *   ```sh doctor       one `herald doctor`, which may find nothing wrong but the version of the etcd on the PATH
  *   ```sh env          variables that all later blocks have
  *   ```lua file        is there for other blocks
  *   ```ts excerpt      stands word for word in examples/payments, whose own tests run it
  *   ```ts check a.ts   any of them may be saved under a name, for other blocks to import or run (as `node a.js`)
- *   ```sh run needs=x,y  is not run where one of these programs is missing, and the test says so (see .ci/install-tools)
+ *   ```sh run needs=x,y is not run where one of these programs is missing, and the test says so (see .ci/install-tools)
  *
  * Blocks of a page run in their order, in one folder, with this repository as `$CLONE`.
  * A `run` that fails is tried again for half a minute, since what was started needs a moment. What a test needs and a
- * reader does not, such as an etcd, stands in such a block inside an HTML comment, or in `scripts/pages/` if it is long.
- * A comment that begins with `before` or `after`, directly beside a block, adds lines to that block only.
+ * reader does not, such as an etcd, stands in such a block inside an HTML comment, or in `scripts/pages/` if it is
+ * long. A comment that begins with `before` or `after`, directly beside a block, adds lines to that block only.
  * `<!-- include PAGE.md -->` stands for the blocks of a page that the reader is told to follow at that point, and
  * `PAGE.md#a-heading` for those of one section. `PAGE.md#x.sh` is the one block of that name.
  *
@@ -241,7 +241,9 @@ export function programOf({ language, file, text }) {
   return language === 'js' ? `node ${file}` : text;
 }
 
-/** Runs a `run` or `doctor` block until it succeeds. `options.enter` is a command prefix that leads to another machine. */
+/**
+ * Runs a `run` or `doctor` block until it succeeds. `options.enter` is a command prefix that leads to another machine.
+ */
 export function runBlock(use, program, options) {
   return succeed(() => (use === 'doctor' ? runDoctor : runScript)(program, options));
 }
@@ -250,7 +252,9 @@ function runScript(program, options) {
   return launch(['bash', '-ec', program], { ...options, timeout: BLOCK_MS });
 }
 
-/** Gives a block to an interactive shell without settings, which reads all of it before it runs any, as in a terminal. */
+/**
+ * Gives a block to an interactive shell without settings, which reads all of it before it runs any, as in a terminal.
+ */
 export function paste(shell, text, options) {
   const flags = { bash: ['--norc', '--noediting', '-i'], zsh: ['--no-rcs', '--no-zle', '-i'] };
   // In a session of its own, the shell cannot take over the terminal of the tests.

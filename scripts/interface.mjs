@@ -1,6 +1,7 @@
 /**
- * Lists the public interface, one fact in each line. `npm run interface` writes the snapshot, whose diff shows what a change
- * adds and removes. If the user documents of the last release show a removed line, the changelog needs a step for it.
+ * Lists the public interface, one fact in each line. `npm run interface` writes the snapshot, whose diff shows what a
+ * change adds and removes. If the user documents of the last release show a removed line, the changelog needs a step
+ * for it.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

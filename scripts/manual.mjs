@@ -11,8 +11,8 @@ const linkedPath = /(?<=\]\()[^)\s#:]+(?=[#)])/g;
 const leftOut = /^(<!--.*?-->|<picture>.*?<\/picture>)\n+/gms;
 
 /**
- * Copies every file that a README's links lead to, directly or through other pages, to `manual/` of a package. The files
- * keep their paths from the repository, so their own links stay as they are. Pages for contributors are left out.
+ * Copies every file that a README's links lead to, directly or through other pages, to `manual/` of a package. The
+ * files keep their paths from the repository, so their own links stay as they are. Pages for contributors are left out.
  *
  * @param source the README's folder in the repository
  * @param folder the package

@@ -4,9 +4,9 @@
  *   { file: 'lease.ts', tests: ['./lease'], edits: [[rule, name, text, replacement]] }
  *
  * An edit breaks one numbered rule, and its text occurs exactly once in the file. A fifth entry says why an
- * edit that survives breaks no promise. `tests` are fast test files without their ending, in the order in which they are
- * run. A path that does not begin with a dot starts at the root of the repository. `isProgram: true` marks a file that
- * runs when it is imported.
+ * edit that survives breaks no promise. `tests` are fast test files without their ending, in the order in which they
+ * are run. A path that does not begin with a dot starts at the root of the repository. `isProgram: true` marks a file
+ * that runs when it is imported.
  *
  * The edits are written out, because a tool that makes them mechanically makes thousands, which take hours.
  */

@@ -142,7 +142,9 @@ for (const [library, file] of Object.entries(libraries)) {
   });
 }
 
-/** Every optional name of every input. Unknown options without a value are ignored, so each function can get them all. */
+/**
+ * Every optional name of every input. Unknown options without a value are ignored, so each function can get them all.
+ */
 const allUndefined = Object.fromEntries(
   [...inputs.optional.keys()].map((name) => [name.split('.').at(-1), undefined]),
 );

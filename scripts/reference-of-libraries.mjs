@@ -107,7 +107,10 @@ function rowsOf(symbol, homes) {
   return rows;
 }
 
-/** For each library, its exports. Their `rows` are a declaration or a type's members, with comments. Each is described once. */
+/**
+ * For each library, its exports. Their `rows` are a declaration or a type's members, with comments. Each is described
+ * once.
+ */
 export function describeLibraries() {
   const described = new Set();
   const listed = Object.entries(libraries).map(([library, file]) => {
@@ -139,7 +142,10 @@ export function describeErrorCodes() {
   });
 }
 
-/** Lines for the snapshot of the interface: each export, and the parts of each type that options and results are made of. */
+/**
+ * Lines for the snapshot of the interface: each export, and the parts of each type that options and results are made
+ * of.
+ */
 export function listDeclarations() {
   const lines = [];
   const reached = new Set();

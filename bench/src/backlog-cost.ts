@@ -34,7 +34,10 @@ interface BusyEvent {
 
 export const backlogTitles = ['failed', 'waited and succeeded', 'answered after', 'connections'];
 
-/** The medians of some events, in the order of `backlogTitles`. Failures also have their maximum, because a median hides a collapse. */
+/**
+ * The medians of some events, in the order of `backlogTitles`. Failures also have their maximum, because a median hides
+ * a collapse.
+ */
 export function backlogCells(events: readonly BusyEvent[]): string[] {
   const costs = events.flatMap(({ backlog }) => backlog ?? []);
   const middle = (of: keyof BacklogCost): string => grouped(median(costs.map((cost) => cost[of])));

@@ -130,7 +130,10 @@ async function measuredHere(): Promise<string> {
   return `Measured on ${date}: ${machine}, Herald ${heraldVersion} as packed.`;
 }
 
-/** Builds the packed package, and has the testbed start its `herald`. `page` and the test runner do so once for all their processes. */
+/**
+ * Builds the packed package, and has the testbed start its `herald`. `page` and the test runner do so once for all
+ * their processes.
+ */
 export async function usePackedPackage(): Promise<void> {
   const program = fileURLToPath(new URL('bin/herald.js', packedPackage));
   if (process.env['HERALD_TEST_PROGRAM'] === program) return;

@@ -1,6 +1,6 @@
 /**
- * The judge of "two leaders at once" for tests and benchmarks. The lab and the ledger of the payments example have their
- * own, so that a mistake here cannot hide an overlap everywhere.
+ * The judge of "two leaders at once" for tests and benchmarks. The lab and the ledger of the payments example have
+ * their own, so that a mistake here cannot hide an overlap everywhere.
  */
 
 /** A leadership or a piece of work, on a clock that all processes share. */
@@ -19,7 +19,8 @@ export interface Overlap<Each> {
 /**
  * Returns all pairs that overlap, in the order in which the overlaps began.
  *
- * @param includesEnd Set it if `endMs` is the last sample at which a period still lasted. Periods that touch then overlap.
+ * @param includesEnd Set it if `endMs` is the last sample at which a period still lasted. Periods that touch then
+ *   overlap.
  */
 export function findOverlaps<Each extends Period>(
   periods: readonly Each[],

@@ -1,4 +1,7 @@
-/** Which figures break a promise of docs/SPEC.md, or miss a route's goal. Each function returns one sentence for each broken promise. */
+/**
+ * Which figures break a promise of docs/SPEC.md, or miss a route's goal. Each function returns one sentence for each
+ * broken promise.
+ */
 import type { Cost, Goal } from './deployment/routes/outage.ts';
 import { sum } from './figures.ts';
 import type { Recovery } from './overload/recovery.ts';

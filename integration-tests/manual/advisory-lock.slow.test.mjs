@@ -1,4 +1,6 @@
-/** The move from an advisory lock in docs/ALTERNATIVES.md, with its sample as printed, on a real PostgreSQL and etcd. */
+/**
+ * The move from an advisory lock in docs/ALTERNATIVES.md, with its sample as printed, on a real PostgreSQL and etcd.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { it } from 'node:test';

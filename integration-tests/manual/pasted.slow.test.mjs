@@ -1,6 +1,6 @@
 /**
- * Every command that the manual shows means the same in bash and in zsh. No program runs: the shells only note the words.
- * Each program's output and each unset variable has two words, because the shells split them differently.
+ * Every command that the manual shows means the same in bash and in zsh. No program runs: the shells only note the
+ * words. Each program's output and each unset variable has two words, because the shells split them differently.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

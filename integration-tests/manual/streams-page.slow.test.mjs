@@ -1,4 +1,7 @@
-/** The samples of docs/STREAMS.md follow their leader. Exact pauses are only reported, because they depend on the machine. */
+/**
+ * The samples of docs/STREAMS.md follow their leader. Exact pauses are only reported, because they depend on the
+ * machine.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';

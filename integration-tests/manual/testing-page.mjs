@@ -1,7 +1,7 @@
 /**
- * Follows a section of docs/TESTING.md or CONTRIBUTING.md as a reader does. A block `js save NAME` is saved, a linked file of examples/testing is copied,
- * and each `$` line of a block `console` is run once. The lines below it must appear in its output, in their order.
- * Durations may differ, and `…` ends a line early.
+ * Follows a section of docs/TESTING.md or CONTRIBUTING.md as a reader does. A block `js save NAME` is saved, a linked
+ * file of examples/testing is copied, and each `$` line of a block `console` is run once. The lines below it must
+ * appear in its output, in their order. Durations may differ, and `…` ends a line early.
  */
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Gives one replica of a guide a wrong etcd or prefix, and follows TROUBLE.md. The samples run as in the guides' trial on
- * one machine, with `127.0.0.` for `10.0.0.`. Only the addresses of etcd and PostgreSQL are the test's own.
+ * Gives one replica of a guide a wrong etcd or prefix, and follows TROUBLE.md. The samples run as in the guides' trial
+ * on one machine, with `127.0.0.` for `10.0.0.`. Only the addresses of etcd and PostgreSQL are the test's own.
  */
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

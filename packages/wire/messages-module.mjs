@@ -41,8 +41,8 @@ export function messagesModule(root) {
 }
 
 /**
- * That module with `services(options)`, which returns the services as proto-loader's `loadSync(path, options)` does, but
- * without descriptors.
+ * That module with `services(options)`, which returns the services as proto-loader's `loadSync(path, options)` does,
+ * but without descriptors.
  *
  * @param root the proto files, resolved
  */

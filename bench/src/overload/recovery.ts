@@ -1,4 +1,6 @@
-/** Computes the recovery from an outage out of what copies and clients recorded, all on the machine's monotonic clock. */
+/**
+ * Computes the recovery from an outage out of what copies and clients recorded, all on the machine's monotonic clock.
+ */
 
 export interface HeldLeadership {
   readonly epoch: bigint;

@@ -15,8 +15,9 @@ export interface Plan {
 }
 
 /**
- * The steps that a system's lane still has to take, either alone or beside other lanes. They keep the order of the events,
- * in which the store's fault is last, because a rival's watch can take many seconds to return, and would miss a SIGTERM.
+ * The steps that a system's lane still has to take, either alone or beside other lanes. They keep the order of the
+ * events, in which the store's fault is last, because a rival's watch can take many seconds to return, and would miss a
+ * SIGTERM.
  */
 export function missingSteps(
   { caller, events, repeats }: Plan,

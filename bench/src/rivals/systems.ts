@@ -22,7 +22,10 @@ export interface System {
   readonly title: string;
   readonly store: Store;
   readonly usage: Usage;
-  /** The events besides SIGTERM whose outage is known to be short. Listing one only saves its trial on the shared machine. */
+  /**
+   * The events besides SIGTERM whose outage is known to be short. Listing one only saves its trial on the shared
+   * machine.
+   */
   readonly short?: readonly EventName[];
   /** The only events of the row, if it leaves some out. */
   readonly only?: readonly EventName[];

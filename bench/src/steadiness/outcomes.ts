@@ -1,5 +1,6 @@
 /**
- * Counts what became of the leaders. Each prints lines of the form `KIND TTL INDEX WHAT`, to which Herald adds a reason:
+ * Counts what became of the leaders. Each prints lines of the form `KIND TTL INDEX WHAT`, to which Herald adds a
+ * reason:
  *
  * - `leads`: its leadership has begun.
  * - `lost`: its leadership has ended.

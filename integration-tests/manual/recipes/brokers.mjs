@@ -1,4 +1,7 @@
-/** The brokers of the queue recipes. Each runs on loopback until `stack` is disposed, and returns the recipe's variables. */
+/**
+ * The brokers of the queue recipes. Each runs on loopback until `stack` is disposed, and returns the recipe's
+ * variables.
+ */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Loaded with `node --import`: appends each host that the program dials or looks up to the file `$DIALS_FILE`. On Linux a
- * container's address is reachable from the host, so a successful call alone does not show that it was avoided.
+ * Loaded with `node --import`: appends each host that the program dials or looks up to the file `$DIALS_FILE`. On Linux
+ * a container's address is reachable from the host, so a successful call alone does not show that it was avoided.
  */
 import dns from 'node:dns';
 import { appendFileSync } from 'node:fs';

@@ -27,7 +27,9 @@ const composeDown = 'docker compose down --volumes';
 /** These run until Ctrl-C. */
 const endless = /^(npm start|node |docker compose run --rm follow)/;
 
-/** A reader's own script in the root of the clone. `published.slow.test.mjs` runs the README's samples, in a project. */
+/**
+ * A reader's own script in the root of the clone. `published.slow.test.mjs` runs the README's samples, in a project.
+ */
 const ownScript = `
   import { createClient } from 'herald/client';
   const { HERALD_JOIN: seeds, HERALD_ELECTION: election, HERALD_KEYS: keys } = process.env;

@@ -11,8 +11,8 @@
  * if a leadership ends although its replica is neither stopped nor asked to step down, or if a crontab fails, or
  * misses or repeats a run, or if a verdict of `herald status` is wrong (`../observer/`). Days with a busy service need
  * processor time to spare, because leases of 3 s are lost on an overloaded machine. So does a blue/green deployment
- * with slow callers and without nodes: it lies outside the conditions of docs/HANDOVER.md, and can lose a POST. Members of
- * etcd restart without the pause that docs/ETCD.md advises, unless the service is busy and has a password.
+ * with slow callers and without nodes: it lies outside the conditions of docs/HANDOVER.md, and can lose a POST. Members
+ * of etcd restart without the pause that docs/ETCD.md advises, unless the service is busy and has a password.
  */
 import { spawnSync } from 'node:child_process';
 import { putEtcdOnPath, readFlags, temporaryFolder } from '@herald/testbed';

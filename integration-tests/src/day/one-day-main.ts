@@ -1,6 +1,7 @@
 /**
- * `node one-day-main.js PROJECT PLAN`: runs one day and prints its course. Exits with 1 if a check is broken or an event
- * fails. It is a program of its own because its network has no route to the registry from which the project is installed.
+ * `node one-day-main.js PROJECT PLAN`: runs one day and prints its course. Exits with 1 if a check is broken or an
+ * event fails. It is a program of its own because its network has no route to the registry from which the project is
+ * installed.
  */
 import { join } from 'node:path';
 import { ownNetwork } from '@herald/testbed';

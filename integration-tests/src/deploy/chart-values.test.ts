@@ -1,4 +1,7 @@
-/** The chart refuses the names, ports and addresses that the programs in its pods refuse. Helm itself is in `chart.slow.test.ts`. */
+/**
+ * The chart refuses the names, ports and addresses that the programs in its pods refuse. Helm itself is in
+ * `chart.slow.test.ts`.
+ */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

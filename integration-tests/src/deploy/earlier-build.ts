@@ -24,7 +24,9 @@ export function programOf({ folder }: Build): string {
   return join(folder, 'packages/cli/bin/herald.js');
 }
 
-/** The options of `startHerald` for a build. The default is this build's bundle, which starts faster than its modules. */
+/**
+ * The options of `startHerald` for a build. The default is this build's bundle, which starts faster than its modules.
+ */
 export function startingFrom(build: Build): { readonly program?: string } {
   return build === ownBuild ? {} : { program: programOf(build) };
 }
@@ -92,7 +94,10 @@ async function unpackSources(commit: string, folder: string): Promise<void> {
   await writeFile(join(folder, 'tsconfig.json'), JSON.stringify({ files: [], references }));
 }
 
-/** The first release checks its types in each build. That takes minutes, while today's compiler translates it in seconds. */
+/**
+ * The first release checks its types in each build. That takes minutes, while today's compiler translates it in
+ * seconds.
+ */
 async function skipTypeCheck(folder: string): Promise<void> {
   const path = join(folder, 'package.json');
   const manifest = JSON.parse(await readFile(path, 'utf8')) as { scripts: { build: string } };

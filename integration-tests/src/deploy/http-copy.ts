@@ -1,6 +1,6 @@
 /**
- * One copy of an HTTP service that answers with its id and logs each call that it runs. A call to `/slow` lasts until SIGUSR2,
- * and `/stream` never ends.
+ * One copy of an HTTP service that answers with its id and logs each call that it runs. A call to `/slow` lasts until
+ * SIGUSR2, and `/stream` never ends.
  *
  *   http-copy ID                      under `herald run`
  *   http-copy ID ETCD HOST ELECTION   with an elector and a guard of its own

@@ -1,4 +1,6 @@
-/** Herald's programs open the ports that SECURITY.md lists, and no others. A row of their contract covers the proxies. */
+/**
+ * Herald's programs open the ports that SECURITY.md lists, and no others. A row of their contract covers the proxies.
+ */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

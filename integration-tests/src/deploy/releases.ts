@@ -1,6 +1,6 @@
 /**
- * This build works beside the newest release, and opens what any of them has stored (`scripts/stored.test.mjs`). Add each new
- * one here (docs/RELEASING.md).
+ * This build works beside the newest release, and opens what any of them has stored (`scripts/stored.test.mjs`). Add
+ * each new one here (docs/RELEASING.md).
  */
 
 interface ReleasedBuild {

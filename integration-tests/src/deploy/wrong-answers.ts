@@ -1,9 +1,9 @@
 /**
  * Checks the answers that callers got against the electors' logs (P2, P4).
  *
- * etcd elects a standby the moment the key in front of it is gone, and the standby leads when it has read that. If it is slow,
- * another elector names it first (P4.3). So an answer may come before the leadership that it names, but only after such a
- * record, and never while an earlier leadership goes on.
+ * etcd elects a standby the moment the key in front of it is gone, and the standby leads when it has read that. If it
+ * is slow, another elector names it first (P4.3). So an answer may come before the leadership that it names, but only
+ * after such a record, and never while an earlier leadership goes on.
  */
 import type { ObservedLeadership } from '@herald/lab';
 import type { CallerReport } from './caller.ts';

@@ -7,8 +7,8 @@
  *
  * Faults use proxies and a replaced `Date`. `tc netem` needs privileges, and libfaketime is on few machines.
  *
- * The file needs the machine to itself. Its cluster is under a steady load of more than a slow core, with leases of 2 s, and
- * all its traffic passes through this process.
+ * The file needs the machine to itself. Its cluster is under a steady load of more than a slow core, with leases of 2
+ * s, and all its traffic passes through this process.
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';

@@ -1,4 +1,6 @@
-/** Reads the leader with nothing but gRPC and the files in `proto/`. It checks no signature, and follows no redirect. */
+/**
+ * Reads the leader with nothing but gRPC and the files in `proto/`. It checks no signature, and follows no redirect.
+ */
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import {

@@ -1,4 +1,6 @@
-/** Follows "Nobody can reach the leader" in docs/TROUBLE.md, with a firewall in front of a leader that renews its lease. */
+/**
+ * Follows "Nobody can reach the leader" in docs/TROUBLE.md, with a firewall in front of a leader that renews its lease.
+ */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';

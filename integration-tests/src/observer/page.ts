@@ -8,7 +8,10 @@ interface PageVerdict {
   readonly findings: readonly { severity: string; text: string; remedy?: string }[];
 }
 
-/** The page's first verdict after it has asked the electors and the members, in the form in which `herald status` prints one. */
+/**
+ * The page's first verdict after it has asked the electors and the members, in the form in which `herald status` prints
+ * one.
+ */
 export async function askPage(url: string): Promise<Omit<Answer, 'answeredMs' | 'askedMs'>> {
   const response = await fetch(`${url}/v1/overview`, { signal: AbortSignal.timeout(patienceMs) });
   let text = '';

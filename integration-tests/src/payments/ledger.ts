@@ -1,4 +1,7 @@
-/** A ledger in PostgreSQL of all that the copies of `examples/payments` do. Triggers write it, so the example runs unchanged. */
+/**
+ * A ledger in PostgreSQL of all that the copies of `examples/payments` do. Triggers write it, so the example runs
+ * unchanged.
+ */
 import type { Pool } from 'pg';
 
 /** `began` is the start of the transaction, before it waited for any lock. */

@@ -1,6 +1,6 @@
 /**
- * Every command of `herald --help`, in the production setting. The tests share one cluster and run in order. The last one
- * fails if a command has not run.
+ * Every command of `herald --help`, in the production setting. The tests share one cluster and run in order. The last
+ * one fails if a command has not run.
  */
 import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';

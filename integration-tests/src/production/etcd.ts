@@ -1,4 +1,6 @@
-/** The etcd of the production setting: three hosts, the flags of docs/KEYS-AND-ETCD.md, and the users of docs/ETCD.md. */
+/**
+ * The etcd of the production setting: three hosts, the flags of docs/KEYS-AND-ETCD.md, and the users of docs/ETCD.md.
+ */
 import { EtcdMember, type EndedProgram, type TlsFiles } from '@herald/testbed';
 import type { Host } from '@herald/testbed/hosts';
 import { keysOf } from './keys.ts';

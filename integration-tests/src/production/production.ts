@@ -1,9 +1,10 @@
 /**
  * The setting that the manual recommends, with the flaws that real ones have.
  *
- * Each program runs on a host (`@herald/testbed/hosts`) that has only the key folder of its role. etcd has three members,
- * TLS, client certificates and authentication, and lets the electors use only their own keys. The cluster name and the
- * prefix are not the defaults. Clocks differ, and each list of addresses starts with a machine that does not answer.
+ * Each program runs on a host (`@herald/testbed/hosts`) that has only the key folder of its role. etcd has three
+ * members, TLS, client certificates and authentication, and lets the electors use only their own keys. The cluster name
+ * and the prefix are not the defaults. Clocks differ, and each list of addresses starts with a machine that does not
+ * answer.
  */
 import { foundCluster, type OwnNetwork } from '@herald/testbed';
 import { openHosts, type Host, type Hosts } from '@herald/testbed/hosts';

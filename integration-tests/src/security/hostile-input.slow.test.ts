@@ -227,8 +227,8 @@ async function crowd(target: AttackedMember): Promise<void> {
   {
     using attacker = new Attacker(target);
     let cutOff = 0;
-    // Each waits for the member's greeting or refusal. A burst can overflow the kernel's queue of the port, and the member
-    // then never sees some connections that look open from here.
+    // Each waits for the member's greeting or refusal. A burst can overflow the kernel's queue of the port, and the
+    // member then never sees some connections that look open from here.
     for (let count = 0; count < limits.connectionsPerAddressMax + beyond; count += burst) {
       const sockets = Array.from({ length: burst }, () =>
         attacker.socket('grpc').once('close', () => cutOff++),

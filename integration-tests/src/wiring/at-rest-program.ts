@@ -1,6 +1,7 @@
 /**
- * A service with an embedded elector, in which minutes pass without an event. It logs how often Node was asked to parse,
- * spawn or read in that time. Arguments: the elector's options as JSON, with `etcd.tls`, and the number of seconds.
+ * A service with an embedded elector, in which minutes pass without an event. It logs how often Node was asked to
+ * parse, spawn or read in that time. Arguments: the elector's options as JSON, with `etcd.tls`, and the number of
+ * seconds.
  */
 import childProcess from 'node:child_process';
 import crypto from 'node:crypto';

@@ -1,6 +1,6 @@
 /**
- * A process: Envoy with one cluster that follows a leader, and a plain gRPC client that calls through it all the time and
- * prints what failed. Its argument is Envoy's binary.
+ * A process: Envoy with one cluster that follows a leader, and a plain gRPC client that calls through it all the time
+ * and prints what failed. Its argument is Envoy's binary.
  */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';

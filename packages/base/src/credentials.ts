@@ -1,4 +1,7 @@
-/** Removes credentials from a text for the log or an operator (K12). It knows only URLs and PEM, so its result is not safe to publish. */
+/**
+ * Removes credentials from a text for the log or an operator (K12). It knows only URLs and PEM, so its result is not
+ * safe to publish.
+ */
 
 /** JSON may escape the slashes. After a user's name they begin a password, as base64 can. */
 const afterScheme = /(:\\?\/\\?\/)(?<!:\/\/[\w.%-]*:[\\/]+)/;
@@ -11,7 +14,10 @@ const passwords = [
   // Otherwise the number may be a port, after which an `@` begins a scope or ends a mail address.
   /\d[^\s"?@]*(?:\?[^\s"=@]*|(?<![,:;)\]>'/]) [^\s"@]+)?(?<!\/)/,
 ].map(({ source }) => source);
-/** A password ends at the last `@` before a space or the end of a string in JSON. So an `@` in its URL's query hides the host too. */
+/**
+ * A password ends at the last `@` before a space or the end of a string in JSON. So an `@` in its URL's query hides the
+ * host too.
+ */
 const furtherAts = /(?:[^\s"]*"[^\s",:}\]]*@)?(?:[^\s"]*@)?/;
 const userInfo = new RegExp(
   String.raw`^(?:[^\s/:?#"[]*:(?:${passwords.join('|')})|[^\s/?"@]*|[^\s/="@]*)@${furtherAts.source}`,
@@ -26,7 +32,10 @@ export function withoutCredentials(text: string): string {
   return start + urls.map(cleanUrl).join('');
 }
 
-/** First cuts each secret parameter after its `@`, because that may be taken for the end of a password, and its rest for the host. */
+/**
+ * First cuts each secret parameter after its `@`, because that may be taken for the end of a password, and its rest for
+ * the host.
+ */
 function cleanUrl(rest: string): string {
   return rest
     .replace(secretParameter, (parameter) => parameter.replace(/@.*/, '@'))

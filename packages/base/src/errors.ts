@@ -35,7 +35,10 @@ export function refuse(field: string, rule: string, given: unknown): never {
 
 const charactersShownMax = 60;
 
-/** Formats a rejected value for the `, got …` part of a message. Whatever precedes an `@` may be a password, even in a broken URL. */
+/**
+ * Formats a rejected value for the `, got …` part of a message. Whatever precedes an `@` may be a password, even in a
+ * broken URL.
+ */
 export function describeGiven(value: unknown): string {
   if (typeof value === 'string') {
     const redacted = withoutCredentials(value).replace(/^(\w+:\/\/)?[^]+@/, '$1…@');

@@ -1,6 +1,6 @@
 /**
- * A certificate authority (CA) for trials and tests. In production, operators may use a CA of their own. Certificates are
- * ECDSA P-256, and are valid for both servers and clients.
+ * A certificate authority (CA) for trials and tests. In production, operators may use a CA of their own. Certificates
+ * are ECDSA P-256, and are valid for both servers and clients.
  */
 import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto, X509Certificate } from 'node:crypto';

@@ -8,9 +8,9 @@ export type { TestElector, TestElectorOptions, TestRun } from '@herald/elector/m
 export type { AllowUndefined, InitClusterOptions, TestEtcd, TestEtcdOptions };
 
 /**
- * Starts a real, empty etcd on free ports of 127.0.0.1, and resolves when it answers. It finds the program as `herald dev`
- * does. The etcd keeps no process alive, and is removed with its data when this process or its test runner ends, even by
- * SIGKILL.
+ * Starts a real, empty etcd on free ports of 127.0.0.1, and resolves when it answers. It finds the program as
+ * `herald dev` does. The etcd keeps no process alive, and is removed with its data when this process or its test runner
+ * ends, even by SIGKILL.
  */
 export async function startTestEtcd(options?: TestEtcdOptions): Promise<TestEtcd> {
   // Loaded on demand, so that tests with the elector in memory do not pay for it.
@@ -18,7 +18,9 @@ export async function startTestEtcd(options?: TestEtcdOptions): Promise<TestEtcd
   return testbed.startTestEtcd(options);
 }
 
-/** Founds a cluster in etcd, as `herald init` does. Electors with keys wait for that, and those with `insecure` do not. */
+/**
+ * Founds a cluster in etcd, as `herald init` does. Electors with keys wait for that, and those with `insecure` do not.
+ */
 export async function initCluster(options: AllowUndefined<InitClusterOptions>): Promise<void> {
   const elector = await import('@herald/elector/init-cluster');
   return elector.initCluster(options);

@@ -1,4 +1,7 @@
-/** Tests that commands accept a service's variables, because operators run `herald` in its pod or with its unit's variables. */
+/**
+ * Tests that commands accept a service's variables, because operators run `herald` in its pod or with its unit's
+ * variables.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

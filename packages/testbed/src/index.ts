@@ -1,4 +1,6 @@
-/** Real programs, a real etcd and a real network, for tests and for `herald dev`. Nothing of Herald is imported here. */
+/**
+ * Real programs, a real etcd and a real network, for tests and for `herald dev`. Nothing of Herald is imported here.
+ */
 export { eventually, patienceMs } from './eventually.ts';
 export type { WaitLimits } from './eventually.ts';
 export { needsLinux, onPlatform } from './platform.ts';

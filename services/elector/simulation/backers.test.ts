@@ -1,7 +1,7 @@
 /**
- * P1 with `surviveOutageMs`. Each test scripts a schedule in which one broken rule would let a leader's deadline outlast
- * what protects it. The world's checks fail at that moment (`pledges.ts`), so most tests assert only that the schedule
- * has happened, and that the leadership has ended.
+ * P1 with `surviveOutageMs`. Each test scripts a schedule in which one broken rule would let a leader's deadline
+ * outlast what protects it. The world's checks fail at that moment (`pledges.ts`), so most tests assert only that the
+ * schedule has happened, and that the leadership has ended.
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';

@@ -1,4 +1,6 @@
-/** An outside view of the candidates in etcd, of the keys that a fault has removed, and of the losses of etcd's history. */
+/**
+ * An outside view of the candidates in etcd, of the keys that a fault has removed, and of the losses of etcd's history.
+ */
 import type { ElectionName, FencingToken } from '@herald/core';
 import type { EtcdModel, StoredKey } from './etcd-model/index.ts';
 import { readProposal } from '#src/candidates/candidate';

@@ -1,4 +1,7 @@
-/** The further faults of the scenario `outages`. An outage lasts up to twice as long as other faults, so some outlast the long lease. */
+/**
+ * The further faults of the scenario `outages`. An outage lasts up to twice as long as other faults, so some outlast
+ * the long lease.
+ */
 import { lateMsMax, pick, type Strike } from './faults.ts';
 import { lost, type Call } from './network.ts';
 import { writes } from './scene.ts';

@@ -1,4 +1,6 @@
-/** Tokens across losses of etcd's history. The world's checks see each token, so most of these tests only set the scene. */
+/**
+ * Tokens across losses of etcd's history. The world's checks see each token, so most of these tests only set the scene.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Application } from './application.ts';

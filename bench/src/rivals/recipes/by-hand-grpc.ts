@@ -35,8 +35,9 @@ export function serveWhile(leads: () => boolean, resign: () => unknown, handle: 
 }
 
 /**
- * Keeps one stub for each replica, and repeats a call only if it was refused or never sent. Waiting calls share one promise,
- * and skip a channel that is down, because thousands of failing attempts a second would use up the caller's core.
+ * Keeps one stub for each replica, and repeats a call only if it was refused or never sent. Waiting calls share one
+ * promise, and skip a channel that is down, because thousands of failing attempts a second would use up the caller's
+ * core.
  */
 export function follower() {
   const stubs = new Map<string, Client>();

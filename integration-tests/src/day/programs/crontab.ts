@@ -1,6 +1,6 @@
 /**
- * Stands in for cron, which needs root. Starts the line of docs/JOBS.md at boot, and then at each minute of this machine's
- * clock, until SIGTERM.
+ * Stands in for cron, which needs root. Starts the line of docs/JOBS.md at boot, and then at each minute of this
+ * machine's clock, until SIGTERM.
  */
 import { execFile } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -4,8 +4,8 @@
  *
  *   HERALD_TEST_KUBECONFIG      the cluster's kubeconfig file
  *   HERALD_TEST_IMAGE           REPOSITORY:TAG of an image of this checkout, which the machines have or can pull
- *   HERALD_TEST_PAYMENTS_IMAGE  an image of examples/payments with this checkout's package, built as docs/DEPLOY.md shows
- *   HERALD_TEST_HOST            an IPv4 address of this machine that pods reach. etcd and PostgreSQL listen there
+ *   HERALD_TEST_PAYMENTS_IMAGE an image of examples/payments with this checkout's package, built as docs/DEPLOY.md
+ *   shows HERALD_TEST_HOST an IPv4 address of this machine that pods reach. etcd and PostgreSQL listen there
  *   HERALD_TEST_CUT_OFF         a shell command that makes the machine $1 unreachable
  *   HERALD_TEST_RECONNECT       a shell command that undoes it
  *   HERALD_TEST_NODE_IMAGE      an image with `node` that runs as root; default: node:26-bookworm-slim

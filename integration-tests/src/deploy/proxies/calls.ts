@@ -7,7 +7,9 @@ import { patienceMs, type LogLine } from '@herald/testbed';
 import { servicePort, streamHeaders } from '../haproxy.ts';
 import type { Proxy } from './configurations.ts';
 
-/** How an answer is sent. A slow one pauses in its middle. A held one waits there, or before its head, for `release`. */
+/**
+ * How an answer is sent. A slow one pauses in its middle. A held one waits there, or before its head, for `release`.
+ */
 export type Shape = `${'' | 'slow-' | 'held-'}${'length' | 'chunks'}` | 'held-head';
 
 export type Order = 'release' | 'step-down' | 'work-in-slices';

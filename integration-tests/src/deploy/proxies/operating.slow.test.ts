@@ -1,4 +1,6 @@
-/** What operators do with the proxies' files: they add rules and headers, reload, and run several copies on a machine. */
+/**
+ * What operators do with the proxies' files: they add rules and headers, reload, and run several copies on a machine.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile, stat, writeFile } from 'node:fs/promises';
@@ -76,7 +78,8 @@ describe('haproxy-http.cfg', needsHaproxy, () => {
   test('two copies on one machine send streams each to its own leader', async () => {
     await using first = await startHaproxy('haproxy-http.cfg', [leader, standby]);
     await using second = await startHaproxy('haproxy-http.cfg', [standby, leader]);
-    // Until its first checks, HAProxy takes every server for the leader. Copies that heard each other would never settle.
+    // Until its first checks, HAProxy takes every server for the leader. Copies that heard each other would never
+    // settle.
     const settle = ({ port }: Haproxy): Promise<unknown> => {
       let inRow = 0;
       const probe = async (): Promise<boolean> => {

@@ -3,7 +3,7 @@
  * says how to answer (`Wishes`). No answer has the status 200, which is what a proxy sends if it has lost the real one.
  *
  *   replica library NAME HOST OPTIONS   with an elector and a guard of its own. It serves `/leader` itself
- *   replica sidecar NAME HOST           beside `herald elector`. At SIGTERM it closes its port, and finishes its answers
+ *   replica sidecar NAME HOST beside `herald elector`. At SIGTERM it closes its port, and finishes its answers
  *   replica run NAME HOST               under `herald run`. It answers 404 in its first seconds
  */
 import { EventEmitter, once } from 'node:events';

@@ -1,6 +1,7 @@
 /**
- * Makes a test of each row of the contract. The rows need the machine to themselves. The shipped files give a connection
- * 100 ms and a check 200 ms, and a replica that shares its core cannot accept 150 connections a second within those.
+ * Makes a test of each row of the contract. The rows need the machine to themselves. The shipped files give a
+ * connection 100 ms and a check 200 ms, and a replica that shares its core cannot accept 150 connections a second
+ * within those.
  */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';

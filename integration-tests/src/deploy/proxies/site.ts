@@ -1,4 +1,6 @@
-/** The machines and names that the shipped files expect, with an etcd and a name server. The rows of a file share them. */
+/**
+ * The machines and names that the shipped files expect, with an etcd and a name server. The rows of a file share them.
+ */
 import { createSocket } from 'node:dgram';
 import { writeFileSync } from 'node:fs';
 import { ownNetwork, startEtcd, type Machine } from '@herald/testbed';

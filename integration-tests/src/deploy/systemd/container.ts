@@ -1,6 +1,6 @@
 /**
- * A machine with a real systemd, booted by `systemd-nspawn`. It has the host's `/usr` read-only, and everything else of its
- * own, so nothing that it installs reaches the host.
+ * A machine with a real systemd, booted by `systemd-nspawn`. It has the host's `/usr` read-only, and everything else of
+ * its own, so nothing that it installs reaches the host.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';

@@ -44,7 +44,9 @@ async function sectionOf(path: string, heading: string, commit?: string): Promis
   };
 }
 
-/** Call this before the test enters its own network, which reaches no registry. The process there inherits the result. */
+/**
+ * Call this before the test enters its own network, which reaches no registry. The process there inherits the result.
+ */
 export async function buildArchive(): Promise<string> {
   const build = ['-C', ownBuild.folder, process.execPath, 'scripts/archive.mjs'];
   return (process.env['TEST_ARCHIVE'] ??= (await runTool('env', build)).trim());

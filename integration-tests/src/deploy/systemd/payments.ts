@@ -1,6 +1,7 @@
 /**
- * The service on each machine. It answers with its host name, and notes its starts and signals in `/var/lib/herald/notes`.
- * After SIGTERM it refuses calls with 425 while it finishes its work, which takes a second unless `/finish-in/MS` was called.
+ * The service on each machine. It answers with its host name, and notes its starts and signals in
+ * `/var/lib/herald/notes`. After SIGTERM it refuses calls with 425 while it finishes its work, which takes a second
+ * unless `/finish-in/MS` was called.
  */
 import { appendFileSync } from 'node:fs';
 import { createServer } from 'node:http';

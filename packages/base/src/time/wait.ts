@@ -5,7 +5,10 @@ interface Listening {
   readonly listener: () => void;
 }
 
-/** Callbacks share one listener. Otherwise Node would warn of a leak when many calls use one signal, such as that of the process. */
+/**
+ * Callbacks share one listener. Otherwise Node would warn of a leak when many calls use one signal, such as that of the
+ * process.
+ */
 const listeningTo = new WeakMap<AbortSignal, Listening>();
 
 /**

@@ -56,8 +56,8 @@ export const initCommand = () =>
   askCommand({
     name: 'init',
     description:
-      'Founds a cluster in etcd. Electors with keys wait for that. Give it the same options for etcd and for keys as an ' +
-      'elector has. In a cluster that Herald 0.12 has used, it ends the upgrade.',
+      'Founds a cluster in etcd. Electors with keys wait for that. Give it the same options for etcd ' +
+      'and for keys as an elector has. In a cluster that Herald 0.12 has used, it ends the upgrade.',
     options: {
       ...security,
       ...etcdOptions,
@@ -66,7 +66,8 @@ export const initCommand = () =>
         flag: '--new-only',
         schema: onOff(),
         description:
-          'For installers: never end an upgrade, and found nothing if an elector of --join knows the cluster from before',
+          'For installers: never end an upgrade, ' +
+          'and found nothing if an elector of --join knows the cluster from before',
       },
       join: { ...join, description: 'Electors that --new-only asks' },
       json,

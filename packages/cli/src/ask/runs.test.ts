@@ -1,6 +1,6 @@
 /**
- * Tests `herald runs` against an elector and against etcd. The stored record is spelled out, because other builds must read
- * it.
+ * Tests `herald runs` against an elector and against etcd. The stored record is spelled out, because other builds must
+ * read it.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';

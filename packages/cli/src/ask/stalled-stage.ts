@@ -1,4 +1,6 @@
-/** Finds where a connection stalls. gRPC reports the same time-out for a firewall, a frozen process and a slow answer. */
+/**
+ * Finds where a connection stalls. gRPC reports the same time-out for a firewall, a frozen process and a slow answer.
+ */
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';

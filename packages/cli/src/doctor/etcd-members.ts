@@ -37,7 +37,8 @@ export function checkMembersNamed(
   if (balancer !== undefined)
     return [skipped('etcd', `${found}, unless ${balancer} is a load balancer`)];
   const remedy =
-    'give the electors and this command one --etcd for each member. Electors use only the members that you name, so nobody leads if those are down. This does not apply to a load balancer';
+    'give the electors and this command one --etcd for each member. Electors use only the members that you name, ' +
+    'so nobody leads if those are down. This does not apply to a load balancer';
   return [finding('etcd', urls.join(', '), found, remedy)];
 }
 

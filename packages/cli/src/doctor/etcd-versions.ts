@@ -66,7 +66,10 @@ export const etcdBugs: readonly EtcdBug[] = [
   },
 ];
 
-/** The oldest version that Herald was tested with, and the oldest that still gets fixes. 3.4.45 was the last release of 3.4. */
+/**
+ * The oldest version that Herald was tested with, and the oldest that still gets fixes. 3.4.45 was the last release of
+ * 3.4.
+ */
 const triedMin = '3.4';
 const maintainedMin = '3.5';
 
@@ -92,14 +95,18 @@ export function judgeVersion(
   ];
 }
 
-/** Ranges of releases in which only root may call `Status` if authentication is on. The end of each range is excluded. */
+/**
+ * Ranges of releases in which only root may call `Status` if authentication is on. The end of each range is excluded.
+ */
 const statusForRootOnly = [
   ['3.4.42', '3.5.0'],
   ['3.5.28', '3.5.32'],
   ['3.6.0', '3.6.12'],
 ] as const;
 
-/** Whether this version refuses `Status` to the electors' user. Electors use the answer of `Status` to detect a restore. */
+/**
+ * Whether this version refuses `Status` to the electors' user. Electors use the answer of `Status` to detect a restore.
+ */
 export function isStatusForRootOnly(version: string): boolean {
   return statusForRootOnly.some(([from, to]) => !isBefore(version, from) && isBefore(version, to));
 }

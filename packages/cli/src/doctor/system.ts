@@ -107,8 +107,8 @@ export async function checkPort(
         ? `lsof -nP -iTCP:${address.port} -sTCP:LISTEN`
         : `ss -ltnp sport = :${address.port}`;
     const remedy =
-      `find the program that uses it ("${command}" names it). If that is a member, keep it, and check it with --join and its keys. ` +
-      'Otherwise stop it, or choose another port with --listen';
+      `find the program that uses it ("${command}" names it). If that is a member, keep it, ` +
+      'and check it with --join and its keys. Otherwise stop it, or choose another port with --listen';
     return finding('port', subject, 'taken, and no member of the cluster answers there', remedy);
   }
 }

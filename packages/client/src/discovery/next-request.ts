@@ -16,7 +16,8 @@
  *
  * While it answers, two more cases come first:
  *               - `followHome` opens a watch at the home, if the kept one is elsewhere.
- *               - `serveCalls` asks the watched member and follows its redirect, if a call needs a fresher or newer record.
+ *               - `serveCalls` asks the watched member and follows its redirect, if a call needs a fresher or newer
+ *                 record.
  *
  * A member whose answer `isBetter` than the kept watch becomes the home. Beside an answering watch, other members get
  * only a *lookup*, which is a watch that ends with its first answer. So an outage of etcd adds no stream.
@@ -66,7 +67,10 @@ export function stateOf(kept: Watch | undefined): State {
   return kept.isOverdue ? 'doubting' : 'settled';
 }
 
-/** Decides the next step. The caller has to send a returned request, because it is already counted against its rate limit. */
+/**
+ * Decides the next step. The caller has to send a returned request, because it is already counted against its rate
+ * limit.
+ */
 export function nextStep(view: View): Step {
   const { kept } = view;
   if (kept === undefined || kept.isSilent) return firstDue(view, [findMember, retrySeed]);
@@ -84,7 +88,8 @@ function firstDue<Given>(view: Given, rules: readonly ((view: Given) => Step)[])
 }
 
 /**
- * The order in which members are asked: the home, the spare, other nodes, electors, and last those that have just failed.
+ * The order in which members are asked: the home, the spare, other nodes, electors, and last those that have just
+ * failed.
  *
  * @param unanswered How many members were just asked in vain. Seeds then come first, because the user chose them as
  *   reachable, and after a few more failures electors do too.
@@ -120,7 +125,10 @@ export function isBetter(other: Watch, kept: Watch | undefined, endpoints: Endpo
   return isBetterPlace(other.endpoint, kept, endpoints);
 }
 
-/** P13.4: a node is better than an elector, even if that is the home. Otherwise the home is better than any other member. */
+/**
+ * P13.4: a node is better than an elector, even if that is the home. Otherwise the home is better than any other
+ * member.
+ */
 function isBetterPlace(address: Address, { endpoint }: Watch, endpoints: EndpointPool): boolean {
   const { home = endpoint } = endpoints;
   if (!endpoints.isNode(address)) return address === home && !endpoints.isNode(endpoint);
@@ -128,8 +136,8 @@ function isBetterPlace(address: Address, { endpoint }: Watch, endpoints: Endpoin
 }
 
 /**
- * Chooses the next member to watch. Slow requests stay open beside the next one. A member that has failed is asked only after a back-off, and every other
- * time for a lookup, which also works if it has reached its limit of watches.
+ * Chooses the next member to watch. Slow requests stay open beside the next one. A member that has failed is asked only
+ * after a back-off, and every other time for a lookup, which also works if it has reached its limit of watches.
  */
 function findMember(view: View): Step {
   const { endpoints, kept, nowMs, open, pace, random, search } = view;
@@ -163,7 +171,10 @@ function findMember(view: View): Step {
   return { endpoint, how: isLookup ? 'lookup' : 'watch', reason };
 }
 
-/** P5.10: asks a seed again from time to time, because it usually comes back, whereas other members may be gone for good. */
+/**
+ * P5.10: asks a seed again from time to time, because it usually comes back, whereas other members may be gone for
+ * good.
+ */
 function retrySeed({ endpoints, nowMs, open, pace, searchedSinceMs }: View): Step {
   const atMs = Math.max(searchedSinceMs, pace.seedRetriedAtMs) + searchTuning.seedRetryMs;
   if (nowMs < atMs) return atMs;
@@ -191,7 +202,9 @@ function followHome({ endpoints, kept, moveAtMs, nowMs, open, search }: KeptView
   return { endpoint: shouldMove ? home : kept.endpoint, how: 'watch', reason: 'move' };
 }
 
-/** Asks the watched member, and follows redirects. One or two more members are asked if that is slow or leads nowhere. */
+/**
+ * Asks the watched member, and follows redirects. One or two more members are asked if that is slow or leads nowhere.
+ */
 function serveCalls(view: KeptView): Step {
   const { endpoints, kept, lookUpAtMs, nowMs, open, search } = view;
   const last = search.at(-1);

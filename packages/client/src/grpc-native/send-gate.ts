@@ -1,7 +1,7 @@
 /**
  * Delays a stub's call between the choice of its connection and its sending, for the backlog and for `verify`. grpc-js
- * waits there for the connection's call credentials, and picks again if the connection is then not ready. Leaving the call
- * in the channel's queue instead would cost a pass over all waiting calls for each one that leaves.
+ * waits there for the connection's call credentials, and picks again if the connection is then not ready. Leaving the
+ * call in the channel's queue instead would cost a pass over all waiting calls for each one that leaves.
  */
 import { CallCredentials, connectivityState, Metadata, type experimental } from '@grpc/grpc-js';
 

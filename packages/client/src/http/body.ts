@@ -10,7 +10,9 @@ type BodyInput = NonNullable<RequestInit['body']>;
 /** A captured request body. It is a promise while a body of known length is still being encoded. */
 export type Body = null | string | Blob | Uint8Array | Promise<Blob | ArrayBuffer> | ReplayBody;
 
-/** The type is read from the tag, because `instanceof` fails for an object from another realm or another copy of undici. */
+/**
+ * The type is read from the tag, because `instanceof` fails for an object from another realm or another copy of undici.
+ */
 function tagOf(body: unknown): string {
   return Object.prototype.toString.call(body).slice('[object '.length, -1);
 }

@@ -9,7 +9,9 @@ import { createTestTier } from '../memory/index.ts';
 import { atSuccessor, failOver } from '../test-support/http-leaders.ts';
 import { serveTls, type TlsServer } from '../test-support/https-service.ts';
 
-/** The leader answers with the protocol of each request. At `/go-away` it first sends GOAWAY, once in each connection. */
+/**
+ * The leader answers with the protocol of each request. At `/go-away` it first sends GOAWAY, once in each connection.
+ */
 async function setUp(t: TestContext, kind: TlsServer) {
   const ran: string[] = [];
   const told = new Set<unknown>();

@@ -30,9 +30,9 @@ export function detectLostHistory(
   const name = ({ epoch, lineage }: Version): string =>
     `epoch ${String(epoch)}${seen.lineage === 0 ? '' : ` of lineage ${String(lineage)}`}`;
   const text =
-    `this client refuses the leader ${older.leader.id} at ${name(older.version)}, because it has already seen a later record (${name(seen)}). ` +
-    'Probably etcd was wiped, restored or replaced. Restart this client, or raise the lineage for all clients: ' +
-    `herald lineage raise --at-least ${String(seen.lineage + 1)}`;
+    `this client refuses the leader ${older.leader.id} at ${name(older.version)}, because it has already seen ` +
+    `a later record (${name(seen)}). Probably etcd was wiped, restored or replaced. Restart this client, ` +
+    `or raise the lineage for all clients: herald lineage raise --at-least ${String(seen.lineage + 1)}`;
   return { kind: 'set-back', text };
 }
 

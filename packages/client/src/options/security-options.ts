@@ -4,7 +4,8 @@ import type { RecordCheck, TlsKeeper, TlsMaterial } from '@herald/wire';
 /** Either `keys`; or `tls` and `trustedKeys`; or `insecure`. */
 export interface SecurityOptions {
   /**
-   * The folder that `herald certs` wrote for a client. It is read again every 5 s, and new connections use replaced files.
+   * The folder that `herald certs` wrote for a client. It is read again every 5 s, and new connections use replaced
+   * files.
    */
   readonly keys?: string | undefined;
   /**

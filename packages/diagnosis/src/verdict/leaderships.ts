@@ -1,6 +1,6 @@
 /**
- * Finds out which electors lead at the same time. Answers arrive at different moments, so a hand-over between two of them
- * shows two leaders. Both are therefore asked again. Two leaderships that appear in both rounds have overlapped.
+ * Finds out which electors lead at the same time. Answers arrive at different moments, so a hand-over between two of
+ * them shows two leaders. Both are therefore asked again. Two leaderships that appear in both rounds have overlapped.
  */
 import type { StatusResponse } from '@herald/wire';
 

@@ -1,4 +1,7 @@
-/** Metrics shared by electors and nodes. This module avoids loading the Prometheus client, because library code imports it. */
+/**
+ * Metrics shared by electors and nodes. This module avoids loading the Prometheus client, because library code imports
+ * it.
+ */
 export { DeferredWork } from './deferred-work.ts';
 export { exposeKeys } from './key-metrics.ts';
 export { LeaderMeter } from './leader-metrics.ts';

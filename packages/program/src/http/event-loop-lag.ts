@@ -18,7 +18,9 @@ const statistics: Readonly<Record<string, (lags: RecordableHistogram) => number>
   p99: (lags) => lags.percentile(99),
 };
 
-/** Replaces the gauges `nodejs_eventloop_lag_*_seconds`. Each scrape reports how late a timer was since the last one. */
+/**
+ * Replaces the gauges `nodejs_eventloop_lag_*_seconds`. Each scrape reports how late a timer was since the last one.
+ */
 export function measureEventLoopLag(registry: Registry, gaugeClass: typeof Gauge): void {
   const lags = createHistogram();
   let lastMs = performance.now();

@@ -1,7 +1,7 @@
 /**
- * Writes log lines to a file descriptor, in order and without blocking the event loop. Lines wait for a slow reader or a
- * full disk up to a bound, beyond which they are dropped and counted. `pino.destination` uses the same writer, but its exit
- * hook writes to a broken or full pipe for ever.
+ * Writes log lines to a file descriptor, in order and without blocking the event loop. Lines wait for a slow reader or
+ * a full disk up to a bound, beyond which they are dropped and counted. `pino.destination` uses the same writer, but
+ * its exit hook writes to a broken or full pipe for ever.
  */
 import { fstatSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -1,6 +1,6 @@
 /**
- * Checks that a fleet costs no more as it grows older (P6). Work is counted as the records of members that a step looks at,
- * and memory as the records that a member keeps, so no clock is needed.
+ * Checks that a fleet costs no more as it grows older (P6). Work is counted as the records of members that a step looks
+ * at, and memory as the records that a member keeps, so no clock is needed.
  */
 import type { Effect, Input } from '@herald/core';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';

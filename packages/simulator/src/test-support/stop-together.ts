@@ -1,6 +1,8 @@
 import { Stage, type StageOptions } from '../stage.ts';
 
-/** Stops `count` nodes gracefully, and kills one more. Returns the different counts that survivors have a minute later. */
+/**
+ * Stops `count` nodes gracefully, and kills one more. Returns the different counts that survivors have a minute later.
+ */
 export function stopTogether(options: StageOptions, count: number, withinMs: number): string[] {
   const stage = new Stage({ ...options, formed: true });
   stage.form();

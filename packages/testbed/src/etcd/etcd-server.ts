@@ -37,8 +37,8 @@ export interface StartEtcdOptions {
   /** A cluster of one (default), or of three, which survives the loss of one. */
   readonly members?: 1 | 3;
   /**
-   * The folder with the programs of another version: etcd, etcdctl and, from 3.6 on, etcdutl. Default: ETCD_PROGRAMS, or
-   * what is on the PATH or in the cache.
+   * The folder with the programs of another version: etcd, etcdctl and, from 3.6 on, etcdutl. Default: ETCD_PROGRAMS,
+   * or what is on the PATH or in the cache.
    */
   readonly programs?: string | undefined;
   /**

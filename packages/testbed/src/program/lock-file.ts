@@ -1,4 +1,6 @@
-/** Stalls the readers of a file with the kind of lock that file servers take (`F_SETLEASE`). It needs Linux and perl. */
+/**
+ * Stalls the readers of a file with the kind of lock that file servers take (`F_SETLEASE`). It needs Linux and perl.
+ */
 import { eventually } from '../eventually.ts';
 import { Program } from './program.ts';
 

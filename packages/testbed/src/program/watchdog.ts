@@ -22,8 +22,8 @@ export interface DutyHandle {
 }
 
 /**
- * `rm` is repeated because a process that was just killed may still be writing its last file. Cgroups come last, because
- * only an empty one can be removed.
+ * `rm` is repeated because a process that was just killed may still be writing its last file. Cgroups come last,
+ * because only an empty one can be removed.
  */
 const script = `
 trap '' HUP INT TERM PIPE

@@ -1,7 +1,8 @@
 /**
  * Carries a program's own text beside the public fields of an answer, under a symbol that no codec and no JSON writes.
  *
- * Rule K12: The free text of a program's function or command goes only to its process's log, and to an operator who asks that process.
+ * Rule K12: The free text of a program's function or command goes only to its process's log, and to an operator who
+ * asks that process.
  */
 const operatorFields = Symbol('for operators');
 

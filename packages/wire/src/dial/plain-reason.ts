@@ -15,7 +15,8 @@ export const localFailures = {
   ENFILE:
     'this machine has run out of file descriptors (ENFILE): raise fs.file-max, or find the leak',
   EADDRNOTAVAIL:
-    'this machine has no free port or no address to dial from (EADDRNOTAVAIL): open fewer connections, or check that it has an address of that IP version',
+    'this machine has no free port or no address to dial from (EADDRNOTAVAIL): ' +
+    'open fewer connections, or check that it has an address of that IP version',
   ENOBUFS: 'this machine has run out of network buffers (ENOBUFS): open fewer connections',
   ENOMEM: 'this machine has run out of memory (ENOMEM): free some',
   EACCES: 'this machine forbids the connection (EACCES): check its firewall and security policy',

@@ -79,8 +79,9 @@ const ofProtocols: readonly ConnectionFailure[] = [
 ];
 
 /**
- * How much a failure tells its reader. A mismatch of keys or protocols needs a correction, and a dropped connection shows
- * at least that a process runs. An address where nobody answers tells least, because healthy clusters have those too.
+ * How much a failure tells its reader. A mismatch of keys or protocols needs a correction, and a dropped connection
+ * shows at least that a process runs. An address where nobody answers tells least, because healthy clusters have those
+ * too.
  */
 export function weightOf(code: ConnectionFailure): number {
   if (concernsCertificates(code) || ofProtocols.includes(code)) return 2;
@@ -88,8 +89,8 @@ export function weightOf(code: ConnectionFailure): number {
 }
 
 /**
- * A sentence to append if a member's limit of connections can be the cause, and otherwise nothing. Such a member closes a
- * connection at once, like one that shuts down. So the limit is not the cause if a TLS handshake has ended.
+ * A sentence to append if a member's limit of connections can be the cause, and otherwise nothing. Such a member closes
+ * a connection at once, like one that shuts down. So the limit is not the cause if a TLS handshake has ended.
  */
 export function limitAdviceFor(code: ConnectionFailure, hasTls: boolean): string {
   return dropped.includes(code) || (code === 'ended' && !hasTls)

@@ -1,7 +1,7 @@
 /**
- * Finds out whether a certificate may accept connections, and open them. OpenSSL decides that by the certificate's extended
- * key usage, key usage and Netscape type, and by its CAs (`X509_check_purpose`). So the certificate is tried in a
- * handshake with itself, in memory.
+ * Finds out whether a certificate may accept connections, and open them. OpenSSL decides that by the certificate's
+ * extended key usage, key usage and Netscape type, and by its CAs (`X509_check_purpose`). So the certificate is tried
+ * in a handshake with itself, in memory.
  */
 import { Duplex } from 'node:stream';
 import { connect, createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';

@@ -30,7 +30,9 @@ export async function watchLeasesInTheWay(
       if (ttlMs - remainingMs >= (ttlSeconds + slackSeconds) * 1_000) {
         const keys = candidates.filter(({ proposal }) => proposal.leader.id === leader?.id);
         const whose = `${keys.length > 1 ? 'an earlier process of ' : ''}${leader?.id}`;
-        const text = `the long lease of ${whose} is in the way for about ${remainingMs / 1_000} s more, because no backer has revoked it`;
+        const text =
+          `the long lease of ${whose} is in the way for about ${remainingMs / 1_000} s more, ` +
+          'because no backer has revoked it';
         conditions.set('LEASE_IN_THE_WAY', { election, text, topic: whose });
       } else conditions.clear('LEASE_IN_THE_WAY', election);
     }

@@ -1,8 +1,8 @@
 /**
  * A leader's list of backers in etcd, and whose pledges it therefore needs.
  *
- * Rule P1.17: The list changes only while the deadline rests on the pulse alone, and by compare-and-swap. A backer has to
- * pledge from before the write that names it, until etcd has confirmed a later write without it.
+ * Rule P1.17: The list changes only while the deadline rests on the pulse alone, and by compare-and-swap. A backer has
+ * to pledge from before the write that names it, until etcd has confirmed a later write without it.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Address } from '@herald/core';

@@ -8,7 +8,10 @@
 import { formatLeaseId, type KeyHead, type KeysRead } from '../etcd/etcd.ts';
 import { continuesHistory, proofOf, type Proof } from './election-cache.ts';
 
-/** Up to this key count and length of a name, reads list all keys, because an incremental read can need a second round trip. */
+/**
+ * Up to this key count and length of a name, reads list all keys, because an incremental read can need a second round
+ * trip.
+ */
 const fullReadKeysMax = 64;
 const fullReadNameMax = 4_096;
 

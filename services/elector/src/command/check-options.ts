@@ -26,8 +26,8 @@ export const checkOptions = defineOptions({
     optional: true,
     secret: true,
     description:
-      'Health check by a shell command that exits with code 0 while the service is healthy. It replaces the default of ' +
-      '--check. If both are given, both must pass',
+      'Health check by a shell command that exits with code 0 while the service is healthy. ' +
+      'It replaces the default of --check. If both are given, both must pass',
     group,
   },
   checkIntervalMs: {
@@ -43,7 +43,8 @@ export const checkOptions = defineOptions({
     ...duration,
     default: formatDurationMs(pace.health.timeoutMs),
     description:
-      'Time limit of a health check. A timeout makes the service unhealthy only if at least three checks in a row have failed',
+      'Time limit of a health check. ' +
+      'A timeout makes the service unhealthy only if at least three checks in a row have failed',
   },
   checkFailures: {
     flag: '--check-failures <count>',

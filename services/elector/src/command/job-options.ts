@@ -18,7 +18,8 @@ export const jobOptions = defineOptions({
     schema: text(),
     optional: true,
     description:
-      "Time zone of --schedule, such as Europe/Berlin; the same on all machines. Default: UTC for run, and for once the zone of the job's runs, or else the machine's",
+      'Time zone of --schedule, such as Europe/Berlin; the same on all machines. ' +
+      "Default: UTC for run, and for once the zone of the job's runs, or else the machine's",
     group: jobGroup,
   },
 });

@@ -40,7 +40,8 @@ export const leasedOptions = defineOptions({
     schema: parsedBy(parseStopSignal),
     default: 'SIGTERM',
     description:
-      'Signal that asks the command to end, such as SIGQUIT for nginx. Herald itself is still stopped by SIGTERM or SIGINT',
+      'Signal that asks the command to end, such as SIGQUIT for nginx. ' +
+      'Herald itself is still stopped by SIGTERM or SIGINT',
     group: 'Command',
   },
   stopTimeoutMs: {
@@ -49,7 +50,8 @@ export const leasedOptions = defineOptions({
     schema: durationMs({ minMs: 0, maxMs: electorLimits.stopTimeoutMsMax }),
     default: '8s',
     description:
-      "Time for the command to end after --stop-signal, before it gets SIGKILL. A job's background processes get the same time to exit by themselves",
+      'Time for the command to end after --stop-signal, before it gets SIGKILL. ' +
+      "A job's background processes get the same time to exit by themselves",
     group: 'Command',
   },
   killMode: {
@@ -58,8 +60,8 @@ export const leasedOptions = defineOptions({
     schema: oneOf(killModes),
     default: 'tree',
     description:
-      'Which processes of the command get --stop-signal. tree: each one when its parent has exited. all: all at once. ' +
-      'mixed: only the main process, and the others get SIGTERM after it has exited',
+      'Which processes of the command get --stop-signal. tree: each one when its parent has exited. ' +
+      'all: all at once. mixed: only the main process, and the others get SIGTERM after it has exited',
     group: 'Command',
   },
   finishTimeoutMs: {
@@ -68,7 +70,8 @@ export const leasedOptions = defineOptions({
     schema: durationMs({ minMs: 0, maxMs: electorLimits.finishTimeoutMsMax }),
     optional: true,
     description:
-      'How long a hand-over waits for a running job before sending --stop-signal; default: --stop-timeout if Herald itself is stopped, and otherwise no limit',
+      'How long a hand-over waits for a running job before sending --stop-signal; ' +
+      'default: --stop-timeout if Herald itself is stopped, and otherwise no limit',
     group: 'Command',
   },
   ttlMs: {

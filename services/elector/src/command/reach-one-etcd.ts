@@ -28,6 +28,8 @@ export async function reachOneEtcd(
   }
   const stranger = others.find(({ read }) => read.clusterId !== first.read.clusterId);
   if (stranger === undefined) return first;
-  const message = `--etcd: ${first.endpoint} and ${stranger.endpoint} belong to different clusters, so nothing was changed: name only members of one`;
+  const message =
+    `--etcd: ${first.endpoint} and ${stranger.endpoint} belong to different clusters, ` +
+    'so nothing was changed: name only members of one';
   throw new ProcessError('FAILED', message);
 }

@@ -161,7 +161,10 @@ interface HealthClient extends Client {
 const HealthClient = clientOf<HealthClient>(healthService, 'Health');
 const silences: readonly status[] = [status.CANCELLED, status.UNAVAILABLE];
 
-/** A refused connection means that the service does not listen. Any other failure can be the network's, or this machine's. */
+/**
+ * A refused connection means that the service does not listen. Any other failure can be the network's, or this
+ * machine's.
+ */
 function failureOf(error: NodeJS.ErrnoException): Error {
   return error.code === 'ECONNREFUSED'
     ? error

@@ -1,6 +1,6 @@
 /**
- * Grants and renews leases so that the TTL which is returned is certain: etcd keeps the lease for at least that long, counted
- * from the request.
+ * Grants and renews leases so that the TTL which is returned is certain: etcd keeps the lease for at least that long,
+ * counted from the request.
  *
  * An answer from etcd itself is reliable, but one from `etcd grpc-proxy` is not. The proxy renews
  * at its own pace, and can mistake the late answer to one renewal for the answer to the next
@@ -9,10 +9,10 @@
  * answers in whole seconds, rounded down, so the lease is one second longer than the TTL that is
  * returned.
  *
- * Rule P1.14: No answer counts for more than the lease was granted. A small excess is cut off, because a new Raft leader
- * rightly extends all leases (`Promote` in etcd's `server/lease/lessor.go`). An excess of more than an hour counts as no
- * answer, because cutting it off would mean "just renewed". An etcd before 3.4.32 or 3.5.14 can report 292 years while its
- * Raft leader changes (`Demote` in that file), and a proxy can pass that on as its answer to a renewal.
+ * Rule P1.14: No answer counts for more than the lease was granted. A small excess is cut off, because a new Raft
+ * leader rightly extends all leases (`Promote` in etcd's `server/lease/lessor.go`). An excess of more than an hour
+ * counts as no answer, because cutting it off would mean "just renewed". An etcd before 3.4.32 or 3.5.14 can report 292
+ * years while its Raft leader changes (`Demote` in that file), and a proxy can pass that on as its answer to a renewal.
  */
 import { ElectorError } from '../errors.ts';
 import type { EtcdConnection } from './connection.ts';

@@ -39,7 +39,8 @@ export async function respondToReply<T>(
       if (error.wroteNothing) refusal = guard.refusal(callerIn(response.req.headers));
     }
   }
-  // Take the headers of earlier hooks, as for CORS. `onSend` hooks must not run, because they may store or change a refusal.
+  // Take the headers of earlier hooks, as for CORS. `onSend` hooks must not run, because they may store or change a
+  // refusal.
   for (const [name, value] of Object.entries(reply.getHeaders?.() ?? {}))
     if (value !== undefined && !/^(?:content|transfer)-(?!security)/.test(name))
       response.setHeader(name, value);

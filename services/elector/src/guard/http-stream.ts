@@ -62,8 +62,9 @@ export function eventStream(
 }
 
 /**
- * Cuts an HTTP/2 response. The error makes Node send INTERNAL_ERROR, because callers take NO_ERROR and CANCEL for the end of
- * the body. An ended response first gets a few turns of the event loop, which HTTP/2 needs to send what HTTP/1 sends at once.
+ * Cuts an HTTP/2 response. The error makes Node send INTERNAL_ERROR, because callers take NO_ERROR and CANCEL for the
+ * end of the body. An ended response first gets a few turns of the event loop, which HTTP/2 needs to send what HTTP/1
+ * sends at once.
  */
 function reset(response: ServerResponse & { readonly stream?: EventEmitter }, turns = 10): void {
   if (response.writableEnded && turns > 0) return void setImmediate(reset, response, turns - 1);
@@ -79,8 +80,8 @@ function reset(response: ServerResponse & { readonly stream?: EventEmitter }, tu
 }
 
 /**
- * Rule P12.8: A caller must not take a part of an event stream for the whole, so a cut fails its read. A stream that its
- * handler ends after a signal, without having written since, is cut too, because that handler only cleans up.
+ * Rule P12.8: A caller must not take a part of an event stream for the whole, so a cut fails its read. A stream that
+ * its handler ends after a signal, without having written since, is cut too, because that handler only cleans up.
  *
  * It watches the handler's calls, not the socket, because compression delays writes and adds its own.
  *
@@ -162,8 +163,8 @@ interface WsSocket {
 }
 
 /**
- * The library `ws` compresses ten messages at a time, and writes nothing of a message until all of it is done. Its public
- * `bufferedAmount` would not do, because it also counts the messages that are dropped after `close`.
+ * The library `ws` compresses ten messages at a time, and writes nothing of a message until all of it is done. Its
+ * public `bufferedAmount` would not do, because it also counts the messages that are dropped after `close`.
  */
 function isWsCompressing(socket: Socket): boolean {
   const key = Object.getOwnPropertySymbols(socket).find((each) => each.description === 'websocket');
@@ -194,7 +195,10 @@ function linger(socket: Socket, end = (): unknown => socket.end()): void {
   end();
 }
 
-/** Keeps reading, but passes nothing on. A pause would not do, because the handler could resume, and unread data provokes a reset. */
+/**
+ * Keeps reading, but passes nothing on. A pause would not do, because the handler could resume, and unread data
+ * provokes a reset.
+ */
 function discardInput(input: Readable, end: 'show-end' | 'hide-end', onInput?: () => void): void {
   const push = input.push.bind(input);
   const emit = input.emit.bind(input) as (...args: unknown[]) => boolean;

@@ -1,5 +1,6 @@
 /**
- * Runs each way to write and to wait against a stream that the guard has cut, and against plain Node whose peer has gone.
+ * Runs each way to write and to wait against a stream that the guard has cut, and against plain Node whose peer has
+ * gone.
  *
  * What a handler sees after the cut (P12.9):
  *
@@ -9,15 +10,16 @@
  *   `drain`                   comes, unless `end` was called    never comes
  *   `finish`                  comes                             never comes
  *
- * Every write between the signal and the cut is a goodbye. So is one after the cut, if it comes in the turn in which the
- * signal aborted, or right after a goodbye was awaited. Its `drain` reaches only listeners that were added after the write,
- * so a pipe can miss it.
+ * Every write between the signal and the cut is a goodbye. So is one after the cut, if it comes in the turn in which
+ * the signal aborted, or right after a goodbye was awaited. Its `drain` reaches only listeners that were added after
+ * the write, so a pipe can miss it.
  *
  * The guard does not see these:
  * - Data that is lost after the system or `compression` has accepted it, or in a backlog below the high-water mark.
- * - A first `write` or `end` without `writeHead`. After the leadership, the callback of that `write` may never come, and
- *   `end` or a pipeline may succeed. If `writeHead` comes after the lease is lost, no write counts as a goodbye.
- * - Node's own `finish` when an HTTP/2 stream closes, and `stream.finished()` of an ended response whose caller has gone.
+ * - A first `write` or `end` without `writeHead`. After the leadership, the callback of that `write` may never come,
+ *   and `end` or a pipeline may succeed. If `writeHead` comes after the lease is lost, no write counts as a goodbye.
+ * - Node's own `finish` when an HTTP/2 stream closes, and `stream.finished()` of an ended response whose caller has
+ *   gone.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

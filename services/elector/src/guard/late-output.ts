@@ -2,8 +2,8 @@
  * What becomes of a handler's writes, and of its call of `end`, once its stream can take no more.
  *
  * Rule P12.9: A cut stream reports no success that plain Node would not report after its peer has gone, except for a
- * goodbye and for a bare `end`. A leader's loop may await those two, and would otherwise never lead again. Once any other
- * data was dropped, the callback of `end` gets an error, and the guard adds no `finish`.
+ * goodbye and for a bare `end`. A leader's loop may await those two, and would otherwise never lead again. Once any
+ * other data was dropped, the callback of `end` gets an error, and the guard adds no `finish`.
  *
  * The events that the guard adds follow `close`, so that a pipeline still fails.
  */
@@ -17,8 +17,8 @@ const waitsMax = 10_000;
 export interface Connection {
   readonly closed: Promise<void>;
   /**
-   * The listeners of `finish` from before the handler ran. To them a cut is a lost connection, and Node's own would take
-   * the response for a complete one.
+   * The listeners of `finish` from before the handler ran. To them a cut is a lost connection, and Node's own would
+   * take the response for a complete one.
    */
   readonly serverListeners: readonly unknown[];
 }

@@ -1,4 +1,7 @@
-/** Work that the guard is given as a function. `integration-tests/src/hand-over/frameworks.test.ts` has Hono and Fastify. */
+/**
+ * Work that the guard is given as a function. `integration-tests/src/hand-over/frameworks.test.ts` has Hono and
+ * Fastify.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';

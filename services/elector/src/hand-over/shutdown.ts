@@ -53,7 +53,8 @@ export async function shutDown(
   // 1. Health checks fail from now on.
   listener?.reportNotServing();
 
-  // 2. Each leadership is handed over when its own work has ended (`term/term.ts`). Without any work, step 3 ends them together.
+  // 2. Each leadership is handed over when its own work has ended (`term/term.ts`). Without any work, step 3 ends them
+  //    together.
   let leftMs = timeoutMs;
   const hasStreams = plannedTerms.some(({ streams }) => !streams.isEmpty);
   if (hasStreams || campaigns.some(({ term }) => term?.has() === true)) {

@@ -1,9 +1,9 @@
 /**
  * Decides what the result of one health check means. Pure: `health.ts` runs the checks.
  *
- * An explicit failure counts at once, unless the checker tolerates more. A timeout can be the fault of this process, so only
- * several in a row count. An unhealthy service has to pass several checks, so that a flapping service does not move the
- * leadership each time.
+ * An explicit failure counts at once, unless the checker tolerates more. A timeout can be the fault of this process, so
+ * only several in a row count. An unhealthy service has to pass several checks, so that a flapping service does not
+ * move the leadership each time.
  *
  * If the check interval is long, *extra* checks run between the regular checks while a service starts. A passing extra
  * check makes the service healthy, with the usual failure tolerance. But it does not end the startup phase, because it

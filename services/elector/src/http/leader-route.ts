@@ -37,7 +37,9 @@ export type AskedCandidacy = Pick<
 
 export type IsReady = (leadership: Leadership) => boolean;
 
-/** Called right before a 200 goes to a service, which may then work for `leadingForMs`. A proxy's check begins no work. */
+/**
+ * Called right before a 200 goes to a service, which may then work for `leadingForMs`. A proxy's check begins no work.
+ */
 type OnPromise = (election: ElectionName) => void;
 
 const leadingSchema = z.object({
@@ -62,7 +64,8 @@ const query = z.object({
 
 const headers = {
   'herald-if-ready':
-    'With any value: answer 503 until the command of `herald run` has passed a check. No hand-over waits out the leadingForMs of such a request',
+    'With any value: answer 503 until the command of `herald run` has passed a check. ' +
+    'No hand-over waits out the leadingForMs of such a request',
 };
 
 export function addLeaderRoute(

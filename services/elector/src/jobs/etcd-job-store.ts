@@ -100,7 +100,10 @@ export class EtcdJobStore {
     return this.#lastHold !== undefined;
   }
 
-  /** Rule P11.9: If a hold is missing after a raise, and etcd has no later release, an elector that knows it writes it again. */
+  /**
+   * Rule P11.9: If a hold is missing after a raise, and etcd has no later release, an elector that knows it writes it
+   * again.
+   */
   async read(): Promise<HeldJob> {
     const { clusterPath, election, etcd, lineageTracker } = this.#options;
     const { accepted, markKey } = lineageTracker;
@@ -167,7 +170,9 @@ export class EtcdJobStore {
         return this.#remember(changed, accepted.markRevision);
       }
     }
-    const message = `${put.key} was not written, because the job's record, its orders, the leader or etcd's history changed since the last read`;
+    const message =
+      `${put.key} was not written, because the job's record, its orders, ` +
+      "the leader or etcd's history changed since the last read";
     throw new ElectorError('FENCED', message);
   }
 

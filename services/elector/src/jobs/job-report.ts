@@ -1,4 +1,7 @@
-/** Reports a job's runs and holds to the log, the program, the metrics and `herald status`, on the leader and on a standby. */
+/**
+ * Reports a job's runs and holds to the log, the program, the metrics and `herald status`, on the leader and on a
+ * standby.
+ */
 import { onlyForOperators, type JobInfo } from '@herald/wire';
 import { Trouble } from '../report/trouble.ts';
 import type { HeldJob } from './etcd-job-store.ts';

@@ -58,7 +58,9 @@ export class JobSnapshot {
       (each) => held[each] > 0n && held[each] < this.#held[each],
     );
     if (!isOld || !this.#isUnder(under)) return this.#replace(held, under);
-    const message = `etcd shows an earlier record of ${this.#context.election}'s runs: the read is stale, or etcd was restored`;
+    const message =
+      `etcd shows an earlier record of ${this.#context.election}'s runs: ` +
+      'the read is stale, or etcd was restored';
     throw new ElectorError('FENCED', message);
   }
 

@@ -28,7 +28,10 @@ const lines = `
 const [minute, day] = [60_000, 86_400_000];
 const series = (length: number, at: (index: number) => number): number[] =>
   Array.from({ length }, (_, index) => at(index));
-/** Each midnight from December to the end of March in a leap year; other times of day in April; the first of later months. */
+/**
+ * Each midnight from December to the end of March in a leap year; other times of day in April; the first of later
+ * months.
+ */
 const moments = [
   ...series(123, (index) => Date.UTC(2027, 11, 1) + index * day),
   ...series(30, (index) => Date.UTC(2028, 3, 2) + index * 305 * minute),

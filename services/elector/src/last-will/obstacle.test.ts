@@ -1,4 +1,7 @@
-/** `integration-tests/packaging/runtimes.slow.test.mjs` builds real executables with Node and Bun. The other packagers need downloads. */
+/**
+ * `integration-tests/packaging/runtimes.slow.test.mjs` builds real executables with Node and Bun. The other packagers
+ * need downloads.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyNoGuardian, type Host } from './obstacle.ts';

@@ -9,7 +9,10 @@ import { ProcessSession } from './process-session.ts';
 
 const skip = needsLinux('the sessions in /proc');
 
-/** Each job of the script has a process group of its own. Resolves at its first output, which stays open while any of it runs. */
+/**
+ * Each job of the script has a process group of its own. Resolves at its first output, which stays open while any of it
+ * runs.
+ */
 async function start(context: TestContext, script: string) {
   const child = spawn('bash', ['-c', `set -m; ${script}`], {
     detached: true,

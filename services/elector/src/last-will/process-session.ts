@@ -2,16 +2,18 @@
  * Process sessions: a command and all that it has started, in whatever process groups. The guardian
  * loads this file, so it imports only Node's own modules.
  *
- * The system cannot signal a session, so its groups are looked up in `/proc`. A signal to a group also reaches a child that is
- * being forked. Where there is no `/proc`, as on macOS, only the command's own group is known.
+ * The system cannot signal a session, so its groups are looked up in `/proc`. A signal to a group also reaches a child
+ * that is being forked. Where there is no `/proc`, as on macOS, only the command's own group is known.
  *
- * A _daemon_ has left the session. It is found by a mark that each process inherits: the soft limit of file locks, which Linux has
- * not enforced since 2.4.25 (getrlimit(2)). Unlike a variable or a descriptor, that survives what daemons do to themselves.
+ * A _daemon_ has left the session. It is found by a mark that each process inherits: the soft limit of file locks,
+ * which Linux has not enforced since 2.4.25 (getrlimit(2)). Unlike a variable or a descriptor, that survives what
+ * daemons do to themselves.
  *
- * `su -c` opens a new session, and PAM removes the mark there. So a session is _adopted_ if a process of the command has a child
- * in it that runs as another user.
+ * `su -c` opens a new session, and PAM removes the mark there. So a session is _adopted_ if a process of the command
+ * has a child in it that runs as another user.
  *
- * `/proc` can _hide_ a process. It is then known from its parent's list of children, or only because its group still exists.
+ * `/proc` can _hide_ a process. It is then known from its parent's list of children, or only because its group still
+ * exists.
  */
 import { readdirSync } from 'node:fs';
 import {
@@ -26,7 +28,9 @@ import {
   type ProcessStat,
 } from './process-table.ts';
 
-/** The guardian has to survive the stop signal. It cannot catch the first two, and the others report faults of its own. */
+/**
+ * The guardian has to survive the stop signal. It cannot catch the first two, and the others report faults of its own.
+ */
 export const forbiddenStopSignals: readonly string[] = [
   'SIGKILL',
   'SIGSTOP',
@@ -119,7 +123,8 @@ export class ProcessSession {
   kill(): void {
     if (this.#isOver()) return;
     this.#killedAtMs ??= performance.now();
-    // Halt the command's own group before the search, but kill it last, because only a living parent leads to an adopted session.
+    // Halt the command's own group before the search, but kill it last, because only a living parent leads to an
+    // adopted session.
     const killed = new Set([this.identity.id]);
     send(-this.identity.id, 'SIGSTOP');
     try {
@@ -145,7 +150,10 @@ export class ProcessSession {
     return groups.length > 0;
   }
 
-  /** The processes that can run and be signalled. Daemons are last, and otherwise the oldest is first. Empty where there is no `/proc`. */
+  /**
+   * The processes that can run and be signalled. Daemons are last, and otherwise the oldest is first. Empty where there
+   * is no `/proc`.
+   */
   members(): readonly Member[] {
     if (this.#findGroups().length === 0) return [];
     return this.#members

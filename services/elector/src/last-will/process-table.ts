@@ -38,8 +38,8 @@ export function canProcHide(): boolean {
 }
 
 /**
- * Returns whether the process exists, or with a negative `target` the group. EPERM means processes of another user, or on
- * macOS only zombies (`killpg1` in XNU). The two look alike, so a group counts until its zombies are reaped.
+ * Returns whether the process exists, or with a negative `target` the group. EPERM means processes of another user, or
+ * on macOS only zombies (`killpg1` in XNU). The two look alike, so a group counts until its zombies are reaped.
  */
 export function send(target: number, signal: NodeJS.Signals | 0): boolean {
   try {
@@ -75,7 +75,10 @@ export function isShell(pid: number): boolean {
   return shell.test(attempt(() => readlinkSync(`/proc/${pid}/exe`)) ?? '');
 }
 
-/** Whether the process has no handler for SIGTERM, which is bit 14 of its mask. False if it is hidden, but true if it is gone. */
+/**
+ * Whether the process has no handler for SIGTERM, which is bit 14 of its mask. False if it is hidden, but true if it is
+ * gone.
+ */
 export function lacksTermHandler(pid: number): boolean {
   return /^SigCgt:\s\w*[0-389ab]\w{3}$/m.test(textOf(`${pid}/status`)) || !send(pid, 0);
 }

@@ -1,9 +1,9 @@
 /**
  * Ends the open leaderships of a dead process in their histories, whose format is in `history/entries.ts`.
  *
- * Rule P16.7: Only the guardian records a crash, because it alone has seen the process die. It does so after it has revoked
- * the lease, and only for a few elections, so it delays no successor. If that lease had already ended, something else has
- * ended its leaderships.
+ * Rule P16.7: Only the guardian records a crash, because it alone has seen the process die. It does so after it has
+ * revoked the lease, and only for a few elections, so it delays no successor. If that lease had already ended,
+ * something else has ended its leaderships.
  */
 import type { ClientHttp2Session } from 'node:http2';
 import { call, field, readField } from './etcd-call.ts';
@@ -49,7 +49,8 @@ async function recordIn(key: string, crash: Crash, untilMs: number): Promise<voi
     const history = JSON.parse(value) as StoredHistory;
     const open = history.leaderships.findLast(({ lease = '' }) => revoked.includes(lease));
     if (history.herald !== 1 || open === undefined || open.end !== undefined) return;
-    // Leave open when it stopped taking calls, because it may have hung before it died. Its successor's sighting narrows that.
+    // Leave open when it stopped taking calls, because it may have hung before it died. Its successor's sighting
+    // narrows that.
     const earliest = open.stopped === undefined ? open.began : undefined;
     open.end = { cause: 'crashed', earliest, at: diedAt };
     const isUnchanged = field(1, [...ofValue, ...field(3, key), ...field(7, value)]);

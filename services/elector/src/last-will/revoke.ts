@@ -1,6 +1,6 @@
 /**
- * Revokes the leases of a will, for the guardian. HTTP/2 is loaded at the start, because loading it on demand would delay
- * the revocation.
+ * Revokes the leases of a will, for the guardian. HTTP/2 is loaded at the start, because loading it on demand would
+ * delay the revocation.
  */
 import { readFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session } from 'node:http2';
@@ -65,7 +65,9 @@ export async function revokeLeases(will: Will, diedAt: string): Promise<void> {
   }
 }
 
-/** Each address of a name may be another member (P15.7). So each gets a lookup that puts it first, and is tried in turn. */
+/**
+ * Each address of a name may be another member (P15.7). So each gets a lookup that puts it first, and is tried in turn.
+ */
 function lookupsFor(kept: Addresses | undefined): readonly LookupFunction[] {
   if (kept === undefined) return [socketLookup()];
   const usable = ofOwnFamilies(kept);

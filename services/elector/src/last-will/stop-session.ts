@@ -1,4 +1,7 @@
-/** Asks the processes of a command to end. `herald run` and its guardian share this file, so it imports only Node's own modules. */
+/**
+ * Asks the processes of a command to end. `herald run` and its guardian share this file, so it imports only Node's own
+ * modules.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { stillRuns, type Member, type ProcessSession } from './process-session.ts';
 import { hasProc, isShell, lacksTermHandler, send } from './process-table.ts';
@@ -6,7 +9,8 @@ import { hasProc, isShell, lacksTermHandler, send } from './process-table.ts';
 /**
  * Which processes get the stop signal:
  *
- * - `tree`: each one when its parent has ended. A pool stops its own workers, and a script that dies at once passes its turn on.
+ * - `tree`: each one when its parent has ended. A pool stops its own workers, and a script that dies at once passes its
+ *   turn on.
  * - `all`: all of the session at once.
  * - `mixed`: only the first one. The others get SIGTERM when it has ended.
  */
@@ -25,15 +29,16 @@ const pollMs = 2;
 const lastShare = 0.9;
 
 /**
- * Rule P12.10: Each process gets the signal once at most, and daemons only after the session, which may still need them. What
- * a process starts after its signal is its clean-up, and gets none. The call resolves when none is left, or when the time is up.
+ * Rule P12.10: Each process gets the signal once at most, and daemons only after the session, which may still need
+ * them. What a process starts after its signal is its clean-up, and gets none. The call resolves when none is left, or
+ * when the time is up.
  *
- * A shell runs its trap only after its foreground program has ended. That may be a task which is about to finish, or a server
- * which nobody has told to stop. So in `tree`, a shell's children get half of the time, and then the signal. Only SIGTERM
- * ends a shell without a trap at once, so they get any other signal without that wait.
+ * A shell runs its trap only after its foreground program has ended. That may be a task which is about to finish, or a
+ * server which nobody has told to stop. So in `tree`, a shell's children get half of the time, and then the signal.
+ * Only SIGTERM ends a shell without a trap at once, so they get any other signal without that wait.
  *
- * @param cutInMs The time until SIGKILL, if something else than `leftMs` limits it. Children then get half of that shorter
- *   time. Those without a handler get nearly all of it, because they need none after the signal.
+ * @param cutInMs The time until SIGKILL, if something else than `leftMs` limits it. Children then get half of that
+ *   shorter time. Those without a handler get nearly all of it, because they need none after the signal.
  */
 export async function stopSession(
   session: ProcessSession,
@@ -60,7 +65,9 @@ export async function stopSession(
   if (!isTree) session.terminate(signal);
 
   const signalled = new Set<number>();
-  /** Processes with a handler, to which a script's trap may have passed the signal. What they start is their clean-up. */
+  /**
+   * Processes with a handler, to which a script's trap may have passed the signal. What they start is their clean-up.
+   */
   const mayBeTold = new Set<number>();
   let members = session.members();
   const working = new Set(members.map(({ pid }) => pid));

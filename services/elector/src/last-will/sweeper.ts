@@ -1,6 +1,6 @@
 /**
- * A shell that kills a session when all processes that hold its input have ended, even by SIGKILL. It outlives a clean-up
- * of all Node processes, and a lack of memory that keeps a guardian from starting.
+ * A shell that kills a session when all processes that hold its input have ended, even by SIGKILL. It outlives a
+ * clean-up of all Node processes, and a lack of memory that keeps a guardian from starting.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,8 +8,9 @@ import type { Writable } from 'node:stream';
 import type { SessionIdentity } from './process-session.ts';
 
 /**
- * Each line names the present session, or is empty. The search is that of `process-session.ts`, and also halts each group
- * before it kills any. Its rounds find the command's processes, their children of another user, and the sessions of those.
+ * Each line names the present session, or is empty. The search is that of `process-session.ts`, and also halts each
+ * group before it kills any. Its rounds find the command's processes, their children of another user, and the sessions
+ * of those.
  */
 const script = `trap '' HUP INT QUIT TERM USR1 USR2
 last=; while read -r line; do last=$line; done
@@ -46,7 +47,10 @@ export class Sweeper implements AsyncDisposable {
     this.#onReplaced = onReplaced;
   }
 
-  /** Starts the shell if none runs. Undefined if that fails. A child that inherits the input delays the sweep until its own end. */
+  /**
+   * Starts the shell if none runs. Undefined if that fails. A child that inherits the input delays the sweep until its
+   * own end.
+   */
   open(): Writable | undefined {
     if (this.#input !== undefined || this.#isClosed) return this.#input;
     const ignore = (): void => undefined;
@@ -80,7 +84,10 @@ export class Sweeper implements AsyncDisposable {
     return this.open() !== undefined;
   }
 
-  /** Waits for the shell, because a container without an init would keep it as a zombie. Other holders of its input have to end. */
+  /**
+   * Waits for the shell, because a container without an init would keep it as a zombie. Other holders of its input have
+   * to end.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     // `end` would also close the input for the children that share it.

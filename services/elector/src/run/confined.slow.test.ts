@@ -1,6 +1,6 @@
 /**
- * Commands that only root can set up: behind `su`, and under a `/proc` that hides processes. For the latter, this file starts
- * itself again in a PID namespace, once with an init and once without.
+ * Commands that only root can set up: behind `su`, and under a `/proc` that hides processes. For the latter, this file
+ * starts itself again in a PID namespace, once with an init and once without.
  */
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';

@@ -1,4 +1,7 @@
-/** A planned change during a run of `herald run --schedule` and `herald once`. Each job has one due time, which has come. */
+/**
+ * A planned change during a run of `herald run --schedule` and `herald once`. Each job has one due time, which has
+ * come.
+ */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

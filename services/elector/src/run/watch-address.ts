@@ -73,7 +73,9 @@ export async function watchStandbyAddress(
     const leaders = isExcused() ? undefined : candidacy.candidates[0]?.address;
     const isFound = leaders !== undefined && (await hasSecondCopy(address, leaders, connect));
     findings = isFound && !isExcused() ? findings + 1 : 0;
-    const text = `it is on standby, but a second copy serves at its address, ${address}, unless a proxy keeps that port open`;
+    const text =
+      'it is on standby, but a second copy serves at its address, ' +
+      `${address}, unless a proxy keeps that port open`;
     if (findings < findingsMin) conditions.clear('SECOND_COPY', election);
     else conditions.set('SECOND_COPY', { election, isExcused, text });
     const isSuspecting = findings > 0 && findings < findingsMin;

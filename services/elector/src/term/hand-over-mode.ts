@@ -3,7 +3,8 @@ import type { Cause } from './cause.ts';
 
 /**
  * - `all`: all work in progress, as in a planned change.
- * - `all-but-runs`: a job's run gets no time to finish, because the lease is running out or the elector is unfit to lead.
+ * - `all-but-runs`: a job's run gets no time to finish, because the lease is running out or the elector is unfit to
+ *   lead.
  * - `cleanup`: only the write of a finished run's result, and the end of work that is killed.
  */
 export type AwaitedWork = 'all' | 'all-but-runs' | 'cleanup';

@@ -1,6 +1,6 @@
 /**
- * Debian's cron, with a clock that stands still until the test sets it. It has a mount namespace of its own, so it neither
- * reads nor changes the crontabs of this machine.
+ * Debian's cron, with a clock that stands still until the test sets it. It has a mount namespace of its own, so it
+ * neither reads nor changes the crontabs of this machine.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';

@@ -119,8 +119,9 @@ export interface PastEvent {
   /** How many members share this event. `members` names the first of them. */
   readonly count?: number;
   /**
-   * With `frozen`, for how long this node was frozen. With `leader`, the time since the former leader's last own record,
-   * like `herald_leader_unheard_seconds_total`. That is only an upper bound of the gap, so the page shows the history's.
+   * With `frozen`, for how long this node was frozen. With `leader`, the time since the former leader's last own
+   * record, like `herald_leader_unheard_seconds_total`. That is only an upper bound of the gap, so the page shows the
+   * history's.
    */
   readonly unheardMs?: number;
   /** Set if this state began earlier, and `at` is only when the node learnt of it. */

@@ -16,8 +16,8 @@ const labels: Readonly<Record<LabAction, string>> = {
 };
 
 /**
- * Each button keeps its place and its focus, whatever the state. The repairs have a place of their own, so that pressing a
- * button twice cannot undo its action.
+ * Each button keeps its place and its focus, whatever the state. The repairs have a place of their own, so that
+ * pressing a button twice cannot undo its action.
  */
 const faults = ['kill', 'stop', 'cut-off', 'step-down'] as const;
 const repairs = {

@@ -1,4 +1,6 @@
-/** Exports `herald node`, and what an elector's command shares with it: options, keys, and the servers for HTTP and DNS. */
+/**
+ * Exports `herald node`, and what an elector's command shares with it: options, keys, and the servers for HTTP and DNS.
+ */
 export { nodeCommand } from './node-command.ts';
 export {
   checkMemberOptions,

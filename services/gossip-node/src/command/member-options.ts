@@ -55,8 +55,9 @@ export const memberOptions = defineOptions({
     schema: advertisedAddress(),
     optional: true,
     description:
-      'Address for other members and clients; default: that of --listen, or with members or etcd elsewhere, the host of an election on this ' +
-      'machine, or own-address. The host own-address means the only address of this machine or container. A host alone gets the port on which the member listens',
+      'Address for other members and clients; default: that of --listen, or with members or etcd elsewhere, ' +
+      'the host of an election on this machine, or own-address. The host own-address means the only ' +
+      'address of this machine or container. A host alone gets the port on which the member listens',
     group: commonOptionsHeading,
   },
   id: {

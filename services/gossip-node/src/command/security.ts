@@ -43,7 +43,8 @@ export function openSecurity(
   if (cluster !== issuedFor) {
     throw new ProcessError(
       'BAD_CONFIGURATION',
-      `--cluster ${cluster}: this certificate is for cluster ${issuedFor}: leave out --cluster, or use a certificate for ${cluster}`,
+      `--cluster ${cluster}: this certificate is for cluster ${issuedFor}: ` +
+        `leave out --cluster, or use a certificate for ${cluster}`,
     );
   }
   return { cluster, keys };

@@ -1,6 +1,6 @@
 /**
- * Pays 20 times a second with Herald's client, as docs/NODE-SERVICE.md shows, and prints a `Call` for each payment. It runs
- * in the image of the payments example as the text of `node --eval`, so it imports only what that image has.
+ * Pays 20 times a second with Herald's client, as docs/NODE-SERVICE.md shows, and prints a `Call` for each payment. It
+ * runs in the image of the payments example as the text of `node --eval`, so it imports only what that image has.
  */
 import { createClient } from 'herald/client';
 import type { Call } from './caller.ts';
