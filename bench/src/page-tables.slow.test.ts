@@ -84,6 +84,12 @@ test('a table that the page does not have is refused, and the page stays as it w
   assert.equal(written, page);
 });
 
+test('without --page, the tables of both pages are known', async () => {
+  const { exit, stderr } = await runHere(program, ['page', 'rivals', 'elections', 'crashs']);
+  assert.equal(exit, 2);
+  assert.match(stderr, /no such table: crashs$/m);
+});
+
 test('the pages name benchmarks, with options that they have', async () => {
   const paths = ['../../docs/BENCHMARKS.md', '../README.md'];
   const document = (

@@ -37,7 +37,7 @@ const document = [
 ].join('\n');
 
 describe('the table of docs/RELIABILITY.md', () => {
-  it('sums up the runs of a row: median and worst time', () => {
+  it('sums up the runs of a row by their worst time', () => {
     const runs = [
       outcome(2_000),
       outcome(9_000),
@@ -55,16 +55,11 @@ describe('the table of docs/RELIABILITY.md', () => {
         .map((cell) => cell.trim());
     assert.deepEqual(cellsOf('the leader is killed'), [
       'the leader is killed',
-      '1.00 s, 4.50 s',
-      '0.06 s, 0.06 s',
-      '2.00 s, 9.00 s',
+      '4.50 s',
+      '0.06 s',
+      '9.00 s',
     ]);
     assert.deepEqual(cellsOf('etcd is slow')?.slice(3), ['0.50 s from its end']);
-  });
-
-  it('takes the median of an even number of runs from between the middle two', () => {
-    const runs = [9_000, 1_000, 3_000, 2_000].map((recoveryMs) => outcome(recoveryMs));
-    assert.match(withTable(document, runs, { ...circumstances, repeats: 4 }), / 2\.50 s, 9\.00 s /);
   });
 
   it('stays between its markers, however often it is written', () => {

@@ -2,7 +2,7 @@
  * Builds the table of docs/RELIABILITY.md from the outcomes of the rows. The table is written between two markers, and
  * the rest of the document is left unchanged.
  */
-import { markdownTable, median, type Circumstances } from '@herald/bench';
+import { markdownTable, type Circumstances } from '@herald/bench';
 import type { RowOutcome } from './fault-row.ts';
 
 const beginMarker = '<!-- measured: npm run reliability -->';
@@ -27,11 +27,9 @@ export function withTable(document: string, outcomes: readonly RowOutcome[], tri
 }
 
 function caption({ machine, date, electors, nodes, repeats, ttlSeconds }: Trial): string {
-  const tier = `${electors} electors, ${nodes} nodes, keys, three members of etcd, a lease of ${ttlSeconds} s`;
+  const tier = `${electors} electors, ${nodes} nodes, keys, three etcd members, a lease of ${ttlSeconds} s`;
   const times =
-    repeats === 1
-      ? 'each row once'
-      : `each row ran ${repeats} times, and shows the median and the worst time`;
+    repeats === 1 ? 'each row once' : `each row ran ${repeats} times, and shows the worst time`;
   return `Measured on ${date}: ${machine}; ${tier}; ${times}.`;
 }
 
@@ -43,18 +41,15 @@ function table(outcomes: readonly RowOutcome[]): string {
 
 function cells(runs: readonly RowOutcome[]): string[] {
   const row = runs[0]?.row;
-  const recovered = times(runs.map(({ recoveryMs }) => recoveryMs));
+  const recovered = worst(runs.map(({ recoveryMs }) => recoveryMs));
   return [
     row?.fault ?? '',
-    times(runs.map(({ vacancyMs }) => vacancyMs)),
-    times(runs.map(({ longestGapMs }) => longestGapMs)),
+    worst(runs.map(({ vacancyMs }) => vacancyMs)),
+    worst(runs.map(({ longestGapMs }) => longestGapMs)),
     row?.isCountedFromEnd === true ? `${recovered} from its end` : recovered,
   ];
 }
 
-/** The median and the worst, or the only one. */
-function times(durationsMs: readonly number[]): string {
-  const maxMs = Math.max(...durationsMs);
-  const figuresMs = durationsMs.length === 1 ? [maxMs] : [median(durationsMs), maxMs];
-  return figuresMs.map((durationMs) => `${(durationMs / 1_000).toFixed(2)} s`).join(', ');
+function worst(durationsMs: readonly number[]): string {
+  return `${(Math.max(...durationsMs) / 1_000).toFixed(2)} s`;
 }
