@@ -97,7 +97,14 @@ describe('what the documents show, with only the package `herald` installed', ()
   before(async () => {
     const { devDependencies } = readJson('package.json');
     const tools = ['typescript', '@types/node'].map((name) => `${name}@${devDependencies[name]}`);
-    const others = ['@opentelemetry/api', '@aws-sdk/client-s3@3', 'pg@8', 'ws@8', '@types/ws@8'];
+    const others = [
+      '@hono/node-server@2',
+      '@opentelemetry/api',
+      '@aws-sdk/client-s3@3',
+      'pg@8',
+      'ws@8',
+      '@types/ws@8',
+    ];
     const recommended = '@prometheus-io/client@0.16';
     home = await project('documents', tarballs.program, recommended, ...others, ...tools);
     // A CommonJS file imports every entry, so that the compiler reads all declarations.
