@@ -9,7 +9,7 @@ http:
       service: leader
 
   middlewares:
-    # Repeats a call whose connection has failed: for about 20 s, or for 160 s if the leader's port drops packets.
+    # Retries a call whose connection has failed: for about 20 s, or for 160 s if the leader's port drops packets.
     # Do not add `status` or `timeout`. With either, Traefik 3.7.1 can answer 200 although no replica did.
     wait-for-leader:
       retry:

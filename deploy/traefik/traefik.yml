@@ -1,4 +1,4 @@
-# Port 8080 leads to the leader, for HTTP. Mount this folder as /etc/traefik. It needs Traefik 3.7 or later.
+# Port 8080 routes to the leader, for HTTP. Mount this folder as /etc/traefik. It needs Traefik 3.7 or later.
 global:
   checkNewVersion: false
   sendAnonymousUsage: false

@@ -14,7 +14,7 @@ etcd:
   # A Secret with etcd-ca.pem, and with etcd.pem and etcd.key if etcd asks for a certificate. Not needed if these files are
   # in the electors' Secrets, as `herald certs --etcd` puts them.
   secret: ''
-  # The first installation runs `herald init`, unless `join` is set. If a tool renders the chart anew for each change, as
+  # The first installation runs `herald init`, unless `join` is set. If a tool renders the chart afresh for each change, as
   # Argo CD does, switch this off afterwards.
   init: true
 
@@ -55,13 +55,13 @@ electors:
   # its own volume and also survives the pod. Kubernetes accepts that only for a new StatefulSet, so delete the current
   # one with --cascade=orphan first.
   state: { size: '', storageClass: '' }
-  # How long a leader may lead on while etcd does not answer, from 1s to 5m, such as 30s. For two or three replicas.
+  # How long a leader keeps leading while etcd is down, from 1s to 5m, such as 30s. For two or three replicas.
   # The price: if the leader fails together with its standbys, nobody leads for about that long.
   surviveOutage: ''
   # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}, or
   # {name: HERALD_CHECK_COMMAND, value: payments-probe}, whose program must be in the elector's image. Without one of
   # them only the port of your service is checked, so a service that hangs keeps leading.
-  # If the command needs another signal than SIGTERM to stop, add {name: HERALD_STOP_SIGNAL, value: SIGQUIT}.
+  # If the command needs a signal other than SIGTERM to stop, add {name: HERALD_STOP_SIGNAL, value: SIGQUIT}.
   # Values can use $(POD_IP), which the chart sets. If you set POD_IP yourself, list it first.
   env: []
   # ConfigMaps and Secrets with variables for the elector's container, and so for `run`: [{secretRef: {name: payments}}].
@@ -70,7 +70,7 @@ electors:
   envFrom: []
   # Mounts the Secret NAME-operator at /operator, for `herald step-down` and `herald pause` in the elector's container.
   operatorKeys: false
-  # The default covers a planned change, by the values of HERALD_STOP_DELAY, HERALD_STOP_TIMEOUT and HERALD_FINISH_TIMEOUT in
+  # The default covers a graceful shutdown, by the values of HERALD_STOP_DELAY, HERALD_STOP_TIMEOUT and HERALD_FINISH_TIMEOUT in
   # env. Set it if these come from valueFrom.
   terminationGracePeriodSeconds: null
   # There is no CPU limit, because a throttled elector can lose its lease. Request 5m more for each proxy of
@@ -94,13 +94,13 @@ electors:
   # The labels by which the chart selects its pods are refused, such as app.kubernetes.io/name, instance and component.
   podLabels: {}
 
-# The Service NAME-leader takes callers to the leader, through HAProxy. It exists only if electors.port is set.
+# The Service NAME-leader routes callers to the leader, through HAProxy. It exists only if electors.port is set.
 leaderService:
   enabled: true
   # tcp carries any protocol. http fails fewer calls: docs/PROXIES.md compares them.
   mode: tcp
-  # By default each machine has a proxy. A number makes a Deployment instead. If the machine of one of its pods is lost, that
-  # pod's share of all calls fails for most of a minute.
+  # By default each machine has a proxy. A number makes a Deployment instead. If the machine of one of its pods goes down,
+  # that pod's share of all calls fails for most of a minute.
   replicas: null
   # How often each proxy checks each elector. Above 50 proxies, allow 2 ms for each. Callers may then wait that much
   # longer when the leader changes, and new streams twice that.
@@ -129,7 +129,7 @@ leaderService:
 nodes:
   enabled: true
   env: []
-  # The limit has room for a node's 4,096 watches, each from a caller of its own, beside 1,000 elections. With a lower
+  # The limit has room for a node's 4,096 watches, each from a separate caller, and 1,000 elections. With a lower
   # limit, it refuses callers sooner (docs/PRODUCTION.md, "Sizing").
   resources:
     requests: { cpu: 50m, memory: 192Mi }
@@ -157,8 +157,8 @@ podMonitor:
 # Limits incoming connections to Herald's ports and electors.port. Other ports of your service need a policy of your own.
 networkPolicy:
   enabled: false
-  # Who may connect besides the pods of this release, in the form of a NetworkPolicy's `from`. List your callers, Prometheus,
-  # and all other members of the same Herald cluster. If the list is empty, all pods of this namespace may.
+  # Allowed sources other than this release's pods, in the form of a NetworkPolicy's `from`. List your callers, Prometheus,
+  # and all other members of the same Herald cluster. If the list is empty, all pods of this namespace may connect.
   from: []
 
 # Members of the same cluster that were not installed by this release: [herald-elector.infra:7400]
