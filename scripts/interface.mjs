@@ -81,7 +81,7 @@ function fromReference() {
       .slice(2)
       .map((row) => row.split(/ *\| */).slice(1));
   return [
-    ...rowsOf('commands', 'Exit codes').map(([code, meaning]) => `exit ${code}: ${meaning}`),
+    ...rowsOf('commands', 'Exit status').map(([code, meaning]) => `exit ${code}: ${meaning}`),
     ...rowsOf('commands', 'Limits').map(([what, limit]) => `limit ${what}: ${limit}`),
     ...rowsOf('monitoring', 'Metrics').map(
       ([name, type, labels, who]) => `metric ${name}{${labels}} ${type}, ${who}`,

@@ -43,19 +43,21 @@ const nameIn = ([declaration]) => /^\w*/.exec(declaration)[0];
 export function sectionsOf(library, exported) {
   const usual = usualExports[library];
   const sections = usual.map((name) => {
-    const { rows } =
+    const { about, rows } =
       exported.find((each) => each.name === name) ?? assert.fail(`${library} has no ${name}`);
     const rare = rows.map(nameIn).filter((each) => rareMembers[name]?.includes(each));
     const others = rows.filter((row) => !rare.includes(nameIn(row)));
     const items = withFirst(firstMembers, others, nameIn).map(itemOf);
     if (rare.length > 0) items.push(itemOf([rare.join(', '), 'See the type declarations.']));
-    return `### ${name}\n\n${items.join('\n')}`;
+    // The members of an error do not show when it is thrown.
+    const purpose = name.endsWith('Error') ? `${about.replaceAll(/\s+/g, ' ')}\n\n` : '';
+    return `### ${name}\n\n${purpose}${items.join('\n')}`;
   });
   const names = exported
     .filter(({ name }) => !usual.includes(name))
     .map(({ name }) => `\`${name}\``)
     .toSorted((a, b) => a.localeCompare(b, 'en'));
-  sections.push(`### More in the type declarations\n\n${names.join(', ')}`);
+  sections.push(`### Other exports\n\n${names.join(', ')}`);
   return sections;
 }
 

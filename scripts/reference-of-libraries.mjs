@@ -93,8 +93,15 @@ function homesIn(types) {
   return homes;
 }
 
+const overloadsOf = (symbol) =>
+  checker
+    .getTypeOfSymbol(symbol)
+    .getCallSignatures()
+    .map((signature) => [textOf({ declarations: [signature.declaration] }), aboutOf(signature)]);
+
 function rowsOf(symbol, homes) {
   if (symbol.flags & ts.SymbolFlags.Variable) return [[symbol.name, aboutOf(symbol)]];
+  if (symbol.flags & ts.SymbolFlags.Function) return overloadsOf(symbol);
   if (!hasMembers(symbol)) return [[textOf(symbol), aboutOf(symbol)]];
   const rows = [];
   const inherited = new Map();
@@ -123,7 +130,7 @@ export function describeLibraries() {
   const homes = homesIn([...described].filter(hasMembers));
   return listed.map(([library, symbols]) => [
     library,
-    symbols.map((each) => ({ name: each.name, rows: rowsOf(each, homes) })),
+    symbols.map((each) => ({ name: each.name, about: aboutOf(each), rows: rowsOf(each, homes) })),
   ]);
 }
 

@@ -12,74 +12,74 @@ export function listCommands(given?: CommandIo): readonly ListedCommand[] {
     ...inGroup('Run', [
       {
         name: 'elector',
-        summary: 'stand for election on behalf of the service beside it',
+        summary: 'take part in elections on behalf of a separate service',
         load: async () => (await import('@herald/elector/command')).electorCommand,
       },
       {
         name: 'run',
-        summary: 'run a command only on the replica that leads',
+        summary: 'run a command only while this replica is the leader',
         load: async () => (await import('@herald/elector/command')).runCommand,
       },
       {
         name: 'once',
-        summary: 'run a crontab command on one machine',
+        summary: 'run a cron job on only one of several machines',
         load: async () => (await import('@herald/elector/command')).onceCommand,
       },
       {
         name: 'node',
-        summary: 'know the leaders, and answer clients on this machine',
+        summary: 'run a gossip node, which tells clients who the leader is',
         load: async () => (await import('@herald/gossip-node/command')).nodeCommand,
       },
       {
         name: 'dev',
-        summary: 'start a whole cluster on this machine, to watch and to break',
+        summary: 'start a demo cluster on this machine',
         load: async () => (await import('@herald/lab')).devCommand,
       },
     ]),
-    ...inGroup('Look', [
+    ...inGroup('Inspect', [
       {
         name: 'status',
-        summary: 'show the whole cluster, and what is wrong',
+        summary: 'show the status of the cluster, including any problems',
         load: async () => (await import('./status/status.ts')).statusCommand(await io()),
       },
       {
         name: 'top',
-        summary: 'show the status of the cluster, live',
+        summary: 'show the status of the cluster, updated every second',
         load: async () => (await import('./status/top.ts')).topCommand(await io()),
       },
       {
         name: 'doctor',
-        summary: 'check this machine, and show remedies',
+        summary: 'check the setup of this machine, and suggest fixes',
         load: async () => (await import('./doctor/doctor.ts')).doctorCommand(await io()),
       },
       {
         name: 'leader',
-        summary: 'show who leads an election',
+        summary: 'show the leader of an election',
         load: async () => (await import('./ask/leader.ts')).leaderCommand(await io()),
       },
       {
         name: 'watch',
-        summary: 'show who leads, and each change',
+        summary: 'show the leader of an election, and follow changes',
         load: async () => (await import('./ask/leader.ts')).watchCommand(await io()),
       },
       {
         name: 'history',
-        summary: 'show the last leaders of an election, and why they ended',
+        summary: 'show recent leaderships, and why each one ended',
         load: async () => (await import('./ask/history.ts')).historyCommand(await io()),
       },
       {
         name: 'runs',
-        summary: 'show when a job is due, and how its last runs ended',
+        summary: 'show or control the runs of a scheduled job',
         load: async () => (await import('./ask/runs.ts')).runsCommand(await io()),
       },
       {
         name: 'members',
-        summary: 'list the members',
+        summary: 'list the members of the cluster',
         load: async () => (await import('./ask/members.ts')).membersCommand(await io()),
       },
       {
         name: 'links',
-        summary: 'list the links of a member, with their speed',
+        summary: "list a member's links, with their round-trip times",
         load: async () => (await import('./ask/members.ts')).linksCommand(await io()),
       },
       {
@@ -93,10 +93,10 @@ export function listCommands(given?: CommandIo): readonly ListedCommand[] {
         load: async () => (await import('./ask/convergence.ts')).traceCommand(await io()),
       },
     ]),
-    ...inGroup('Act', [
+    ...inGroup('Control', [
       {
         name: 'step-down',
-        summary: 'hand the leadership to a standby',
+        summary: 'hand the leadership over to a standby',
         load: async () => (await import('./ask/step-down.ts')).stepDownCommand(await io()),
       },
       {
@@ -111,39 +111,39 @@ export function listCommands(given?: CommandIo): readonly ListedCommand[] {
       },
       {
         name: 'lineage raise',
-        summary: 'continue after etcd was restored, wiped or replaced',
+        summary: 'resume elections after etcd was restored, wiped or replaced',
         load: async () => (await import('./ask/lineage.ts')).raiseLineageCommand(await io()),
       },
     ]),
     ...inGroup('Keys and setup', [
       {
         name: 'init',
-        summary: 'found a cluster in etcd',
+        summary: 'initialise a cluster in etcd',
         load: async () => (await import('./ask/init.ts')).initCommand(),
       },
       {
         name: 'certs',
-        summary: 'make certificates and keys for a cluster',
+        summary: 'create or renew the certificates and keys of a cluster',
         load: async () => (await import('@herald/certs')).certsCommand,
       },
       {
         name: 'keys new',
-        summary: 'make a pair of keys for signing records',
+        summary: 'generate a key pair for signing leader records',
         load: async () => (await import('./keys.ts')).keysNewCommand,
       },
       {
         name: 'keys show',
-        summary: 'show the ids of keys in files',
+        summary: 'show the ids of the keys in PEM files',
         load: async () => (await import('./keys.ts')).keysShowCommand,
       },
       {
         name: 'use',
-        summary: 'remember which cluster to look at and act on',
+        summary: 'save the cluster that other commands connect to',
         load: async () => (await import('./use.ts')).useCommand,
       },
       {
         name: 'completion',
-        summary: 'print a script that completes commands in bash, zsh or fish',
+        summary: 'print a shell completion script for bash, zsh or fish',
         load: () => Promise.resolve(completionCommand(commands)),
       },
     ]),

@@ -10,7 +10,7 @@ import {
 export const completionCommand = (commands: readonly ListedCommand[]) =>
   defineCommand({
     name: 'completion',
-    description: 'Prints a script that completes commands and flags.',
+    description: 'Prints a shell completion script for commands and flags.',
     operands: 'bash | zsh | fish',
     options: {},
     examples: [

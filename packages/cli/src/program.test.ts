@@ -62,7 +62,7 @@ test('help and version go to standard output and end with 0', async () => {
     assert.match(help.stdout, new RegExp(`^  ${command} `, 'm'));
     assert.equal((await run(c, [command, '--help'])).code, 0);
   }
-  assert.match(help.stdout, /Exit codes:/);
+  assert.match(help.stdout, /Exit status:/);
   const version = await run(c, ['--version']);
   assert.match(version.stdout, /^herald \d+\.\d+\.\d+\n$/);
   assert.deepEqual(await run(c, ['version']), version);
@@ -73,10 +73,10 @@ test('help and version go to standard output and end with 0', async () => {
   assert.match((await run(c, ['help', 'run', '--', 'true'])).stdout, /^Usage: herald run /);
   assert.deepEqual(help.stdout.match(/^[\w ]+:$/gm), [
     'Run:',
-    'Look:',
-    'Act:',
+    'Inspect:',
+    'Control:',
     'Keys and setup:',
-    'Exit codes:',
+    'Exit status:',
   ]);
   const bare = await run(c, []);
   assert.equal(bare.code, exitCodes.badConfiguration);

@@ -8,9 +8,9 @@ export type { TestElector, TestElectorOptions, TestRun } from '@herald/elector/m
 export type { AllowUndefined, InitClusterOptions, TestEtcd, TestEtcdOptions };
 
 /**
- * Starts a real, empty etcd on free ports of 127.0.0.1, and resolves when it answers. It finds the program as
- * `herald dev` does. The etcd keeps no process alive, and is removed with its data when this process or its test runner
- * ends, even by SIGKILL.
+ * Starts a real, empty etcd on free ports of 127.0.0.1, and resolves when it answers. It finds the
+ * etcd binary as `herald dev` does. etcd does not keep your process alive. It is stopped and its data
+ * deleted when your process or its test runner exits, even by SIGKILL.
  */
 export async function startTestEtcd(options?: TestEtcdOptions): Promise<TestEtcd> {
   // Loaded on demand, so that tests with the elector in memory do not pay for it.
@@ -19,7 +19,8 @@ export async function startTestEtcd(options?: TestEtcdOptions): Promise<TestEtcd
 }
 
 /**
- * Founds a cluster in etcd, as `herald init` does. Electors with keys wait for that, and those with `insecure` do not.
+ * Initialises a cluster in etcd, as `herald init` does. Electors with keys do not lead until then.
+ * Electors with `insecure` do not need it.
  */
 export async function initCluster(options: AllowUndefined<InitClusterOptions>): Promise<void> {
   const elector = await import('@herald/elector/init-cluster');

@@ -78,8 +78,8 @@ test('help shows neither secret defaults nor --no- forms', () => {
 
 test('help ends with examples, and says where to read what applies to all commands', () => {
   assert.match(section('Examples:'), /herald sample --ttl 3s HERALD_TTL=3s herald sample/);
-  assert.match(help(), /\n\nherald --help explains exit codes and variables\.\n$/);
-  assert.doesNotMatch(help(), /Exit codes:/);
+  assert.match(help(), /\n\nherald --help explains exit statuses and variables\.\n$/);
+  assert.doesNotMatch(help(), /Exit status:/);
 });
 
 test('the help of a program explains variables and exit codes, also for a single command', () => {

@@ -43,7 +43,7 @@ export function commandHelp(program: string, command: Command): string {
     // A program with a single command has no separate `--help` page, so add the general help here.
     ...(command.name === ''
       ? generalHelp
-      : [`${program} --help explains exit codes and variables.`]),
+      : [`${program} --help explains exit statuses and variables.`]),
   ]);
 }
 
@@ -59,8 +59,8 @@ function underHeadings<Item extends { readonly group?: string }>(
 
 const generalHelp = [
   wrap(
-    'Flags override environment variables. Repeatable options also take ' +
-      'comma-separated values. --no-<switch> turns off what a variable turned on.',
+    'Flags override environment variables. Repeatable options also take comma-separated values. Use ' +
+      '--no-<switch> to turn off a switch that a variable has set.',
     0,
   ),
   exitCodeHelp,
@@ -69,7 +69,7 @@ const generalHelp = [
 function describe(option: CommandOption): string {
   const notes: string[] = [];
   if (option.repeatable === true) {
-    notes.push(option.mayHoldCommas === true ? 'repeatable, one each time' : 'repeatable');
+    notes.push(option.mayHoldCommas === true ? 'repeatable, one value per flag' : 'repeatable');
   }
   if (option.env !== undefined) notes.push(option.env);
   const isSwitch = valueName(option) === undefined;

@@ -71,20 +71,20 @@ export const keysOption = {
   secret: true,
   optional: true,
   description:
-    'Folder with certificates and keys, as "herald certs" writes it. Single files have their own options',
+    'Folder of certificates and keys, as written by "herald certs". Options for single files override it',
   group,
 } as const;
 
 export const trustedKeysOption = file(
   '--trusted-keys',
   'HERALD_TRUSTED_KEYS',
-  'Public keys of the electors (PEM). Records that none of them has signed are rejected',
+  "The electors' public keys (PEM). Leader records signed by any other key are rejected",
 );
 
 export const signingKeyOption = file(
   '--signing-key',
   'HERALD_SIGNING_KEY',
-  'Private key for signing records (PEM, Ed25519)',
+  'Private key for signing leader records (PEM, Ed25519)',
 );
 
 export const tlsOptions = {
@@ -94,12 +94,12 @@ export const tlsOptions = {
     'Certificate of this process (PEM), with the URI herald://CLUSTER/ROLE/NAME',
   ),
   tlsKey: file('--tls-key', 'HERALD_TLS_KEY', 'Private key of --tls-cert (PEM)'),
-  tlsCa: file('--tls-ca', 'HERALD_TLS_CA', 'Authorities whose certificates are accepted (PEM)'),
+  tlsCa: file('--tls-ca', 'HERALD_TLS_CA', 'CA certificates to trust (PEM)'),
   insecure: {
     flag: '--insecure',
     env: 'HERALD_INSECURE',
     schema: onOff(),
-    description: 'Use no encryption, and check no signatures. For trying Herald on one machine',
+    description: 'Turn off TLS and signature checks. Use this only for trials on one machine',
     group,
   },
 } as const;
@@ -108,7 +108,7 @@ export const etcdTlsOptions = {
   etcdCa: file(
     '--etcd-ca',
     'HERALD_ETCD_CA',
-    "Authorities of etcd's certificate (PEM); default: Node's built-in ones, and those in NODE_EXTRA_CA_CERTS",
+    'CA certificates for etcd (PEM); default: the built-in CAs of Node.js, plus NODE_EXTRA_CA_CERTS',
     'etcd',
   ),
   etcdCert: file('--etcd-cert', 'HERALD_ETCD_CERT', 'Client certificate for etcd (PEM)', 'etcd'),

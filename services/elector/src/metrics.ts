@@ -12,13 +12,13 @@ const durationBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.
 /** The gauges that are 0 or 1 in each election. */
 const flags: Record<string, readonly [help: string, isSet: (each: Candidacy) => boolean]> = {
   leading: [
-    '1 while this elector leads or hands over, by its own deadline',
+    '1 while this elector is the leader by its own clock, including during a hand-over',
     ({ term }) => term !== undefined,
   ],
   waiting: ['1 while this elector is on standby', ({ state }) => state === 'waiting'],
   paused: ['1 while this elector is paused by an operator', ({ state }) => state === 'paused'],
   trouble: [
-    '1 while this elector has a problem; "herald status" shows it',
+    '1 while this elector has a problem; "herald status" has the details',
     ({ problem }) => problem !== undefined,
   ],
 };
@@ -34,7 +34,7 @@ export class ElectorMeter implements Meter {
   );
   readonly #countCall = this.#metrics.events(
     'herald_elector_etcd_calls_total',
-    'Calls to etcd, about data or about a lease',
+    'Calls to etcd, on the connection for data or the one for leases',
   );
   readonly #pledgeRounds = { ok: 0, failed: 0 };
   readonly #unplannedTakeoverCounts = new Map<ElectionName, number>();
@@ -97,18 +97,18 @@ export class ElectorMeter implements Meter {
     );
     metrics.counter(
       'herald_elector_unplanned_changes_total',
-      'Takeovers by this elector that no shutdown, step-down or pause caused; "herald history" shows the causes',
+      'Takeovers by this elector, except after a shutdown, step-down or pause; "herald history" shows the causes',
       byElection(elections, ({ election }) => this.#unplannedTakeoverCounts.get(election) ?? 0),
     );
     // The successor counts, because a leader that shuts down is not scraped again.
     metrics.counter(
       'herald_elector_hand_over_seconds_total',
-      'Time in which the predecessors of this elector refused new work, because their hand-overs had to wait',
+      "Time for which this elector's predecessors refused new work while they handed over",
       byElection(elections, ({ election }) => (this.#refusedMs.get(election) ?? 0) / 1_000),
     );
     metrics.counter(
       'herald_elector_pledge_rounds_total',
-      'Times that this leader asked its backers for pledges; ok: all of them pledged',
+      'Times that this leader asked its backers for pledges. The outcome is ok if all of them pledged',
       () => samplesOf('outcome', this.#pledgeRounds),
     );
     metrics.counter(
@@ -137,7 +137,7 @@ function byElection(
 function exposeJobs(metrics: Metrics, candidacies: readonly Candidacy[]): void {
   metrics.gauge(
     'herald_job_next_due_timestamp_seconds',
-    'The first due time of a job that was not begun yet, in seconds since 1970; in the past, if it is overdue',
+    "Due time of a job's next run, in seconds since 1970. It is in the past if the job is overdue",
     () =>
       candidacies.flatMap(({ election, jobProgress }) => {
         const dueMs = jobProgress?.nextDueMs;
@@ -146,7 +146,7 @@ function exposeJobs(metrics: Metrics, candidacies: readonly Candidacy[]): void {
   );
   metrics.counter(
     'herald_job_runs_total',
-    'Runs of jobs that ended while this elector led; cut-off: its elector crashed or lost the leadership',
+    "Job runs that ended while this elector led. cut-off means that the run's elector crashed or lost the leadership",
     () =>
       candidacies.flatMap(({ election, jobProgress }) =>
         samplesOf('result', jobProgress?.ended ?? {}).map(({ labels, value }) => ({

@@ -13,9 +13,9 @@ export const historyCommand = (io: CommandIo) =>
   askCommand({
     name: 'history',
     description:
-      'Shows the last 20 leaderships of an election: ' +
-      'who led from when to when, why that ended, and for how long nobody took calls afterwards. ' +
-      'The history is kept in etcd, so it survives restarts. Exits with code 4 if the history is empty.',
+      'Shows the last 20 leaderships of an election: who led and when, why each leadership ended, and how ' +
+      'long no calls were served afterwards. The history is stored in etcd, so it survives restarts. Exits ' +
+      'with status 4 if the history is empty.',
     options: {
       election: {
         ...electionFilter,

@@ -8,7 +8,7 @@ test('P2.9: an installer founds a new cluster, but not one whose electors have h
   const [address, absent] = (await takeFreePorts(2)).map((port) => `127.0.0.1:${port}`);
   const env = { HERALD_ETCD: etcd.endpoint, HERALD_JOIN: `${absent},${address}` };
   const init = () => runHerald(['init', '--new-only'], env);
-  assert.match((await init()).stdout, /is founded/, 'no elector runs yet');
+  assert.match((await init()).stdout, /is initialised/, 'no elector runs yet');
 
   const words = ['elector', '--election', 'payments', '--listen', address!, '--check', 'off'];
   await using elector = startHerald(words, { HERALD_ETCD: etcd.endpoint });

@@ -1,4 +1,4 @@
-/** `herald init` founds a cluster in etcd, or ends its upgrade from 0.12.0. */
+/** `herald init` initialises a cluster in etcd, or ends its upgrade from 0.12.0. */
 import { createOperator } from '@herald/client';
 import { etcdOptions, etcdProblems } from '@herald/elector/command';
 import { initInEtcd } from '@herald/elector/raise-in-etcd';
@@ -16,7 +16,7 @@ import {
 import { storedOptions } from './stored.ts';
 
 const outcomes = {
-  founded: 'is founded',
+  founded: 'is initialised',
   upgraded: 'is upgraded: its tokens follow the clock, and Herald 0.12 refuses this etcd',
   exists: 'exists already: nothing was changed',
 };
@@ -56,8 +56,8 @@ export const initCommand = () =>
   askCommand({
     name: 'init',
     description:
-      'Founds a cluster in etcd. Electors with keys wait for that. Give it the same options for etcd ' +
-      'and for keys as an elector has. In a cluster that Herald 0.12 has used, it ends the upgrade.',
+      'Initialises a cluster in etcd. Electors with keys do not lead until you have run it. Pass the same etcd ' +
+      'and key options as to an elector. If Herald 0.12 has used the cluster, this completes the upgrade.',
     options: {
       ...security,
       ...etcdOptions,
@@ -66,10 +66,10 @@ export const initCommand = () =>
         flag: '--new-only',
         schema: onOff(),
         description:
-          'For installers: never end an upgrade, ' +
-          'and found nothing if an elector of --join knows the cluster from before',
+          'For installers: only initialise a new cluster. Do not complete an upgrade, and fail if an elector in ' +
+          '--join already knows the cluster',
       },
-      join: { ...join, description: 'Electors that --new-only asks' },
+      join: { ...join, description: 'Elector for --new-only to check' },
       json,
     },
     examples: ['herald init --etcd https://10.0.0.5:2379 --keys keys/elector'],

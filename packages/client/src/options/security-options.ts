@@ -4,20 +4,19 @@ import type { RecordCheck, TlsKeeper, TlsMaterial } from '@herald/wire';
 /** Either `keys`; or `tls` and `trustedKeys`; or `insecure`. */
 export interface SecurityOptions {
   /**
-   * The folder that `herald certs` wrote for a client. It is read again every 5 s, and new connections use replaced
-   * files.
+   * The client's folder, as written by `herald certs`. It is reloaded every 5 s, so new connections use renewed files.
    */
   readonly keys?: string | undefined;
   /**
-   * The certificate, private key and accepted CAs as PEM texts, or a `TlsKeeper` that holds them. Clients can share a
-   * `TlsKeeper`, whose `replace` rotates them.
+   * The certificate, private key and trusted CAs as PEM text. To rotate them, pass a `TlsKeeper` and
+   * call its `replace`. Several clients can share one.
    */
   readonly tls?: TlsKeeper | TlsMaterial | undefined;
   /**
-   * The public keys of the electors as one PEM text, or the result of `createTrustSet`. Clients can share a trust set,
-   * whose `replace` rotates the keys. A record that none of them has signed is ignored.
+   * The electors' public keys as one PEM text. The client ignores records signed by any other key. To rotate
+   * the keys, pass the result of `createTrustSet` and call its `replace`. Several clients can share one.
    */
   readonly trustedKeys?: string | RecordCheck | undefined;
-  /** Turns off TLS and the check of signatures. Use it only for trials on one machine. */
+  /** Turns off TLS and signature checks. Use it only for trials on one machine. */
   readonly insecure?: boolean | undefined;
 }

@@ -11,26 +11,22 @@ type MeasuredMember = Pick<Member, 'conditions' | 'isIsolated' | 'memberCounts' 
 
 /** Adds the metrics. Their values are read at each scrape. */
 export function exposeMember(metrics: Metrics, member: MeasuredMember): void {
-  metrics.gauge(
-    'herald_members',
-    'Members that this one knows of, itself included, by state',
-    () => {
-      const { live, unreachable, left } = member.memberCounts();
-      return samplesOf('state', { live, unreachable, left });
-    },
-  );
+  metrics.gauge('herald_members', 'Known members, including this one, by state', () => {
+    const { live, unreachable, left } = member.memberCounts();
+    return samplesOf('state', { live, unreachable, left });
+  });
   metrics.gauge('herald_links', 'Links to other members, by direction', () => {
     const { inbound, outbound } = member.stats().links;
     return samplesOf('direction', { inbound, outbound });
   });
   metrics.gauge(
     'herald_isolated',
-    '1 while this member knows of others and has no link to any',
+    '1 while this member knows other members but has no link to any',
     () => [{ value: Number(member.isIsolated()) }],
   );
   metrics.gauge(
     'herald_condition',
-    '1 for each condition that this member has at present; "herald status" shows it',
+    '1 for each current condition of this member; "herald status" has the details',
     () => {
       const byCode = new Map(member.conditions.list().map((each) => [each.code, each.severity]));
       return Array.from(byCode, ([code, severity]) => ({ labels: { code, severity }, value: 1 }));

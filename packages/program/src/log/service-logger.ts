@@ -23,7 +23,7 @@ export function withLogOptions(command: Command): Command {
       env: 'HERALD_LOG_FORMAT',
       schema: oneOf(logFormats),
       default: 'auto',
-      description: 'json, text, or auto: text on a terminal outside of containers',
+      description: '"json", "text", or "auto", which uses text on a terminal outside a container',
       group: 'Log',
     },
   });

@@ -21,7 +21,7 @@ export interface TestEtcd extends AsyncDisposable {
   readonly stop: () => Promise<void>;
   /** Stops etcd if it is running, and starts it with the same data. Resolves when it answers. */
   readonly restart: () => Promise<void>;
-  /** Stops etcd for good, and deletes its data. It is safe to call again. */
+  /** Stops etcd permanently, and deletes its data. It is safe to call again. */
   readonly close: () => Promise<void>;
 }
 

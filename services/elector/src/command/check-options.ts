@@ -26,8 +26,8 @@ export const checkOptions = defineOptions({
     optional: true,
     secret: true,
     description:
-      'Health check by a shell command that exits with code 0 while the service is healthy. ' +
-      'It replaces the default of --check. If both are given, both must pass',
+      'Shell command to use as the health check, where exit status 0 means healthy. If you also give ' +
+      '--check, both must pass',
     group,
   },
   checkIntervalMs: {
@@ -43,16 +43,15 @@ export const checkOptions = defineOptions({
     ...duration,
     default: formatDurationMs(pace.health.timeoutMs),
     description:
-      'Time limit of a health check. ' +
-      'A timeout makes the service unhealthy only if at least three checks in a row have failed',
+      'Time limit for a health check. A timeout makes the service unhealthy only if at least three checks ' +
+      'in a row have failed',
   },
   checkFailures: {
     flag: '--check-failures <count>',
     env: 'HERALD_CHECK_FAILURES',
     schema: wholeNumber({ min: 1, max: 1_000 }),
     default: '1',
-    description:
-      'How many health checks in a row have to fail before the service counts as unhealthy',
+    description: 'Number of consecutive failed health checks that make the service unhealthy',
     group,
   },
 });

@@ -24,7 +24,7 @@ export const etcdOptions = defineOptions({
     repeatable: true,
     schema: listOf(httpEndpoint(), { min: 1, max: electorLimits.etcdEndpointsMax }),
     default: ['http://127.0.0.1:2379'],
-    description: 'Client endpoint of an etcd member',
+    description: 'Client URL of an etcd member',
     group: commonOptionsHeading,
   },
   prefix: {
@@ -32,7 +32,7 @@ export const etcdOptions = defineOptions({
     env: 'HERALD_PREFIX',
     schema: parsedBy(parsePrefix),
     default: defaults.prefix,
-    description: "Prefix of Herald's keys in etcd, followed by the cluster's name",
+    description: "Prefix of Herald's keys in etcd. The cluster name is appended to it",
     group: 'etcd',
   },
   ...etcdTlsOptions,
@@ -50,7 +50,7 @@ export const etcdOptions = defineOptions({
     schema: parsedBy((given) => takePasswordPath(given, 'path')),
     secret: true,
     optional: true,
-    description: 'File with the password of --etcd-username',
+    description: 'File that contains the password for --etcd-username',
     group: 'etcd',
   },
 });

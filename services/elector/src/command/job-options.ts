@@ -9,7 +9,7 @@ export const jobOptions = defineOptions({
     flag: '--schedule <when>',
     env: 'HERALD_SCHEDULE',
     schema: parsedBy((given) => new Schedule(given).text),
-    description: "When the job is due: five fields as in a crontab, such as '0 3 * * *'",
+    description: "The job's schedule, as a five-field cron expression such as '0 3 * * *'",
     group: jobGroup,
   },
   timezone: {
@@ -18,8 +18,8 @@ export const jobOptions = defineOptions({
     schema: text(),
     optional: true,
     description:
-      'Time zone of --schedule, such as Europe/Berlin; the same on all machines. ' +
-      "Default: UTC for run, and for once the zone of the job's runs, or else the machine's",
+      'Time zone of --schedule, such as Europe/Berlin. Use the same on all machines. "herald run" defaults ' +
+      'to UTC. "herald once" defaults to the zone of the job\'s earlier runs, or else the machine\'s',
     group: jobGroup,
   },
 });

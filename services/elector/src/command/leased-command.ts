@@ -40,8 +40,8 @@ export const leasedOptions = defineOptions({
     schema: parsedBy(parseStopSignal),
     default: 'SIGTERM',
     description:
-      'Signal that asks the command to end, such as SIGQUIT for nginx. ' +
-      'Herald itself is still stopped by SIGTERM or SIGINT',
+      'Signal that asks the command to shut down, such as SIGQUIT for nginx. You still stop Herald itself ' +
+      'with SIGTERM or SIGINT',
     group: 'Command',
   },
   stopTimeoutMs: {
@@ -50,8 +50,8 @@ export const leasedOptions = defineOptions({
     schema: durationMs({ minMs: 0, maxMs: electorLimits.stopTimeoutMsMax }),
     default: '8s',
     description:
-      'Time for the command to end after --stop-signal, before it gets SIGKILL. ' +
-      "A job's background processes get the same time to exit by themselves",
+      "How long the command has to exit after --stop-signal, before it gets SIGKILL. A job's background " +
+      'processes get the same time to exit by themselves',
     group: 'Command',
   },
   killMode: {
@@ -60,8 +60,9 @@ export const leasedOptions = defineOptions({
     schema: oneOf(killModes),
     default: 'tree',
     description:
-      'Which processes of the command get --stop-signal. tree: each one when its parent has exited. ' +
-      'all: all at once. mixed: only the main process, and the others get SIGTERM after it has exited',
+      'Which of the command\'s processes get --stop-signal. "tree" signals each process once its parent has ' +
+      'exited. "all" signals them all at once. "mixed" signals the main process, and sends SIGTERM to the ' +
+      'rest after it has exited',
     group: 'Command',
   },
   finishTimeoutMs: {
@@ -70,16 +71,16 @@ export const leasedOptions = defineOptions({
     schema: durationMs({ minMs: 0, maxMs: electorLimits.finishTimeoutMsMax }),
     optional: true,
     description:
-      'How long a hand-over waits for a running job before sending --stop-signal; ' +
-      'default: --stop-timeout if Herald itself is stopped, and otherwise no limit',
+      'How long a hand-over waits for a running job before sending --stop-signal; default: no limit, or ' +
+      '--stop-timeout if Herald itself is shutting down',
     group: 'Command',
   },
   ttlMs: {
     ...campaignOptions.ttlMs,
     default: '10s',
     description:
-      'Lease time: a failed machine is replaced when its lease expires. If etcd does not answer, the command is ' +
-      'stopped before then',
+      "Lease time. If the leader's machine fails, a standby takes over after this time. If etcd is " +
+      'unreachable, the command is stopped before the lease expires',
   },
 });
 

@@ -25,7 +25,7 @@ import type { FindAddresses } from '@herald/wire/look-up-host';
 
 /** Certificates for the connection to etcd, as PEM text. */
 export interface EtcdTls {
-  /** The CAs that may have signed etcd's certificate. Default: Node's built-in CAs. */
+  /** The CAs to trust for etcd's certificate. Default: the built-in CAs of Node.js. */
   readonly ca?: string | undefined;
   /**
    * The client certificate, for an etcd that requires one. Give both `cert` and `key`, or neither.

@@ -12,7 +12,7 @@ export interface GuardedReply {
   readonly raw: { readonly headersSent: boolean };
   /** Sends the answer. */
   send(...payload: never[]): unknown;
-  /** Waits until the answer has left. */
+  /** Waits until the response has been sent. */
   then(fulfilled: () => void, rejected: (error: Error) => void): void;
 }
 

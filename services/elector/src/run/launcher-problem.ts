@@ -13,6 +13,6 @@ export async function launcherProblem(
   if (missing.length === 0) return undefined;
   const message =
     `commands are started through ${missing.join(' and ')}, which this system lacks; ` +
-    'use an image with a shell, or call createElector in a Node program';
+    'use an image with a shell, or call createElector in a Node.js program';
   return { message, exitCode: 127 };
 }

@@ -46,7 +46,7 @@ export const memberOptions = defineOptions({
     repeatable: true,
     schema: listOf(parsedBy((text) => parseAddress(text))),
     description:
-      'Any member of the cluster, even this one, or a host name with the addresses of several',
+      'Member to join. Any will do, even this one, and a host name may resolve to several',
     group: commonOptionsHeading,
   },
   advertise: {
@@ -55,9 +55,9 @@ export const memberOptions = defineOptions({
     schema: advertisedAddress(),
     optional: true,
     description:
-      'Address for other members and clients; default: that of --listen, or with members or etcd elsewhere, ' +
-      'the host of an election on this machine, or own-address. The host own-address means the only ' +
-      'address of this machine or container. A host alone gets the port on which the member listens',
+      'Address at which other members and clients reach this member. The port is optional, and the host ' +
+      '"own-address" means this machine\'s only address; default: --listen. If that is a wildcard and etcd ' +
+      'or a seed is remote, Herald uses the service\'s host if it is local, or else "own-address"',
     group: commonOptionsHeading,
   },
   id: {
@@ -66,7 +66,8 @@ export const memberOptions = defineOptions({
     schema: parsedBy(parseNodeId),
     optional: true,
     description:
-      'Name of this member, unique in the cluster; default: from its certificate, or else host name and port',
+      'Name of this member, unique in the cluster; default: the name in its certificate, or else its host ' +
+      'name and port',
     group: 'Member',
   },
   cluster: {
@@ -74,7 +75,7 @@ export const memberOptions = defineOptions({
     env: 'HERALD_CLUSTER',
     schema: parsedBy(parseClusterName),
     optional: true,
-    description: `Cluster of this member; default: from its certificate, or else "${defaultCluster}"`,
+    description: `Name of the cluster; default: the one in this member's certificate, or else "${defaultCluster}"`,
     group: 'Member',
   },
   listen: {
@@ -83,8 +84,9 @@ export const memberOptions = defineOptions({
     schema: listenAddress(),
     optional: true,
     description:
-      'Where to serve gRPC for members and clients; default: port 7400 for an elector, 7410 for a node, on all ' +
-      'IPv4 and IPv6 addresses, or with --insecure only on 127.0.0.1. "herald run" takes the next free port',
+      'Address to serve gRPC on, for members and clients; default: port 7400 for an elector and 7410 for a ' +
+      'node, on all interfaces, or on 127.0.0.1 with --insecure. If the default port is in use, "herald ' +
+      'run" takes the next free one',
     group: 'Network',
   },
   httpListen: {
@@ -93,7 +95,7 @@ export const memberOptions = defineOptions({
     schema: listenAddress(),
     optional: true,
     description:
-      'Where to serve HTTP: /v1, /readyz, /metrics, without encryption or access control; default: nowhere',
+      'Address to serve /v1, /readyz and /metrics on, without encryption or access control; default: off',
     group: 'Network',
   },
   dnsListen: {
@@ -102,7 +104,7 @@ export const memberOptions = defineOptions({
     schema: listenAddress(),
     optional: true,
     description:
-      'Where to answer DNS, over UDP and TCP: ELECTION.CLUSTER.herald is the leader; default: nowhere',
+      'Address to serve DNS on, over UDP and TCP. ELECTION.CLUSTER.herald resolves to the leader; default: off',
     group: 'Network',
   },
   connectionsPerAddressMax: {
@@ -111,7 +113,7 @@ export const memberOptions = defineOptions({
     schema: wholeNumber({ min: 1, max: limits.connectionsMax }),
     default: String(limits.connectionsPerAddressMax),
     description:
-      'Connections allowed for one address. Raise it if a large fleet is behind one router',
+      'Maximum number of connections from one IP address. Raise it if a large fleet is behind one NAT router',
     group: 'Network',
   },
   trustedKeys: trustedKeysOption,

@@ -18,8 +18,8 @@ export const xdsListenOption = {
   ),
   optional: true,
   description:
-    'Where to serve xDS without encryption, for gRPC clients on this machine that have no certificate; ' +
-    'default: nowhere. Clients with a certificate use --listen',
+    'Address to serve unencrypted xDS on, for local gRPC clients that have no certificate. Clients with a ' +
+    'certificate use --listen; default: off',
   group: 'Network',
 } as const;
 
