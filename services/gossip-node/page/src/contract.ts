@@ -114,6 +114,7 @@ export interface PastEvent {
   readonly election?: string;
   readonly epoch?: string;
   readonly leaderId?: string;
+  /** With `back`, that the members have restarted. With `vacant`, that a foreign candidate holds the election. */
   readonly cause?: string;
   readonly members?: readonly string[];
   /** How many members share this event. `members` names the first of them. */

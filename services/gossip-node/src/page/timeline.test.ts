@@ -146,33 +146,15 @@ describe('the timeline', () => {
     );
   });
 
-  test("gives the loss of a leader's member as the cause, whether noticed before or after", () => {
+  test("never gives the loss of a leader's member as the cause of a change", () => {
     const timeline = start();
     timeline.applied(leads(1_000, 'a', 1n));
     timeline.applied(leads(2_000, 'b', 2n));
     timeline.memberChanged(view('a', dead), view('a'), 4_000);
     timeline.memberChanged(view('b', { status: 'left' }), view('b'), 4_500);
     timeline.applied(leads(4_600, 'c', 3n));
-    const causes = timeline.events(4_600).flatMap(({ kind, epoch, cause }) => {
-      return kind === 'leader' ? [[epoch, cause]] : [];
-    });
-    assert.deepEqual(causes, [
-      ['1', undefined],
-      ['2', 'a cannot be reached'],
-      ['3', 'b left'],
-    ]);
-  });
-
-  test('does not blame the loss of a member for an end after which it has led again', () => {
-    const timeline = start();
-    timeline.applied(leads(1_000, 'a', 1n));
-    timeline.applied(leads(6_000, 'a', 2n));
-    timeline.memberChanged(view('a', dead), view('a'), 7_000);
-    const blamed = timeline.events(10_000).filter(({ cause }) => cause !== undefined);
-    assert.deepEqual(
-      blamed.map(({ kind, epoch }) => [kind, epoch]),
-      [['expired', '2']],
-    );
+    const causes = timeline.events(10_000).flatMap(({ cause }) => cause ?? []);
+    assert.deepEqual(causes, []);
   });
 
   test('does not take a late retraction for the return of its leader', () => {
