@@ -26,21 +26,21 @@ import { strangeLeaders } from './strange-leaders.ts';
 
 type ClusterCheck = (state: ClusterState, nowMs: number) => readonly Problem[];
 
-/** The checks, with the most urgent first. */
+/** The checks. Two leaders at once are the most urgent. After that, causes come before their consequences. */
 export const judges = {
   ledInTwoGroups,
-  alone,
-  leaderless,
   ledTwice,
   ledBesideRefusal,
   strangeLeaders,
+  alone,
   expiredCertificates,
   conditionProblems,
   tooManyElections,
-  overdueJobs,
   twins,
   sharedAddresses,
   silentElectors,
+  leaderless,
+  overdueJobs,
   withoutSuccessor,
   unreachableMembers,
   membersBehind,
