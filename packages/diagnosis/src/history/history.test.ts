@@ -26,6 +26,12 @@ test('an end time is rounded up for "before" and down for "after"', () => {
   assert.equal(rowOf({ earliestMs: 900 })?.to, 'after 1970-01-01 00:00:00');
 });
 
+test('the cells of a change stay empty until it has settled', () => {
+  const former = { ...leading, end: { summary: '', earliestMs: 0, latestMs: 1 } };
+  const [first, second] = historyRows([former, { lineage: 0, epoch: 10n }], 'now');
+  assert.deepEqual([first?.to, first?.gap, first?.cause, second?.from], ['', '', '', '']);
+});
+
 test('the gap after the last leadership is marked "so far"', () => {
   const end = { summary: 'vanished', earliestMs: 0, latestMs: 1, gap: { minMs: 0, maxMs: 9_600 } };
   const [row] = historyRows([{ lineage: 1, epoch: '4', end }], 'now');

@@ -24,6 +24,7 @@ interface HistoryEntry {
 }
 
 interface End {
+  /** Empty until the entry has settled. */
   readonly summary: string;
   readonly earliestMs?: number | undefined;
   readonly latestMs: number;
@@ -45,14 +46,15 @@ export function historyRows(
   return leaderships.map(({ beganMs, end, epoch, leaderId, lineage }, index) => ({
     epoch: hasLineages ? `${lineage}:${epoch}` : String(epoch),
     leader: leaderId ?? 'unknown',
-    from: beganMs === undefined ? 'unknown' : formatMoment(beganMs),
+    from: beganMs !== undefined ? formatMoment(beganMs) : end?.summary ? 'unknown' : '',
     to: end === undefined ? openEnd : formatEnd(end, beganMs),
     gap: end === undefined ? '' : formatGap(end, index === leaderships.length - 1),
     cause: end === undefined ? '' : formatCause(end.summary),
   }));
 }
 
-function formatEnd({ earliestMs, latestMs }: End, beganMs: number | undefined): string {
+function formatEnd({ earliestMs, latestMs, summary }: End, beganMs: number | undefined): string {
+  if (summary === '') return '';
   if (earliestMs === undefined) {
     return `before ${formatMoment(Math.ceil(latestMs / 1_000) * 1_000, beganMs)}`;
   }
@@ -61,7 +63,7 @@ function formatEnd({ earliestMs, latestMs }: End, beganMs: number | undefined): 
 }
 
 function formatGap({ gap }: End, isLast: boolean): string {
-  if (gap === undefined) return 'unknown';
+  if (gap === undefined) return '';
   const range = formatRange(gap.minMs, gap.maxMs);
   return isLast ? `${range} so far` : range;
 }

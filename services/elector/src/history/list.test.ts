@@ -84,6 +84,38 @@ describe('P16.3: the gap after a leadership', () => {
   });
 });
 
+describe('P16.3: a change that is still being recorded', () => {
+  const successor = { token: tokenOf(2), id: idOf(2), willRecord: true };
+  const firstEnd = (...given: Parameters<typeof listLeaderships>) => {
+    const { gap, summary } = listLeaderships(...given)[0]!.end!;
+    return [summary, gap?.maxMs];
+  };
+
+  test('has no gap until the successor has written its entry, unless that successor is foreign', () => {
+    assert.deepEqual(firstEnd([entry(1, 0)], successor, 9_000), ['', undefined]);
+    assert.deepEqual(firstEnd([entry(1, 0, ended(8_000))], successor, 9_000), [
+      'shutdown',
+      undefined,
+    ]);
+    assert.deepEqual(firstEnd([entry(1, 0)], { ...successor, willRecord: false }, 9_000), [
+      'vanished',
+      9_000,
+    ]);
+  });
+
+  test('has no cause while the former leader may still record one', () => {
+    const entries = [entry(1, 0), entry(2, 9_000, seen(1, 8_000))];
+    assert.deepEqual(firstEnd(entries, successor, 11_900), ['', undefined]);
+    assert.deepEqual(firstEnd(entries, successor, 12_000), ['vanished', 1_000]);
+    assert.deepEqual(firstEnd(entries, successor, 1_000), ['vanished', 1_000], 'a slow clock');
+  });
+
+  test('also if nobody follows', () => {
+    assert.deepEqual(firstEnd([entry(1, 0)], undefined, 9_000, 100), ['', undefined]);
+    assert.deepEqual(firstEnd([entry(1, 0)], undefined, 9_000, 3_000), ['vanished', 9_000]);
+  });
+});
+
 test('a leader is listed before it has written its entry, and not after it has recorded its end', () => {
   assert.deepEqual(listed([], entry(1, 0)), ['leads']);
   assert.deepEqual(listed([entry(1, 1_000, ended(5_000))]), ['shutdown 0-95000']);

@@ -29,6 +29,15 @@ export const lists = [
   {
     file: 'list.ts',
     tests: ['./list'],
-    edits: [['P16.3', "a hand-over's refusals are no part of the gap", ' - refusedMs)', ')']],
+    edits: [
+      ['P16.3', "a hand-over's refusals are no part of the gap", ' - refusedMs)', ')'],
+      [
+        'P16.3',
+        'a successor that has yet to write has a gap',
+        'next?.willRecord === true',
+        'false',
+      ],
+      ['P16.3', 'a leader has vanished at once', 'changedAgoMs < settlesAfterMs', 'false'],
+    ],
   },
 ];

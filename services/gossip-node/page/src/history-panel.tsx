@@ -24,7 +24,7 @@ export function HistoryPanel({ election, facts, isLost }: HistoryPanelProps): VN
   // The history can be seconds old, so only a current record shows that its last leader still leads.
   const isLeading =
     facts?.status === 'current' && facts.version.epoch === history?.leaderships.at(-1)?.epoch;
-  const openEnd = isLeading && !isLost ? 'now' : 'unknown';
+  const openEnd = isLeading && !isLost ? 'now' : '';
   const rows = historyRows(history?.leaderships ?? [], openEnd).toReversed();
   const [showsAll, setShowsAll] = useState(false);
   return (
