@@ -37,7 +37,7 @@ test('an elector whose keys are not accepted gets no advice on the network', asy
   const failingWith = (error: Error): Promise<string> =>
     statusOf({ ...c, operator: { ...c.operator, status: () => Promise.reject(error) } });
   const untrusted = await failingWith(new HeraldClientError('UNTRUSTED', 'any words'));
-  assert.match(untrusted, /correct the keys first.*trusted-keys\.pem/);
+  assert.match(untrusted, /trusted-keys\.pem.*correct the keys first, as described above/);
   assert.doesNotMatch(untrusted, /--advertise|revoke/);
   assert.match(await failingWith(new Error('certificate has expired')), /renew the certificate/);
   assert.match(await failingWith(new Error('connect ECONNREFUSED')), /--advertise/);

@@ -1,4 +1,4 @@
-/** What a finding is about. The web UI colours the rows of these elections, and of the elections of these members. */
+/** What a finding is about. If it has `members`, it concerns a leader only if that leader is one of them. */
 export interface Subject {
   readonly elections?: readonly string[];
   readonly members?: readonly string[];

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Locator, Route } from 'playwright-core';
 import { createLogger } from '@herald/program/log';
+import { eventually } from '@herald/testbed';
 import { startLab } from '../lab.ts';
 import { howToGetBrowser, launchBrowser } from '../test-support/browser.ts';
 import { Controls } from './controls.ts';
@@ -10,7 +11,7 @@ import { LabPage } from './page.ts';
 
 const timeout = 30_000;
 
-describe('the page in a browser', { timeout: 8 * timeout }, () => {
+describe('the page in a browser', { timeout: 12 * timeout }, () => {
   it('shows a standby, the next leader after a kill, the history, an outage of etcd, and a lost connection', async (t) => {
     await using browser = await launchBrowser();
     if (browser === undefined) {
@@ -182,7 +183,7 @@ describe('the page in a browser', { timeout: 8 * timeout }, () => {
     });
 
     await t.test('P9.8: the count has an age, and frozen nodes end the good news', async () => {
-      await verdict.getByText(/members were last counted \d+\ss ago/).waitFor();
+      await verdict.getByText(/^All members last answered/).waitFor();
       await page.getByText(/^Asked \d+\ss ago/).waitFor();
       await button('Stop worker-1').click();
       // The others take ten seconds longer to declare these nodes unreachable.
@@ -197,5 +198,77 @@ describe('the page in a browser', { timeout: 8 * timeout }, () => {
     await page.getByText('3 of 9 members know').waitFor();
     await button('Start worker-2').click();
     await page.getByText('6 of 9 members know').waitFor();
+  });
+
+  it("shows the README's first failover as a success", async (t) => {
+    await using browser = await launchBrowser();
+    if (browser === undefined) {
+      t.skip(`NOT RUN, since ${howToGetBrowser}`);
+      return;
+    }
+    const served = new LabPage();
+    await using lab = await startLab({
+      nodes: 25,
+      nodesPerProcess: 13,
+      insecure: true,
+      lastWill: true,
+      startGuest: (place) => served.start(place, createLogger({ name: 'test', level: 'fatal' })),
+    });
+    served.enable(new Controls(lab));
+    const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+    page.setDefaultTimeout(timeout);
+    await page.goto(served.url);
+    const verdict = page.getByLabel('Verdict');
+    await verdict.getByText('All is well.').waitFor();
+    await page.getByText('29 of 29 members know').waitFor();
+    const topOf = async (label: string): Promise<number> =>
+      (await page.getByLabel(label, { exact: true }).boundingBox())?.y ?? NaN;
+
+    await t.test(
+      'P9.8: the members are counted again and again while the page is open',
+      async () => {
+        const counts = await page.evaluateHandle(`(() => {
+        const counts = new Set();
+        new EventSource('v1/overview').addEventListener('verdict', ({ data }) => counts.add(JSON.parse(data).countedAtMs));
+        return counts;
+      })()`);
+        const countOf = () => counts.evaluate((seen) => (seen as Set<number>).size);
+        await eventually('three more counts', async () => (await countOf()) > 3, {
+          timeoutMs: timeout,
+        });
+      },
+    );
+
+    await t.test('the first screen has the history, and no riddle', async () => {
+      assert.ok((await topOf('History')) < 400);
+      assert.match(await page.locator('header').innerText(), /served by the member “lab”/);
+      assert.doesNotMatch(await verdict.innerText(), /certificate/);
+    });
+
+    await t.test('the time of the spread is labelled as an upper bound', async () => {
+      await page
+        .getByText(/^The update reached half within .*, all within .*Upper bounds/)
+        .waitFor();
+    });
+
+    await t.test('after Kill, the election is well, and the remedy is one click away', async () => {
+      const id = lab.electors.leading?.id ?? '';
+      await page.getByRole('button', { name: `Kill ${id}` }).click();
+      await verdict.getByText('demo has a leader, but 1 member is down or cut off.').waitFor();
+      await page.locator('.election.good').waitFor();
+      assert.doesNotMatch(await verdict.innerText(), /herald doctor/);
+      await verdict
+        .getByRole('listitem')
+        .filter({ hasText: `${id} at` })
+        .getByText('What to do')
+        .click();
+      assert.match(await verdict.innerText(), /herald doctor/);
+    });
+
+    await t.test('a phone shows the verdict before the buttons', async () => {
+      await page.setViewportSize({ width: 390, height: 800 });
+      assert.ok((await topOf('Elections')) < (await topOf('Break something')));
+      assert.ok((await topOf('Break something')) < (await topOf('History')));
+    });
   });
 });

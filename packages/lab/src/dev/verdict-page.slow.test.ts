@@ -1,101 +1,17 @@
-/** The page of a real node in a real browser, with real electors. `PAGE_PICTURES=FOLDER` also saves screenshots. */
+/** The verdict and the layout of the page, in a real browser. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
-import type { Locator, Page } from 'playwright-core';
+import { test } from 'node:test';
+import type { Locator } from 'playwright-core';
 import {
   eventually,
-  runHerald,
-  startEtcd,
-  startHerald,
   startProgram,
   takeFreePorts,
   temporaryFolder,
   type Program,
 } from '@herald/testbed';
-import { howToGetBrowser, launchBrowser } from '../test-support/browser.ts';
-
-const timeout = 60_000;
-
-/** A node with a page, and a browser. Undefined if there is no browser. */
-async function sceneOf(t: TestContext) {
-  const browser = await launchBrowser();
-  if (browser === undefined) {
-    t.skip(`NOT RUN, since ${howToGetBrowser}`);
-    return undefined;
-  }
-  const etcd = await startEtcd();
-  const [port, httpPort] = await takeFreePorts(2);
-  const env = { HERALD_INSECURE: 'true', HERALD_ETCD: etcd.endpoint };
-  const seed = ['--join', `127.0.0.1:${port}`];
-  const programs: Program[] = [];
-  t.after(async () => {
-    await browser.close();
-    for (const each of programs) await each.kill();
-    await etcd[Symbol.asyncDispose]();
-  });
-  const start = async (command: string, id: string, ...words: string[]): Promise<Program> => {
-    const place =
-      id === 'web' ? ['--listen', `127.0.0.1:${port}`] : ['--listen', '127.0.0.1:0', ...seed];
-    const program = startHerald(
-      [command, '--id', id, '--log-level', 'info', ...place, ...words],
-      env,
-    );
-    programs.push(program);
-    await program.logged(command === 'node' ? 'node ready' : 'elector ready');
-    return program;
-  };
-  const order = async (...words: string[]): Promise<void> => {
-    const { exit, stderr } = await runHerald([...words, ...seed], env);
-    assert.equal(exit, 0, stderr);
-  };
-  const node = await start('node', 'web', '--http-listen', `127.0.0.1:${httpPort}`);
-  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
-  page.setDefaultTimeout(timeout);
-  const verdict = page.getByLabel('Verdict');
-  const row = (election: string, tone = ''): Locator =>
-    page.locator(`.election${tone}`).filter({ has: page.getByText(election, { exact: true }) });
-  return {
-    etcd,
-    node,
-    order,
-    page,
-    programs,
-    row,
-    start,
-    url: `http://127.0.0.1:${httpPort}/`,
-    verdict,
-  };
-}
-
-/** At each width, nothing may stick out of its box, the page or its column. */
-async function checkLayout(page: Page, name: string): Promise<void> {
-  for (const width of [390, 920, 1280]) {
-    await page.setViewportSize({ width, height: 800 });
-    const overflowing = await page.evaluate(`
-      [...document.querySelectorAll('html, section, .timeline, .election, .election > *, .table, .tools')]
-        .filter((box) => box.scrollWidth > box.clientWidth + 1 || (box.matches('section') && box.scrollHeight > box.clientHeight + 1))
-        .map((box) => box.tagName + '.' + box.className)`);
-    const folder = process.env['PAGE_PICTURES'];
-    if (folder)
-      await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });
-    assert.deepEqual(overflowing, [], `${name} at ${width} px`);
-  }
-}
-
-/** From now on, keeps each state of the page in which `condition` holds. The function returns their texts. */
-async function recordStates(page: Page, condition: string): Promise<() => Promise<unknown>> {
-  const seen = await page.evaluateHandle(`(() => {
-    const seen = new Set();
-    new MutationObserver(() => {
-      const text = document.querySelector('.top').innerText;
-      if (${condition}) seen.add(text);
-    }).observe(document.body, { subtree: true, childList: true, characterData: true });
-    return seen;
-  })()`);
-  return () => seen.evaluate((texts) => [...(texts as Set<string>)]);
-}
+import { checkLayout, electing, recordStates, sceneOf } from '../test-support/page-scene.ts';
 
 /** The lowest contrast of any text with its ground, as WCAG defines it. Nothing may be translucent. */
 const lowestContrast = `(() => {
@@ -112,12 +28,6 @@ const lowestContrast = `(() => {
     return opacity < 1 ? 0 : box.innerText ? Math.max(ratio, 1 / ratio) : Infinity;
   }));
 })()`;
-
-const electing = (...names: string[]): string[] => [
-  '--check',
-  'off',
-  ...names.flatMap((name) => ['--election', name]),
-];
 
 test('P9.8: the page shows hidden trouble, and states nothing false', async (t) => {
   const scene = await sceneOf(t);
@@ -136,10 +46,10 @@ test('P9.8: the page shows hidden trouble, and states nothing false', async (t) 
 
   await t.test('a member that joins does not lengthen the last change', async () => {
     await page.getByText('4 of 4 members know').waitFor();
-    const spread = await page.getByText(/^The update spread/).textContent();
+    const spread = await page.getByText(/^The update reached/).textContent();
     await start('node', 'Late');
     await page.getByText('5 of 5 members know').waitFor();
-    assert.equal(await page.getByText(/^The update spread/).textContent(), spread);
+    assert.equal(await page.getByText(/^The update reached/).textContent(), spread);
   });
 
   await t.test('the search ignores case, and finds addresses', async () => {
@@ -172,7 +82,7 @@ test('P9.8: the page shows hidden trouble, and states nothing false', async (t) 
 
   await t.test('paused standbys', async () => {
     for (const id of ['b', 'c']) await order('pause', id);
-    await row('payments', '.bad')
+    await row('payments', '.warn')
       .getByText(/next: none known/)
       .waitFor();
     await verdict.getByText(/nobody would take over.*herald resume/).waitFor();
@@ -227,7 +137,7 @@ test('P9.8: the page shows hidden trouble, and states nothing false', async (t) 
 
   await t.test('dead standbys', async () => {
     for (const each of electors.slice(1)) await each.kill();
-    await row('payments', '.bad').waitFor();
+    await row('payments', '.warn').waitFor();
     await verdict.getByText(/nobody would take over/).waitFor();
     await checkLayout(page, 'trouble');
   });

@@ -43,12 +43,12 @@ export type Leases = readonly (readonly [ageMs: number, validForMs: number])[];
 export interface VerdictFacts {
   readonly kind: 'well' | 'warning' | 'problem' | 'unknown';
   readonly headline: string;
+  /** Whether every election has a leader that none of the problems concerns. */
+  readonly isMinor?: boolean;
   /** The most severe first. */
   readonly findings: readonly Finding[];
-  /** What `herald status` checks and this node does not, or what the lab is doing. */
+  /** What the lab is doing. */
   readonly note?: string | undefined;
-  /** How often the node asks the electors. */
-  readonly everyMs?: number;
   /** When all members last confirmed the newest leader, in milliseconds since 1970. */
   readonly countedAtMs?: number | undefined;
   /** Whether the node is waiting for members to confirm that leader. */
@@ -65,7 +65,7 @@ export interface Finding {
 
 export interface ElectionReport {
   readonly election: string;
-  /** That of its worst finding. */
+  /** That of its worst finding. It is `problem` only if that finding concerns its leader. */
   readonly severity?: Finding['severity'] | undefined;
   /** The elector that has confirmed that it leads. */
   readonly leaderId?: string | undefined;

@@ -16,7 +16,7 @@ describe('texts of the page', () => {
     assert.equal(listed(['a', 'b'], 1_002), 'a, b and 1,000 more');
   });
 
-  it('describe a change with its cause', () => {
+  it('describe a change', () => {
     const change = {
       at,
       kind: 'leader',
@@ -24,8 +24,8 @@ describe('texts of the page', () => {
       leaderId: 'a',
       epoch: '17',
     } as const;
-    const text = { tone: 'good', headline: 'a leads payments', detail: 'epoch 17 · b left' };
-    assert.deepEqual(describeEvent({ ...change, cause: 'b left' }), text);
+    const text = { tone: 'good', headline: 'a leads payments', detail: 'epoch 17' };
+    assert.deepEqual(describeEvent(change), text);
   });
 
   it('do not date a leadership or a member from the start of the node', () => {
@@ -45,7 +45,7 @@ describe('texts of the page', () => {
   it('state how fast an update spread', () => {
     const entries = [0, 4, 12, 31].map((ageMs, index) => ({ nodeId: `${index}`, hops: 1, ageMs }));
     const wave = waveOf(entries);
-    assert.equal(describeWave(wave), 'half after 4 ms, all after 31 ms');
+    assert.equal(describeWave(wave), 'half within 4 ms, all within 31 ms');
     assert.equal(wave.slowedBy, 84);
   });
 });

@@ -18,7 +18,7 @@ import { placeNames, pointsAlong, type Name } from './place-names.ts';
 const namedMax = 60;
 const namedWidthMin = 500;
 const labelRoom = 120;
-const edgeRoom = 16;
+const edgeRoom = 20;
 /** One colour for each zone. All further zones share the last one. */
 const zoneColours = 8;
 
@@ -255,7 +255,7 @@ export class TreePainter {
     context.globalAlpha = 1;
   }
 
-  /** Draws the names of the leader, of electors and of others, as far as there is room. */
+  /** Draws the names of the leader and of the next to lead, and those of the others as far as there is room. */
   #drawNames(
     context: CanvasRenderingContext2D,
     places: ReadonlyMap<Dot, Point>,
@@ -268,18 +268,23 @@ export class TreePainter {
     context.textBaseline = 'middle';
     context.strokeStyle = ground;
     context.lineWidth = 4;
+    const { clientWidth } = this.#canvas;
     const write = (name: string, { x, y }: Point): void => {
-      context.strokeText(name, x, y);
-      context.fillText(name, x, y);
+      context.strokeText(name, x, y, clientWidth);
+      context.fillText(name, x, y, clientWidth);
     };
     const taken = isNamed ? [...places.values()] : [this.#centre];
-    const leader = this.#scene.dots.find(({ ring }) => ring === 0);
-    if (leader !== undefined) {
-      context.font = `600 13px ${font}`;
-      context.fillStyle = text;
-      const { width } = context.measureText(leader.id);
-      const start = { x: this.#centre.x - width / 2, y: this.#centre.y + 20 };
-      write(leader.id, start);
+    const [nextId] = [...roles].find(([, role]) => role === 'standby') ?? [];
+    context.fillStyle = text;
+    for (const [{ id, ring }, { x, y }] of places) {
+      if (ring > 0 && id !== nextId) continue;
+      context.font = ring === 0 ? `600 13px ${font}` : `11px ${font}`;
+      const name = ring === 0 ? id : `${id} (next)`;
+      const { width } = context.measureText(name);
+      // The next leader's name points away from the leader's, which is below the centre.
+      const down = ring === 0 ? 20 : y < this.#centre.y + 20 ? -12 : 12;
+      const start = { x: Math.max(0, Math.min(x - width / 2, clientWidth - width)), y: y + down };
+      write(name, start);
       taken.push(...pointsAlong(start, width));
     }
     context.font = `11px ${font}`;
@@ -287,7 +292,7 @@ export class TreePainter {
     const names = [...places]
       .filter(([{ id, ring, role }]) => {
         const isFound = found?.has(id) === true;
-        return ring > 0 && (isNamed || isFound || role !== 'node');
+        return ring > 0 && id !== nextId && (isNamed || isFound || role !== 'node');
       })
       .slice(0, namedMax)
       .map(([dot, point]): Name => {
@@ -295,7 +300,7 @@ export class TreePainter {
         const gap = Math.max(12, groupRadius(dot) + 6);
         return { text: name, width: context.measureText(name).width, dot: point, gap };
       });
-    for (const name of placeNames(names, taken, this.#canvas.clientWidth)) write(name.text, name);
+    for (const name of placeNames(names, taken, clientWidth)) write(name.text, name);
   }
 }
 

@@ -81,10 +81,11 @@ export function TreePanel(props: TreePanelProps): VNode {
         {census !== undefined && !isOld && (
           <p class="wave">
             {waveMs === undefined ? (
-              keepUnits(`The update spread: ${describeWave(wave)}`)
+              keepUnits(`The update reached ${describeWave(wave)}`)
             ) : (
               <span aria-hidden="true">{describeReplay(wave, waveMs)}</span>
             )}
+            <span class="muted">Upper bounds: each hop counts as a whole round trip.</span>
           </p>
         )}
       </div>

@@ -12,9 +12,9 @@ export const lists = [
     file: 'news-count.ts',
     tests: ['./overview'],
     edits: [
-      ['P9.8', 'a silent link starts no count', 'phi < silentPhi', 'true'],
       ['P9.8', 'a count of the former leader stands', ' heldEpoch, live,', ' live,'],
-      ['P9.8', 'the members are counted at rest', '[Infinity, undefined,', '[0, undefined,'],
+      ['P9.8', 'the members are counted only once', 'startMs + restMs;', 'Infinity;'],
+      ['P9.8', 'a large fleet is counted as often', 'everyMs.perMember * live', '0'],
     ],
   },
 ];
