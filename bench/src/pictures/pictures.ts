@@ -13,8 +13,6 @@ import { drawWave } from './draw-wave.ts';
 const timeoutMs = 60_000;
 const patience = { timeoutMs };
 const viewport = { width: 1280, height: 800 };
-/** Down to the legend of the tree. */
-const clip = { x: 0, y: 0, width: viewport.width, height: 1030 };
 
 /**
  * The picture shows the first change that spreads within this time, or else the fastest of
@@ -26,7 +24,7 @@ const triesMax = 8;
 await takePage();
 await takeWave();
 
-/** Takes screenshots of the page after the leader and a process of nodes were killed. */
+/** Takes screenshots of the page just after a failover, when the killed leader is back as a standby. */
 async function takePage(): Promise<void> {
   await using browser = await launchBrowser();
   if (browser === undefined) throw new Error(howToGetBrowser);
@@ -35,24 +33,18 @@ async function takePage(): Promise<void> {
   const controls = new Controls(lab);
   served.enable(controls);
   const { epoch } = lab.electors.leaderships.current() ?? { epoch: 0n };
-  await controls.act('kill', lab.electors.leading?.id);
+  const killed = lab.electors.leading?.id;
+  await controls.act('kill', killed);
   await lab.awaitChange(epoch, patience);
-  const schemes = ['light', 'dark'] as const;
-  const pages = await Promise.all(
-    schemes.map((colorScheme) => browser.newPage({ viewport, colorScheme })),
-  );
-  for (const page of pages) {
+  await controls.act('start', killed);
+  for (const colorScheme of ['light', 'dark'] as const) {
+    const page = await browser.newPage({ viewport, colorScheme, reducedMotion: 'reduce' });
+    page.setDefaultTimeout(timeoutMs);
     await page.goto(served.url);
-    // All but the one that was killed.
-    await page.getByText('28 of 29 members know').waitFor({ timeout: timeoutMs });
-  }
-  const group = lab.nodes.groups.at(-1);
-  await controls.act('kill', group?.worker.name);
-  const left = 28 - (group?.nodes.length ?? 0);
-  for (const [index, page] of pages.entries()) {
-    await page.getByText(`${left} of 29 members know`).waitFor({ timeout: timeoutMs });
-    await page.getByText('The update spread').waitFor({ timeout: timeoutMs });
-    await page.screenshot({ path: `docs/page-${schemes[index] ?? ''}.png`, fullPage: true, clip });
+    for (const text of ['All is well.', '29 of 29 members know', 'crashed', 'The update reached'])
+      await page.getByText(text).waitFor();
+    await page.screenshot({ path: `docs/page-${colorScheme}.png`, fullPage: true });
+    await page.close();
   }
 }
 
