@@ -4,7 +4,7 @@
  */
 import type { Address, ElectionName } from '@herald/core';
 import type { Gossip } from '../gossip.ts';
-import type { ElectionView } from './decide.ts';
+import type { CandidateKey } from '../candidates/election-cache.ts';
 
 export class ElectorSeeds {
   readonly #gossip: Pick<Gossip, 'introduce'>;
@@ -18,7 +18,7 @@ export class ElectorSeeds {
 
   update(
     election: ElectionName,
-    candidates: ElectionView['candidates'],
+    candidates: readonly CandidateKey[],
     own: Address | undefined,
   ): void {
     const addresses = candidates.flatMap(({ proposal }) => proposal.leader.electorAddress ?? []);

@@ -74,7 +74,7 @@ interface AddressUsage {
   readonly links: TokenBucket;
 }
 
-export class Admission {
+export class PeerLimiter {
   readonly #connectionLimits: Readonly<Record<'per-address' | 'in-all', () => number>>;
   readonly #logger: MemberLogger;
   readonly #nowMs: () => number;

@@ -10,12 +10,12 @@ import { limits, type LinkId } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import { fc } from '@herald/testbed/properties';
 import type { IncomingFrame } from '@herald/wire';
-import { Admission, addressOfPeer, connectionsWithin, peerLimits } from './admission.ts';
+import { PeerLimiter, addressOfPeer, connectionsWithin, peerLimits } from './peer-limiter.ts';
 import type { FrameStream } from '../links/link-stream.ts';
 import { silentLogger, type MemberLogger } from '../base/options.ts';
 import { listenPortOf, startMember } from '../test-support/members.ts';
 
-/** The part of a socket that `Admission` uses. */
+/** The part of a socket that `PeerLimiter` uses. */
 class FakeSocket extends EventEmitter {
   readonly remoteAddress: string | undefined;
   isDestroyed = false;
@@ -37,9 +37,9 @@ class FakeSocket extends EventEmitter {
 }
 
 /** Opens a connection from that address; undefined when it was refused. */
-function tryConnect(admission: Admission, address: string): FakeSocket | undefined {
+function tryConnect(limiter: PeerLimiter, address: string): FakeSocket | undefined {
   const socket = new FakeSocket(address);
-  const isAdmitted = admission.admitConnection(socket.asSocket());
+  const isAdmitted = limiter.admitConnection(socket.asSocket());
   assert.equal(socket.isDestroyed, !isAdmitted);
   return isAdmitted ? socket : undefined;
 }
@@ -55,7 +55,7 @@ test('P6: a connection is refused only when the per-address limit or the total l
   });
   await fc.assert(
     fc.property(bounds, steps, ({ perAddressMax, max }, all) => {
-      const admission = new Admission({ perAddressMax, max: () => max }, silentLogger, () => 0);
+      const limiter = new PeerLimiter({ perAddressMax, max: () => max }, silentLogger, () => 0);
       const held: FakeSocket[] = [];
       let refused = 0;
       for (const { address, closes } of all) {
@@ -66,41 +66,41 @@ test('P6: a connection is refused only when the per-address limit or the total l
           held.splice(held.indexOf(oldest), 1);
           continue;
         }
-        const socket = tryConnect(admission, address);
+        const socket = tryConnect(limiter, address);
         const hasRoom = ours.length < perAddressMax && held.length < max;
         assert.equal(socket !== undefined, hasRoom);
         if (socket === undefined) refused++;
         else held.push(socket);
       }
-      assert.equal(admission.refused, refused);
-      admission.destroyAll();
+      assert.equal(limiter.refused, refused);
+      limiter.destroyAll();
       assert.ok(held.every(({ isDestroyed }) => isDestroyed));
     }),
   );
 });
 
 test('a connection that is already reset on arrival is not counted', () => {
-  const admission = new Admission({ perAddressMax: 1 }, silentLogger, () => 0);
-  assert.equal(admission.admitConnection(new FakeSocket(undefined).asSocket()), false);
-  assert.equal(admission.refused, 0);
-  assert.notEqual(tryConnect(admission, 'a'), undefined);
+  const limiter = new PeerLimiter({ perAddressMax: 1 }, silentLogger, () => 0);
+  assert.equal(limiter.admitConnection(new FakeSocket(undefined).asSocket()), false);
+  assert.equal(limiter.refused, 0);
+  assert.notEqual(tryConnect(limiter, 'a'), undefined);
 });
 
 test('a flood of connections is logged at a limited rate, with the number of suppressed events', () => {
   const warnings: object[] = [];
   const logger: MemberLogger = { ...silentLogger, warn: (fields) => warnings.push(fields) };
   let nowMs = 0;
-  const admission = new Admission({ perAddressMax: 1 }, logger, () => nowMs);
-  tryConnect(admission, 'a');
-  for (let count = 0; count < 1_000; count++) tryConnect(admission, 'a');
+  const limiter = new PeerLimiter({ perAddressMax: 1 }, logger, () => nowMs);
+  tryConnect(limiter, 'a');
+  for (let count = 0; count < 1_000; count++) tryConnect(limiter, 'a');
   nowMs += 60_000;
-  tryConnect(admission, 'a');
+  tryConnect(limiter, 'a');
   const line = { peer: 'a', bound: 'per-address', max: 1 };
   assert.deepEqual(warnings, [
     { ...line, suppressed: 0 },
     { ...line, suppressed: 999 },
   ]);
-  assert.equal(admission.refused, 1_001);
+  assert.equal(limiter.refused, 1_001);
 });
 
 test('connections beyond the per-address limit are refused until existing connections close', async () => {
@@ -131,23 +131,23 @@ test('closing a member also closes connections that never sent data', async () =
 });
 
 /**
- * Creates an `Admission` with a manual clock. `tryLink` opens a link from an address, completes its handshake at once,
+ * Creates a `PeerLimiter` with a manual clock. `tryLink` opens a link from an address, completes its handshake at once,
  * and returns 'welcome' or the reason for the refusal.
  */
-function setUpAdmission() {
+function setUpPeerLimiter() {
   const time = { nowMs: 0 };
-  const admission = new Admission({}, silentLogger, () => time.nowMs);
+  const limiter = new PeerLimiter({}, silentLogger, () => time.nowMs);
   const tryLink = (address: string): string => {
     const link = 100_000 as LinkId;
-    const refusal = admission.admitLink(link, address);
-    admission.releaseLink(link);
+    const refusal = limiter.admitLink(link, address);
+    limiter.releaseLink(link);
     return refusal ?? 'welcome';
   };
-  return { admission, tryLink, time };
+  return { limiter, tryLink, time };
 }
 
 test('new links are rate-limited separately for each address', () => {
-  const { tryLink, time } = setUpAdmission();
+  const { tryLink, time } = setUpPeerLimiter();
   const { burst, perSecond } = peerLimits.linksOpened;
   for (let count = 0; count < burst; count++) assert.equal(tryLink('a'), 'welcome');
   assert.equal(tryLink('a'), 'too-often');
@@ -157,21 +157,20 @@ test('new links are rate-limited separately for each address', () => {
 });
 
 test('each address may have only a limited number of unfinished link handshakes', () => {
-  const { admission, tryLink } = setUpAdmission();
-  for (let id = 0; id < peerLimits.pendingHandshakesMax; id++)
-    admission.admitLink(id as LinkId, 'a');
+  const { limiter, tryLink } = setUpPeerLimiter();
+  for (let id = 0; id < peerLimits.pendingHandshakesMax; id++) limiter.admitLink(id as LinkId, 'a');
   assert.equal(tryLink('a'), 'too-many-greetings');
   assert.equal(tryLink('b'), 'welcome');
-  admission.releaseLink(0 as LinkId);
-  admission.releaseLink(0 as LinkId);
-  admission.releaseLink(99_999 as LinkId);
+  limiter.releaseLink(0 as LinkId);
+  limiter.releaseLink(0 as LinkId);
+  limiter.releaseLink(99_999 as LinkId);
   assert.equal(tryLink('a'), 'welcome');
-  admission.admitLink(0 as LinkId, 'a');
+  limiter.admitLink(0 as LinkId, 'a');
   assert.equal(tryLink('a'), 'too-many-greetings');
 });
 
 test('the number of remembered addresses is bounded', () => {
-  const { tryLink } = setUpAdmission();
+  const { tryLink } = setUpPeerLimiter();
   const { burst } = peerLimits.linksOpened;
   for (let count = 0; count <= burst; count++) tryLink('a');
   assert.equal(tryLink('a'), 'too-often');
@@ -180,12 +179,12 @@ test('the number of remembered addresses is bounded', () => {
 });
 
 test('a full address table never evicts an address with an open connection', () => {
-  const admission = new Admission({ perAddressMax: 1 }, silentLogger, () => 0);
-  tryConnect(admission, 'a');
+  const limiter = new PeerLimiter({ perAddressMax: 1 }, silentLogger, () => 0);
+  tryConnect(limiter, 'a');
   for (let index = 0; index <= peerLimits.addressesMax; index++) {
-    tryConnect(admission, `10.0.0.${index}`)?.destroy();
+    tryConnect(limiter, `10.0.0.${index}`)?.destroy();
   }
-  assert.equal(tryConnect(admission, 'a'), undefined);
+  assert.equal(tryConnect(limiter, 'a'), undefined);
 });
 
 test('addressOfPeer removes the port', () => {
