@@ -14,11 +14,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import fastifyCompress from '@fastify/compress';
 import { NotLeaderError } from '@herald/client';
 import { createTestTier } from '@herald/client/testing';
+import { FencedError, leaderGuard, type LeaderGuard } from '@herald/elector';
+import { createTestElector } from '@herald/elector/memory';
+import { runtimeOf } from '@herald/elector/test-support';
 import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
 import { getRequestListener, serve } from '@hono/node-server';
 import Fastify, { type FastifyReply } from 'fastify';
-import { FencedError, leaderGuard, type LeaderGuard } from 'herald';
-import { createTestElector } from 'herald/testing';
 import { Hono, type Context } from 'hono';
 import { compress } from 'hono/compress';
 import { stream, streamSSE } from 'hono/streaming';
@@ -62,7 +63,7 @@ async function lead(t: TestContext, start: Start, before = () => Promise.resolve
   await kit.grant();
   const server = await start(leaderGuard(kit.elector, 'orders'), before);
   t.after(() => server.close().closeAllConnections());
-  const { term } = kit.elector.election('orders');
+  const { term } = runtimeOf(kit.elector.election('orders')).campaign;
   const post = (signal: AbortSignal | null = null) =>
     fetch(`http://127.0.0.1:${portOf(server)}`, { method: 'POST', signal });
   const untilIdle = () => eventually('no work is left', () => !term!.has(), { timeoutMs: 10_000 });
@@ -276,7 +277,10 @@ describe('P12.12: guard.respond', () => {
     assert.deepEqual(await statuses(), [421, 421]);
     await kit.grant();
     assert.deepEqual(await statuses(), [200, 200]);
-    await eventually('no work is left', () => kit.elector.election('orders').term?.has() === false);
+    await eventually(
+      'no work is left',
+      () => runtimeOf(kit.elector.election('orders')).campaign.term?.has() === false,
+    );
   });
 });
 

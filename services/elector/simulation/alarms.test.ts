@@ -1,6 +1,7 @@
 /** How an elector at rest learns of etcd's alarms, and what its question may cost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runtimeOf } from '#src/candidacy';
 import { costOf } from './cost.ts';
 import { refusal } from './etcd-model/refusals.ts';
 import { lost } from './network.ts';
@@ -23,7 +24,7 @@ async function start(options: WorldOptions = {}) {
   };
   const reportsFullAfter = async (ms: number): Promise<boolean> => {
     await world.run(ms);
-    return candidacyOf(a).conditions.find('ETCD_FULL') !== undefined;
+    return runtimeOf(candidacyOf(a)).conditions.find('ETCD_FULL') !== undefined;
   };
   return { world, a, etcd, reportsFullAfter };
 }
@@ -39,7 +40,8 @@ test('K9: ETCD_FULL follows the alarm NOSPACE and no other error, while the lead
 
 test('K9: ETCD_REFUSED names the alarm CORRUPT while it stands, and the leader keeps leading', async () => {
   const { a, etcd, reportsFullAfter } = await start();
-  const { conditions, epoch } = candidacyOf(a);
+  const { epoch } = candidacyOf(a);
+  const { conditions } = runtimeOf(candidacyOf(a));
   etcd.errors = [corrupt];
   assert.equal(await reportsFullAfter(10_100), false);
   assert.match(conditions.find('ETCD_REFUSED')?.text ?? '', /alarm CORRUPT/);

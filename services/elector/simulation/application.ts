@@ -8,7 +8,7 @@ import type { JobOrderRequest } from '@herald/wire';
 import { HandOverChecks, type Asker } from './hand-over-checks.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
-import type { Candidacy } from '#src/candidacy';
+import { runtimeOf, type Candidacy } from '#src/candidacy';
 import type { DueRun } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
 
@@ -48,7 +48,7 @@ export class Application {
       const checks = new HandOverChecks(machine.id, process, stopTimeoutMs, world.report);
       this.#checks = checks;
       for (const candidacy of runtime.candidacies.values()) {
-        void checks.follow(candidacy.terms());
+        void checks.follow(runtimeOf(candidacy).campaign.terms());
         if (pieceMs !== undefined) void this.#loop(candidacy, pieceMs);
       }
       this.loads.clear();

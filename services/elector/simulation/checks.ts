@@ -14,7 +14,7 @@ import { BrokenPromise, type PromiseCode } from '@herald/simulator';
 import { nameOf, type Lines } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
-import type { Candidacy } from '#src/candidacy';
+import { runtimeOf, type Candidacy } from '#src/candidacy';
 import { compareTokens } from '#src/guard/index';
 import type { Leadership } from '#src/term/leadership';
 
@@ -67,7 +67,7 @@ export class Checks {
       }
       for (const candidacy of runtime.candidacies.values()) {
         // P1 also covers a leadership that is being handed over.
-        const leadership = candidacy.term?.held;
+        const leadership = runtimeOf(candidacy).campaign.term?.held;
         if (leadership !== undefined) this.#checkLeader(machine, candidacy, leadership);
       }
     }
@@ -158,7 +158,8 @@ export class Checks {
     const known = gossip.held(election)?.sealed.record.version;
     // P2.8: a leader that only a stamp outranks hands over, as after a failed check.
     const mayFinish =
-      (known?.epoch ?? 0n) <= token.epoch && candidacy.term?.isEndingBy('outranked');
+      (known?.epoch ?? 0n) <= token.epoch &&
+      runtimeOf(candidacy).campaign.term?.isEndingBy('outranked');
     if (known !== undefined && compareTokens(known, token) > 0 && !mayFinish)
       fail('P1', 'and knows a successor');
     const untilMs = process.nowMs() + leadership.leadingForMs();

@@ -18,7 +18,7 @@ import type { Candidacy } from '#src/candidacy';
 import { isElectorError } from '#src/errors';
 import { startRuntime, type ElectorRuntime } from '#src/runtime';
 import { takeSettings, type GivenOptions } from '#src/options/settings';
-import { noMeter } from '#src/report/meter';
+import { noMeter, type Meter } from '#src/report/meter';
 import { MemoryGossip } from '#src/test-support/memory-gossip';
 
 export const endpoints = ['http://127.0.0.1:1', 'http://127.0.0.1:2', 'http://127.0.0.1:3'];
@@ -142,14 +142,14 @@ export class Machine {
     const { pledges } = this.#around;
     const { gossip, process } = life;
     const settings = takeSettings({ ...elector, id, insecure: true, logger: this.#logger() });
-    life.runtime = await startRuntime(settings, gossip, this.address, {
-      ...(isOnce && { isMember: false }),
+    const meter: Meter = {
+      ...noMeter,
+      tookOverUnplanned: () => this.unplannedCount++,
+      tookOverAfterRefusal: (_, ms) => (this.refusedMs += ms),
+    };
+    const all = { ...settings, meter, ...(isOnce && { once: { etcdFlags: '--insecure' } }) };
+    life.runtime = await startRuntime(all, gossip, this.address, {
       clock: process,
-      meter: {
-        ...noMeter,
-        tookOverUnplanned: () => this.unplannedCount++,
-        tookOverAfterRefusal: (_, ms) => (this.refusedMs += ms),
-      },
       random: this.#around.random,
       openChannel: (endpoint, _, token) => this.network.open(process, endpoint, token),
       pledgeCalls: pledges.open(this, life),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
+import { runtimeOf } from '#src/candidacy';
 import { costOf, slowDown } from './cost.ts';
 import { refusal } from './etcd-model/refusals.ts';
 import type { Machine } from './machine.ts';
@@ -24,7 +25,7 @@ import { planned } from '#src/term/hand-over-mode';
 const seeds = [1, 2, 3, 4, 5];
 
 function causeAt(machine: Machine): Promise<string> {
-  const { ticket } = candidacyOf(machine).term!;
+  const { ticket } = runtimeOf(candidacyOf(machine)).campaign.term!;
   return new Promise((resolve) => {
     ticket.signal.addEventListener('abort', () => resolve(describeCause(ticket.cause!)));
   });
@@ -87,7 +88,7 @@ describe('a leader with backers', () => {
     world.etcd.stop(15_000);
     await world.run(1_600);
     const refusal = { code: 'HAND_OVER_REFUSED', message: /no standby could follow/ };
-    await assert.rejects(candidacyOf(a).handOverIfFollowed('', planned), refusal);
+    await assert.rejects(runtimeOf(candidacyOf(a)).handOverIfFollowed('', planned), refusal);
     await world.run(11_000);
     assert.ok(candidacyOf(a).isLeader());
     await untilLeads(world, c);
@@ -108,7 +109,7 @@ describe('a leader with backers', () => {
       assert.equal(conditionAt(a, 'LEADS_ON_PLEDGES'), undefined);
     }
     assert.ok(world.pledges.figures.pledges > 0);
-    a.call(() => candidacyOf(a).handOverIfFollowed('', planned));
+    a.call(() => runtimeOf(candidacyOf(a)).handOverIfFollowed('', planned));
     await untilLeads(world, b);
   });
 
@@ -125,7 +126,7 @@ describe('a leader with backers', () => {
   test('P15.12: lets its work end before it hands over, if its pulse has expired in the outage', async () => {
     for (const seed of seeds) {
       const { world, a } = await backed(['b', 'c'], { seed });
-      const [term, cause] = [candidacyOf(a).term!, causeAt(a)];
+      const [term, cause] = [runtimeOf(candidacyOf(a)).campaign.term!, causeAt(a)];
       const work = term.begin('call');
       cutOff(world.machines, 10_000);
       await world.until('it hands over', () => term.isHandingOver, 12_000);

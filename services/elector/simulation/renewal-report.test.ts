@@ -1,6 +1,7 @@
 /** P15.4: which party is blamed for a lost lease, in the log and in the history. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runtimeOf } from '#src/candidacy';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import { candidacyOf, join, untilLeads } from './scene.ts';
@@ -64,7 +65,7 @@ for (const [name, [fault, log, history]] of Object.entries(cases)) {
       const a = await join(world, 'a');
       await untilLeads(world, a);
       await world.run(startMs);
-      const { ticket } = candidacyOf(a).term!;
+      const { ticket } = runtimeOf(candidacyOf(a)).campaign.term!;
       await fault(world, a);
       await world.run(5_000);
       const warning = outline(lines.find((line) => line.includes('lease lost')));

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
+import { runtimeOf } from '#src/candidacy';
 import { takeover } from './takeover-scene.ts';
 
 test('P13.9: a successor publishes the record that it is asked for, and only that one', async () => {
@@ -69,7 +70,9 @@ test('P4.3: nobody vouches for a successor whose first record arrives while etcd
 test('P15: a successor of a few elections keeps them if its program works for a tenth of the lease at each', async () => {
   const { b, led, world } = await takeover({ count: 20, workMs: 300 });
   await world.until('b leads', () => led() > 0, 15_000);
-  const first = world.elections.map((each) => b.candidacy(each)?.term).find(Boolean);
+  const first = world.elections
+    .map((each) => runtimeOf(b.candidacy(each)!).campaign.term)
+    .find(Boolean);
   await world.until('b leads everywhere', () => led() === 20, 15_000);
   assert.ok(first?.ticket.isLeader());
 });

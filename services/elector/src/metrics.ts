@@ -2,7 +2,8 @@
 import type { ElectionName, HeldRecord } from '@herald/core';
 import { exposeKeys, exposeMember, LeaderMeter, Metrics, samplesOf } from '@herald/member/metrics';
 import type { Credentials, EtcdMaterial } from '@herald/wire';
-import type { Candidacy } from './candidacy.ts';
+import { runtimeOf } from './candidacy.ts';
+import type { CandidacyRuntime } from './candidacy-runtime.ts';
 import type { Elector } from './elector.ts';
 import type { Meter } from './report/meter.ts';
 
@@ -10,13 +11,16 @@ import type { Meter } from './report/meter.ts';
 const durationBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
 
 /** The gauges that are 0 or 1 in each election. */
-const flags: Record<string, readonly [help: string, isSet: (each: Candidacy) => boolean]> = {
+const flags: Record<string, readonly [help: string, isSet: (each: CandidacyRuntime) => boolean]> = {
   leading: [
     '1 while this elector is the leader by its own clock, including during a hand-over',
-    ({ term }) => term !== undefined,
+    ({ campaign }) => campaign.term !== undefined,
   ],
-  waiting: ['1 while this elector is on standby', ({ state }) => state === 'waiting'],
-  paused: ['1 while this elector is paused by an operator', ({ state }) => state === 'paused'],
+  waiting: ['1 while this elector is on standby', ({ campaign }) => campaign.state === 'waiting'],
+  paused: [
+    '1 while this elector is paused by an operator',
+    ({ campaign }) => campaign.state === 'paused',
+  ],
   trouble: [
     '1 while this elector has a problem; "herald status" has the details',
     ({ problem }) => problem !== undefined,
@@ -78,11 +82,9 @@ export class ElectorMeter implements Meter {
   }
 
   /** Returns all metrics of the elector that was started with this meter. Call this only once. */
-  expose(
-    { elections, history, member }: Elector,
-    keys: Credentials,
-    etcdTls?: () => EtcdMaterial,
-  ): Metrics {
+  expose(elector: Elector, keys: Credentials, etcdTls?: () => EtcdMaterial): Metrics {
+    const { lineageTracker, member } = elector;
+    const elections = elector.elections.map((each) => runtimeOf(each));
     const metrics = this.#metrics;
     this.#leaderMeter.expose(member);
     exposeKeys(metrics, keys, etcdTls);
@@ -119,28 +121,28 @@ export class ElectorMeter implements Meter {
     metrics.gauge(
       'herald_elector_history_lost',
       '1 while this elector stays out of all elections because etcd lost its history',
-      () => [{ value: Number(history.refusal !== undefined) }],
+      () => [{ value: Number(lineageTracker.refusal !== undefined) }],
     );
     return metrics;
   }
 }
 
 function byElection(
-  candidacies: readonly Candidacy[],
-  read: (each: Candidacy) => boolean | number,
+  candidacies: readonly CandidacyRuntime[],
+  read: (each: CandidacyRuntime) => boolean | number,
 ) {
   return () =>
     candidacies.map((each) => ({ labels: { election: each.election }, value: Number(read(each)) }));
 }
 
 /** Adds metrics for jobs' due times and run results. Every elector with the schedule reports the due times. */
-function exposeJobs(metrics: Metrics, candidacies: readonly Candidacy[]): void {
+function exposeJobs(metrics: Metrics, candidacies: readonly CandidacyRuntime[]): void {
   metrics.gauge(
     'herald_job_next_due_timestamp_seconds',
     "Due time of a job's next run, in seconds since 1970. It is in the past if the job is overdue",
     () =>
-      candidacies.flatMap(({ election, jobProgress }) => {
-        const dueMs = jobProgress?.nextDueMs;
+      candidacies.flatMap(({ election, job }) => {
+        const dueMs = job.current?.report.progress.nextDueMs;
         return dueMs === undefined ? [] : [{ labels: { election }, value: dueMs / 1_000 }];
       }),
   );
@@ -148,8 +150,8 @@ function exposeJobs(metrics: Metrics, candidacies: readonly Candidacy[]): void {
     'herald_job_runs_total',
     "Job runs that ended while this elector led. cut-off means that the run's elector crashed or lost the leadership",
     () =>
-      candidacies.flatMap(({ election, jobProgress }) =>
-        samplesOf('result', jobProgress?.ended ?? {}).map(({ labels, value }) => ({
+      candidacies.flatMap(({ election, job }) =>
+        samplesOf('result', job.current?.report.progress.ended ?? {}).map(({ labels, value }) => ({
           labels: { election, ...labels },
           value,
         })),

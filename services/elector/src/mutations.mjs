@@ -13,7 +13,7 @@ export const lists = [
     ],
   },
   {
-    file: 'candidacy.ts',
+    file: 'candidacy-runtime.ts',
     tests: ['./run/runner'],
     edits: [
       ['K9', 'no leader awaits its check', 'this.isReadyIn?.(leadership) === false', 'false'],
@@ -33,13 +33,19 @@ export const lists = [
       [
         'P10.8',
         "wiring: the expiry of etcd's certificate is not reported",
-        'etcdTls: settings.etcd.access.tls,',
+        'etcdTls: etcd.access.tls,',
         '',
       ],
+    ],
+  },
+  {
+    file: 'optional-parts.ts',
+    tests: ['integration-tests/src/wiring/elector'],
+    edits: [
       [
         'P10.8',
         "wiring: the expiry of etcd's certificate has no metric",
-        'credentials, etcdAccess.tls)',
+        'credentials, keys.etcd.access.tls)',
         'credentials)',
       ],
     ],
@@ -141,7 +147,7 @@ export const lists = [
     ],
   },
   {
-    file: 'create-elector.ts',
+    file: 'options/elector-keys.ts',
     tests: ['./command/conditions'],
     edits: [
       [
@@ -153,14 +159,14 @@ export const lists = [
     ],
   },
   {
-    file: 'candidacy.ts',
+    file: 'campaign/campaign-health.ts',
     tests: ['../simulation/rules'],
     edits: [
       [
         'K1',
         'one source of health clears the problems of all',
-        'this.#reportedProblems.delete(source)',
-        'this.#reportedProblems.clear()',
+        'this.#reports.delete(source)',
+        'this.#reports.clear()',
       ],
     ],
   },

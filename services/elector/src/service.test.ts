@@ -22,6 +22,7 @@ import {
   type StepDownResponse,
 } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
+import { runtimeOf } from './candidacy.ts';
 import { createElector } from './create-elector.ts';
 import type { ElectorOptions } from './options/options.ts';
 import type { Elector } from './elector.ts';
@@ -173,7 +174,7 @@ const unplannedChanges: Readonly<Record<string, Change>> = {
 /** Calls `change` during a job run, and returns whether the elector keeps leading until the run ends. */
 async function letsRunFinish(change: Change): Promise<boolean> {
   await using a = await start('a', newPrefix(), { stopTimeoutMs: 10 * patienceMs });
-  const term = await eventually('a leads', () => a.election(election).term);
+  const term = await eventually('a leads', () => runtimeOf(a.election(election)).campaign.term);
   const run = term.begin('run');
   const changed = change(a);
   try {
@@ -195,7 +196,7 @@ for (const [name, change] of Object.entries(plannedChanges)) {
 for (const name of ['StepDown', 'SetPaused']) {
   test(`P12.4: ${name} waits without a limit for a call whose caller is waiting`, async () => {
     await using a = await start('a', newPrefix());
-    const term = await eventually('a leads', () => a.election(election).term);
+    const term = await eventually('a leads', () => runtimeOf(a.election(election)).campaign.term);
     const call = term.begin('call', { isCallerWaiting: () => true });
     const changed = plannedChanges[name]!(a);
     const { leftMs } = await eventually('it waits', () => term.progress);

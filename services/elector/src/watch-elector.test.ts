@@ -22,13 +22,13 @@ for (const [what, hosts, address, owner] of [
       candidate('second', hosts[1], address),
     ];
     const profile = candidates[1]!;
-    assert.equal(ownerOfService({ candidates, epoch: 2n, profile }, undefined)?.id, owner);
+    assert.equal(ownerOfService({ line: candidates, epoch: 2n, profile }, undefined)?.id, owner);
   });
 }
 
 test("the warning about using another elector's service persists after both electors leave the election", () => {
   const former = candidate('first', '10.0.0.1', '10.0.0.1:8080');
   const profile = candidate('second', '10.0.0.2', '10.0.0.1:8080');
-  assert.equal(ownerOfService({ candidates: [], epoch: 0n, profile }, former), former);
-  assert.equal(ownerOfService({ candidates: [profile], epoch: 3n, profile }, former), undefined);
+  assert.equal(ownerOfService({ line: [], epoch: 0n, profile }, former), former);
+  assert.equal(ownerOfService({ line: [profile], epoch: 3n, profile }, former), undefined);
 });

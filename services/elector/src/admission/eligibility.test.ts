@@ -9,7 +9,7 @@ const causes: readonly (readonly [
   mayCampaign: boolean,
   problem?: string,
 ])[] = [
-  [{ historyLost: 'lost' }, false, 'HISTORY_LOST lost'],
+  [{ lineageLost: 'lost' }, false, 'HISTORY_LOST lost'],
   [{ notAdmitted: 'refused' }, false, 'CLUSTER_REFUSES refused'],
   [{ failure }, true, 'ETCD_UNREACHABLE failure'],
   [{ byEtcd: 'no deletion' }, true, 'ETCD_REFUSED no deletion'],

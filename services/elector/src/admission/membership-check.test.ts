@@ -15,15 +15,15 @@ test('P1: a refusal by another member disqualifies an elector only during the fi
   const outsider = new MembershipCheck(gossip, logger, () => nowMs);
   const isOut = (refusal?: string): boolean => {
     gossip.refusal = refusal;
-    return outsider.refusal !== undefined;
+    return outsider.check() !== undefined;
   };
   assert.deepEqual([isOut(), isOut('wrong cluster')], [false, true]);
   const other = new MembershipCheck(gossip, logger, () => nowMs);
   nowMs = 60_000;
   gossip.refusal = undefined;
-  assert.equal(other.refusal, undefined);
+  assert.equal(other.check(), undefined);
   gossip.refusal = 'wrong cluster';
-  assert.equal(other.refusal, undefined);
+  assert.equal(other.check(), undefined);
 });
 
 test('P1: an elector that the cluster has refused becomes permanently eligible once it is admitted', async () => {

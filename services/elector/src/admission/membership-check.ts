@@ -30,8 +30,8 @@ export class MembershipCheck {
     this.#startedMs = nowMs();
   }
 
-  /** Why this elector stays out of all elections; undefined while it may be a candidate. */
-  get refusal(): string | undefined {
+  /** Returns why this elector stays out of all elections, or undefined if it may be a candidate. Logs each change. */
+  check(): string | undefined {
     if (this.#isAdmitted) return undefined;
     const { refusal } = this.#gossip;
     if (refusal === undefined) {

@@ -7,7 +7,7 @@ export const lists = [
       [
         'P2.4',
         'an elector campaigns in a lost history',
-        '(historyLost ?? notAdmitted',
+        '(lineageLost ?? notAdmitted',
         '(notAdmitted',
       ],
       [
@@ -59,7 +59,7 @@ export const lists = [
     tests: ['../../simulation/strangers'],
     edits: [
       ['P1.13', 'a stranger leads while it keeps its key', 'wouldLead || ', ''],
-      ['P1.13', 'a stranger that was first stays', 'campaign.markAccepted();', ';'],
+      ['P1.13', 'a stranger that was first stays', 'campaign.value.markAccepted();', ';'],
       ['P1.13', 'an accepted elector yields', '!isAccepted && rival', 'rival'],
       ['P1.13', 'an elector yields to nobody', 'isAccepted || others.length === 0', 'isAccepted'],
       [

@@ -49,18 +49,24 @@ export const lists = [
     file: 'campaign.ts',
     tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
     edits: [
-      [
-        'P12.4',
-        'a failed check cuts a hand-over short',
-        ' && this.term?.excusesHealth !== true',
-        '',
-      ],
       ['P12.4', 'an unfit leader does not wait', "waitsFor: 'all-but-runs'", "waitsFor: 'cleanup'"],
       [
         'P12.4',
         'an unfit leader goes on with its run',
         "waitsFor: 'all-but-runs'",
         "waitsFor: 'all'",
+      ],
+    ],
+  },
+  {
+    file: 'campaign-health.ts',
+    tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
+    edits: [
+      [
+        'P12.4',
+        'a failed check cuts a hand-over short',
+        ' && this.#campaign.term?.excusesHealth !== true',
+        '',
       ],
     ],
   },
@@ -86,12 +92,19 @@ export const lists = [
         'this.publisher.retract(this.#ticket.version, this.hasEndedByHang);',
         'return;',
       ],
-      [
-        'P2.4',
-        'an epoch leads before the state folder holds it',
-        ' || ticket === this.#unsavedTicket',
-        '',
-      ],
+    ],
+  },
+  {
+    file: '../term/ticket.ts',
+    tests: [
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+      '../lineage/remember',
+    ],
+    edits: [
+      ['P2.4', 'an epoch leads before the state folder holds it', ' || this.#isHeldBack', ''],
     ],
   },
   {
@@ -134,8 +147,6 @@ export const lists = [
         "this.#keeper.lease?.end('lease-lost');",
         ';',
       ],
-      ['P1.13', 'a refused elector stands', 'notAdmitted: this.#membership.refusal,', ''],
-      ['P1.13', 'a refused elector keeps its lease', "each.giveUp('refused');", ';'],
       [
         'P2.4',
         'a lease lasts into another history',
@@ -143,6 +154,26 @@ export const lists = [
         '',
       ],
     ],
+  },
+  {
+    file: '../admission/admission.ts',
+    tests: [
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+    ],
+    edits: [['P1.13', 'a refused elector keeps its lease', "each.giveUp('refused');", ';']],
+  },
+  {
+    file: '../admission/admission.ts',
+    tests: [
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+    ],
+    edits: [['P1.13', 'a refused elector stands', 'notAdmitted: this.#membership.check(),', '']],
   },
   {
     file: 'decide.ts',

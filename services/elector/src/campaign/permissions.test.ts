@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { etcdctl, eventually, startEtcd, type EtcdServer } from '@herald/testbed';
+import { runtimeOf } from '../candidacy.ts';
 import { cluster, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 
@@ -52,7 +53,9 @@ for (const left of ['read', 'write']) {
     });
     const all = [...a.runtime.candidacies.values()];
     const findRefusal = () =>
-      a.candidacy.conditions.list().find(({ code }) => code === 'ETCD_REFUSED');
+      runtimeOf(a.candidacy)
+        .conditions.list()
+        .find(({ code }) => code === 'ETCD_REFUSED');
     await eventually('the condition', () => findRefusal() ?? all.every((each) => each.isLeader()));
     const refusal = findRefusal();
     if (refusal === undefined) {

@@ -43,10 +43,15 @@ function start(...phases: readonly ('entering' | 'waiting' | 'leading' | 'none')
   };
   const campaigns = phases.map((phase, at) => {
     const ticket = phase === 'none' ? undefined : new Ticket(lease, ignore);
-    if (phase !== 'entering') ticket?.enter(0, { createRevision: epoch, modRevision: epoch });
+    if (phase !== 'entering') ticket?.enter(0, epoch);
     if (phase === 'leading') ticket?.lead();
     const publishRenewal = () => seen.publishedAtMs.push(clock.nowMs());
-    return { election: parseElectionName(`e${at}`), ticket, publishRenewal, repairProfile: ignore };
+    return {
+      election: parseElectionName(`e${at}`),
+      ticket,
+      publishRenewal,
+      value: { repair: ignore },
+    };
   });
   const keysOf = ({ revision = 9n, raftTerm = '2', hasKeys = true }: Answer = {}): OwnKeys => {
     const keys = (hasKeys ? campaigns : []).map(({ election }) => {
@@ -203,7 +208,7 @@ test('P1.4: the read with the highest revision decides whether a candidate key i
   await second.answer({ revision: 9n, hasKeys: false });
   await first.answer({ revision: 6n, hasKeys: false });
   assert.equal(ticket.phase, 'entering');
-  ticket.enter(0, { createRevision: epoch, modRevision: epoch });
+  ticket.enter(0, epoch);
   renewer.endLostTickets();
   assert.equal(ticket.ending, 'key-lost');
 });
@@ -211,7 +216,7 @@ test('P1.4: the read with the highest revision decides whether a candidate key i
 test('P1.4: renewing one lease does not end a candidacy on another lease', async () => {
   const { campaigns, clock, next } = start('none');
   const ticket = new Ticket(new Lease({ leaseId: 2n, ttlMs: 3_000 }, 0, clock), ignore);
-  ticket.enter(0, { createRevision: epoch, modRevision: epoch });
+  ticket.enter(0, epoch);
   campaigns[0]!.ticket = ticket;
   await (await next()).answer({ hasKeys: false });
   assert.equal(ticket.phase, 'waiting');

@@ -37,6 +37,7 @@ import {
 } from '@herald/testbed';
 import { dialledHeader, readNotLeader } from '@herald/wire';
 import Fastify from 'fastify';
+import { runtimeOf } from '../candidacy.ts';
 import { ElectorClock, processClock } from '../time/clock.ts';
 import { abandonedMs } from '../term/term.ts';
 import { election, newContestant, type ContestantOptions } from '../test-support/contest.ts';
@@ -81,7 +82,7 @@ async function newLeader(limits: Partial<ContestantOptions> = {}) {
     stopTimeoutMs: 600_000,
     ...limits,
   });
-  const term = await eventually('it leads', () => candidacy.term);
+  const term = await eventually('it leads', () => runtimeOf(candidacy).campaign.term);
   disposals.push(() => {
     runtime.hurry();
     return runtime.close();

@@ -18,6 +18,7 @@ import {
 } from '@grpc/grpc-js';
 import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { notLeaderStatus, readCaller, readNotLeader } from '@herald/wire';
+import { runtimeOf } from '../candidacy.ts';
 import { FencedError } from '../errors.ts';
 import { createTestElector } from '../memory/index.ts';
 import { nextTurn } from '../memory/manual-clock.ts';
@@ -32,8 +33,8 @@ async function lead(t: TestContext) {
   });
   const { token } = await kit.grant();
   const candidacy = kit.elector.election('payments');
-  const term = candidacy.term!;
-  const stepDown = (): void => void candidacy.handOver('', ordered);
+  const term = runtimeOf(candidacy).campaign.term!;
+  const stepDown = (): void => void runtimeOf(candidacy).handOver('', ordered);
   const isEndless = (): boolean => term.progress?.leftMs === Infinity;
   return { guard: leaderGuard(kit.elector, 'payments'), isEndless, kit, stepDown, term, token };
 }

@@ -35,6 +35,7 @@ import {
   type EtcdServer,
 } from '@herald/testbed';
 import { WebSocket, WebSocketServer } from 'ws';
+import { runtimeOf } from '../candidacy.ts';
 import { createTestElector } from '../memory/index.ts';
 import { compress } from '../test-support/compress.ts';
 import { election, newContestant } from '../test-support/contest.ts';
@@ -67,7 +68,7 @@ async function newLeader(stopTimeoutMs = 600_000) {
   const prefix = `streams-${++prefixCount}`;
   const given = { name: id, gossip: member, prefix, endpoint: etcd.endpoint, waitMs: 600_000 };
   const { candidacy, runtime } = await newContestant({ ...given, stopTimeoutMs });
-  const term = await eventually('it leads', () => candidacy.term);
+  const term = await eventually('it leads', () => runtimeOf(candidacy).campaign.term);
   disposals.push(() => {
     runtime.hurry();
     return runtime.close();

@@ -27,7 +27,6 @@ function candidacy(election = payments, standing: { epoch: bigint | undefined })
   const electorAddress = parseAddress('10.0.0.1:7400');
   return {
     election,
-    isHanging: false,
     state: standing.epoch === undefined ? 'waiting' : 'leading',
     profile: {
       id,
@@ -50,14 +49,22 @@ function candidacy(election = payments, standing: { epoch: bigint | undefined })
   };
 }
 
-async function serve(gossip: MemoryGossip, ...elections: readonly AskedCandidacy[]) {
+async function serve(
+  gossip: MemoryGossip,
+  ...elections: readonly (AskedCandidacy & { isHanging?: boolean })[]
+) {
   const server = await startOperationsServer({
     listen: { host: '127.0.0.1', port: 0 },
     logger,
     register: (routes) => {
       addLeaderRoute(
         routes,
-        { id, elections, member: gossip },
+        {
+          id,
+          elections,
+          isHanging: () => elections.some((each) => each.isHanging),
+          member: gossip,
+        },
         ({ epoch }) => epoch !== startingEpoch,
       );
     },

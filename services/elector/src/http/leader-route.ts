@@ -28,11 +28,12 @@ interface AskedElector {
   readonly id: NodeId;
   readonly elections: readonly AskedCandidacy[];
   readonly member: Pick<Gossip, 'answer'>;
+  isHanging(election: ElectionName): boolean;
 }
 
 export type AskedCandidacy = Pick<
   Candidacy,
-  'election' | 'currentLeadership' | 'isHanging' | 'profile' | 'state'
+  'election' | 'currentLeadership' | 'profile' | 'state'
 >;
 
 export type IsReady = (leadership: Leadership) => boolean;
@@ -151,7 +152,7 @@ function refuse(reply: HttpReply, elector: AskedElector, candidacy: AskedCandida
   // Tells a proxy not to close its connections yet, because calls are still finishing.
   if (state === 'leading') reply.header('herald-handing-over', 'true');
   // Tells a proxy to end the streams of a service that hangs, and so cannot end them itself.
-  else if (candidacy.isHanging) reply.header('herald-unhealthy', 'true');
+  else if (elector.isHanging(election)) reply.header('herald-unhealthy', 'true');
   const detail =
     state === 'leading'
       ? `this elector is handing ${election} over: nothing new may begin`

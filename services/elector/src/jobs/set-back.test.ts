@@ -23,8 +23,10 @@ async function newScene() {
   };
   const start = async (stateDisk = watched): Promise<Contestant> => {
     const gossip = new MemoryGossip(parseNodeId('a'));
-    const options = { name: 'a', endpoint: etcd.endpoint, gossip, state, stateDisk };
-    return stack.use(await newContestant({ ...options, stateWaitMs: 60_000 }));
+    const options = { name: 'a', endpoint: etcd.endpoint, gossip, state };
+    return stack.use(
+      await newContestant({ ...options, stateDisk: { ...stateDisk, waitMs: 60_000 } }),
+    );
   };
   const untilSaved = (key: string) =>
     eventually(`${key} in the state folder`, () => saved.at(-1)?.includes(key));

@@ -196,7 +196,7 @@ export const lists = [
       [
         'P16.7',
         'a crash is recorded in any number of elections',
-        ' || histories.length > crashRecordsMax',
+        ' || elections.size > crashRecordsMax',
         '',
       ],
     ],

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { createLogger } from '@herald/program/log';
 import { eventually, temporaryFolder } from '@herald/testbed';
+import { realDisk } from './state-disk.ts';
 import { Scene } from '../test-support/lineage-scene.ts';
 
 describe('P2: the state folder', { concurrency: 3 }, () => {
@@ -70,7 +71,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     const pipe = join(state, `${name}.part`);
     execFileSync('mkfifo', [pipe]);
     try {
-      await scene.join('a', { state, stateWaitMs: undefined });
+      await scene.join('a', { state, stateDisk: realDisk });
       await scene.leader();
     } finally {
       // Unblocks all threads that wait on the pipe, or this process would not exit. Later attempts to open it do not

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually, startEtcd } from '@herald/testbed';
+import { runtimeOf } from '../candidacy.ts';
 import { ConditionScene, leading } from '../test-support/condition-scene.ts';
 import { processClock } from '../time/clock.ts';
 import { beforeItServed, isFailedStart, watchStarts } from './failed-start.ts';
@@ -28,7 +29,10 @@ test('K14: a failed start outlasts a restart of its elector, and ends when that 
   const two = await scene.start({ id: 'two' });
   await eventually('a standby', () => first.election('a').line.length === 2);
   const cause = { code: 'program-exited', exitCode: 1 } as const;
-  await first.election('a').handOver('its command ended', { waitsFor: 'cleanup', cause });
+  await runtimeOf(first.election('a')).handOver('its command ended', {
+    waitsFor: 'cleanup',
+    cause,
+  });
   const { election } = first.election('a');
   await eventually('the cause in the history', async () => {
     return (await two.leaderships(election)).leaderships[0]?.end?.exitCode === 1;
@@ -38,10 +42,14 @@ test('K14: a failed start outlasts a restart of its elector, and ends when that 
   const one = await scene.start();
   const candidacy = one.election('a');
   const history = () => one.leaderships(election);
-  void watchStarts(candidacy, { clock: processClock, history, signal: one.member.closing });
+  void watchStarts(runtimeOf(candidacy), {
+    clock: processClock,
+    history,
+    signal: one.member.closing,
+  });
   await scene.untilReported(one, 'FAILED_START', /exited with 1/);
   await (await leading(two)).election('a').stepDown();
   await (await leading(one)).election('a').stepDown();
   await eventually('it is on standby', () => candidacy.state === 'waiting');
-  assert.equal(candidacy.conditions.find('FAILED_START', election), undefined);
+  assert.equal(runtimeOf(candidacy).conditions.find('FAILED_START', election), undefined);
 });

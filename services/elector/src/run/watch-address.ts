@@ -6,7 +6,7 @@
  * standby at whose address another program than the leader's accepts them.
  */
 import { splitAddress } from '@herald/core';
-import type { Candidacy } from '../candidacy.ts';
+import type { CandidacyRuntime } from '../candidacy-runtime.ts';
 import type { Term } from '../term/term.ts';
 import type { ElectorClock } from '../time/clock.ts';
 
@@ -28,11 +28,11 @@ interface Watching {
   readonly signal: AbortSignal;
 }
 
-type Watched = Pick<Candidacy, 'conditions' | 'election' | 'profile'>;
+type Watched = Pick<CandidacyRuntime, 'campaign' | 'conditions' | 'election'>;
 
 /** Watches one leadership, until its command is told to stop. */
 export async function watchLeaderAddress(
-  candidacy: Watched & Pick<Candidacy, 'isStarting'>,
+  candidacy: Watched & Pick<CandidacyRuntime, 'isStarting'>,
   term: Pick<Term, 'isHandingOver'>,
   { clock, connect, signal, startTimeoutMs }: Watching & { readonly startTimeoutMs: number },
 ): Promise<void> {
@@ -44,7 +44,7 @@ export async function watchLeaderAddress(
   conditions.set('PORT_NOT_OPEN_YET', { election, isExcused, text });
   let [hasAccepted, refusals] = [false, 0];
   while (!signal.aborted) {
-    const { address } = candidacy.profile;
+    const { address } = candidacy.campaign.profile;
     const answer = await connect(address);
     hasAccepted ||= typeof answer === 'object';
     refusals = answer === 'refused' ? refusals + 1 : 0;
@@ -63,14 +63,14 @@ export async function watchLeaderAddress(
 }
 
 export async function watchStandbyAddress(
-  candidacy: Watched & Pick<Candidacy, 'candidates' | 'state'>,
+  candidacy: Watched,
   { clock, connect, signal }: Watching,
 ): Promise<void> {
   const { conditions, election } = candidacy;
-  const isExcused = (): boolean => candidacy.state !== 'waiting';
+  const isExcused = (): boolean => candidacy.campaign.state !== 'waiting';
   for (let findings = 0; !signal.aborted;) {
-    const { address } = candidacy.profile;
-    const leaders = isExcused() ? undefined : candidacy.candidates[0]?.address;
+    const { address } = candidacy.campaign.profile;
+    const leaders = isExcused() ? undefined : candidacy.campaign.line[0]?.address;
     const isFound = leaders !== undefined && (await hasSecondCopy(address, leaders, connect));
     findings = isFound && !isExcused() ? findings + 1 : 0;
     const text =

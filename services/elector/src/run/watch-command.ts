@@ -2,7 +2,7 @@
  * Shows a missing command before a takeover needs it. The elector stays a candidate, because the program may be
  * installed, or its disk mounted, by then.
  */
-import type { Candidacy } from '../candidacy.ts';
+import type { CandidacyRuntime } from '../candidacy-runtime.ts';
 import type { ElectorClock } from '../time/clock.ts';
 import { publicTextOf, type ProgramProblem } from './find-program.ts';
 
@@ -18,7 +18,7 @@ interface Watching {
 
 /** One look follows the other, so a disk that hangs takes one thread, and the last result stands. */
 export async function watchCommand(
-  candidacy: Pick<Candidacy, 'conditions' | 'election' | 'state'>,
+  candidacy: Pick<CandidacyRuntime, 'campaign' | 'conditions' | 'election'>,
   { clock, look, problem: first, signal }: Watching,
 ): Promise<void> {
   const { conditions, election } = candidacy;
@@ -29,6 +29,6 @@ export async function watchCommand(
     await clock.sleep(problem === undefined ? lookEveryMs.found : lookEveryMs.missing, signal);
     if (signal.aborted) return;
     // A deployment may remove the files of a command that is running.
-    if (problem !== undefined || candidacy.state !== 'leading') problem = await look();
+    if (problem !== undefined || candidacy.campaign.state !== 'leading') problem = await look();
   }
 }

@@ -6,7 +6,7 @@ import { pace } from '../config.ts';
 import { Lease } from './lease.ts';
 import { Ticket } from './ticket.ts';
 
-const key = { createRevision: 7n, modRevision: 7n };
+const epoch = 7n;
 
 /** A clock whose time is set by the test, but whose timers are real. */
 class SettableClock extends ElectorClock {
@@ -34,7 +34,7 @@ test('the safety margin is a tenth of the lease TTL, clamped between 100 ms and 
 
 test('P1.1: isLeader() is true from lead() until the clock reaches the lease deadline', (t) => {
   const { ticket, clock, ends } = newLease(t);
-  ticket.enter(0, key);
+  ticket.enter(0, epoch);
   assert.equal(ticket.isLeader(), false);
   assert.ok(ticket.lead());
   clock.atMs = 2_699;
@@ -46,9 +46,19 @@ test('P1.1: isLeader() is true from lead() until the clock reaches the lease dea
   assert.deepEqual(ends, ['leading: own deadline passed without a renewal']);
 });
 
+test('a getter reports a passed deadline without ending the ticket, and the deadline stays the cause', (t) => {
+  const { lease, ticket, clock, ends } = newLease(t);
+  ticket.enter(0, epoch);
+  ticket.lead();
+  clock.atMs = 2_700;
+  assert.deepEqual([lease.isValid, ticket.isLeading, ends], [false, false, []]);
+  ticket.end('closing');
+  assert.deepEqual(ends, ['leading: own deadline passed without a renewal']);
+});
+
 test('P1.1: once isLeader() is false it stays false, even if a renewal arrives late', (t) => {
   const { lease, ticket, clock, ends } = newLease(t);
-  ticket.enter(0, key);
+  ticket.enter(0, epoch);
   ticket.lead();
   clock.atMs = 2_701;
   assert.equal(lease.renewed({ sentAtMs: 2_600, ttlMs: 3_000 }), false);
@@ -58,7 +68,7 @@ test('P1.1: once isLeader() is false it stays false, even if a renewal arrives l
 
 test('P1.1: a candidate cannot start leading after the lease deadline', (t) => {
   const { ticket, clock, ends } = newLease(t);
-  ticket.enter(0, key);
+  ticket.enter(0, epoch);
   clock.atMs = 2_700;
   assert.equal(ticket.lead(), false);
   assert.deepEqual(ends, ['waiting: own deadline passed without a renewal']);
@@ -90,12 +100,12 @@ test('calling Ticket.end() twice keeps the first reason', () => {
 test('P1.1: Ticket.lead() fails before the candidate key exists, and after end()', (t) => {
   const { ticket, lease, ends } = newLease(t);
   assert.deepEqual([ticket.epoch, ticket.lead()], [0n, false]);
-  ticket.enter(0, key);
+  ticket.enter(0, epoch);
   ticket.end('key-lost');
   ticket.end('closing');
   assert.deepEqual([ticket.lead(), ticket.ending, ends.length], [false, 'key-lost', 1]);
   assert.equal((ticket.signal.reason as { code: string }).code, 'LEADERSHIP_ENDED');
-  assert.throws(() => ticket.enter(0, key));
+  assert.throws(() => ticket.enter(0, epoch));
   lease.end('lease-lost');
   lease.end('closing');
   assert.deepEqual([lease.ending, lease.signal.aborted], ['lease-lost', true]);
@@ -104,14 +114,14 @@ test('P1.1: Ticket.lead() fails before the candidate key exists, and after end()
 
 test('P2: a late etcd response does not lower Ticket.version', (t) => {
   const { ticket } = newLease(t);
-  ticket.enter(0, key);
+  ticket.enter(0, epoch);
   for (const sequence of [9n, 8n]) ticket.changed(sequence);
   assert.equal(ticket.version.sequence, 9n);
 });
 
 test('P16: a Ticket reports the duration and the end cause of its leadership', (t) => {
   const { clock, lease, newTicket, ticket } = newLease(t);
-  ticket.enter(0, key);
+  ticket.enter(0, epoch);
   clock.atMs = 100;
   ticket.lead();
   clock.atMs = 350;

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import { compareVersions, parseNodeId, type Version } from '@herald/core';
 import { eventually, patienceMs, startEtcd, type EtcdServer } from '@herald/testbed';
+import { realDisk } from '../lineage/state-disk.ts';
 import type { RaiseAnswer } from '../lineage/index.ts';
 import { election, newContestant, type Contestant, type ContestantOptions } from './contest.ts';
 import { MemoryGossip } from './memory-gossip.ts';
@@ -34,7 +35,7 @@ export class Scene implements AsyncDisposable {
       // etcd may take only a quarter of the TTL.
       ttlSeconds: 6,
       callTimeoutMs: patienceMs,
-      stateWaitMs: patienceMs,
+      stateDisk: { ...realDisk, waitMs: patienceMs },
       ...options,
     });
     this.all.push(contestant);

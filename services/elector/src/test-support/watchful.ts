@@ -1,4 +1,5 @@
 /** Follows the electors of one process, and counts the leaderships that begin while another elector leads. */
+import { runtimeOf } from '../candidacy.ts';
 import type { Contestant } from './contest.ts';
 
 interface LeaderCheck extends AsyncDisposable {
@@ -12,7 +13,7 @@ export function checkOneLeader(contestants: readonly Contestant[]): LeaderCheck 
   const terms: { readonly name: string; readonly isLeader: () => boolean }[] = [];
   let overlaps = 0;
   const follow = async ({ candidacy, name }: Contestant): Promise<void> => {
-    for await (const { open } of candidacy.terms(disposed.signal)) {
+    for await (const { open } of runtimeOf(candidacy).campaign.terms(disposed.signal)) {
       if (terms.some(({ isLeader }) => isLeader())) overlaps++;
       terms.push({ name, isLeader: open.isLeader });
     }
