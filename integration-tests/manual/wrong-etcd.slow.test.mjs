@@ -92,7 +92,7 @@ async function tryMistakes(site, { variables, lines, address, mistakes = [] }) {
   for (const mistake of [`HERALD_ETCD=${site.theirs.endpoint}`, ...mistakes]) {
     const line = `${mistake} ${lines[2]}`;
     const stray = start(line);
-    await untilLogged(stray, refuses, 'the cluster is not founded', leads);
+    await untilLogged(stray, refuses, 'the cluster is not initialised', leads);
     assert.ok(!hasLogged(stray, leads), `${line} has led`);
     await site.untilStatus(address, /leads \w+, while etcd is refused by [^\s,]+(:|$)/m);
     await stray.stop();
