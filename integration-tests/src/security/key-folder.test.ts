@@ -51,7 +51,7 @@ describe('P10: a folder of keys', () => {
     try {
       await using a = await createElector({
         keys: await write('a', { ...elector, signingKey, trustedKeys }),
-        elections: { payments: '10.0.0.7:8080' },
+        elections: { payments: '127.0.0.1:8080' },
         etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
         listen: '127.0.0.1:0',
       });
@@ -59,7 +59,7 @@ describe('P10: a folder of keys', () => {
       const keys = await write('client', { ...client, trustedKeys });
       await using asking = createClient({ keys, seeds: [a.address], election: 'payments' });
       const leader = await asking.getLeader({ timeoutMs: patienceMs });
-      assert.deepEqual([leader.leaderId, leader.address], ['a', '10.0.0.7:8080']);
+      assert.deepEqual([leader.leaderId, leader.address], ['a', '127.0.0.1:8080']);
       assert.throws(() => createClient({ keys: root, seeds: ['a:1'], election: 'payments' }), {
         code: 'INVALID_ARGUMENT',
         message: `keys: ${root} has no ca.pem, cert.pem, cert.key, trusted-keys.pem, because it holds a folder for each role; give the folder of an elector, node, client or operator`,

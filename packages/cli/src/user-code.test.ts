@@ -59,7 +59,7 @@ const values: Readonly<Record<string, unknown>> = {
 };
 
 const invisible = /(?!\n)[\p{Cc}\p{Cf}\p{Cs}]/u;
-const elections = { payments: '10.0.0.7:8080' };
+const elections = { payments: '127.0.0.1:8080' };
 const listen = { host: '127.0.0.1', port: 0 };
 
 /** Hides a mistake from the compiler, as plain JavaScript does. */

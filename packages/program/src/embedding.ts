@@ -7,7 +7,7 @@ export { processLimits } from './limits.ts';
 export { electorPorts, isHostAlone, parseListenAddress } from './listen-address.ts';
 export type { ListenAddress } from './listen-address.ts';
 export { silentLogger } from './log/log-levels.ts';
-export { warnOfLoopbackNames } from './loopback-names.ts';
+export { isLoopbackOnlyHere, warnOfLoopbackNames } from './loopback-names.ts';
 export { followOwnAddress } from './own-address.ts';
 export type { MovableMember } from './own-address.ts';
 export { whyNotWritable } from './paths.ts';

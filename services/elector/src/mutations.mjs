@@ -1,6 +1,21 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
+    file: 'watch-ports.ts',
+    tests: ['./watch-ports'],
+    edits: [
+      [
+        'K16',
+        'an address that has accepted is probed again',
+        'count < 0 || !refusals',
+        '!refusals',
+      ],
+      ['K16', 'a standby probes its address', '(openTerm && address', '(address'],
+      ['K16', 'one refusal is reported', 'count > 1', 'count > 0'],
+      ['K16', 'silence counts as a refusal', "'unknown' ? 0", "'unknown' ? count + 1"],
+    ],
+  },
+  {
     file: 'candidacy.ts',
     tests: ['packages/cli/src/secrets'],
     edits: [

@@ -10,6 +10,7 @@ import { markKey } from './lineage/index.ts';
 import type { ElectorMeter } from './metrics.ts';
 import type { StartSettings } from './options/elector-keys.ts';
 import { watchElector } from './watch-elector.ts';
+import { watchPorts } from './watch-ports.ts';
 
 export function addOptionalParts(
   elector: Elector,
@@ -18,6 +19,8 @@ export function addOptionalParts(
 ): void {
   const { cluster, keyFiles, keys, meter, metrics: registry, prefix, warn } = settings;
   watchElector(elector, settings);
+  // Commands have their own checks.
+  if (keyFiles === undefined) watchPorts(elector);
   keys.watch(markKey(formatClusterPath(prefix, cluster)), elector.member.closing);
   if (registry && meter) {
     const metrics = meter.expose(elector, keyFiles ?? keys.credentials, keys.etcd.access.tls);

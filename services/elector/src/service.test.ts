@@ -51,7 +51,7 @@ function start(id: string, prefix: string, more: Partial<ElectorOptions> = {}): 
     handleSignals: false,
     etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
     listen: '127.0.0.1:0',
-    elections: { [election]: `10.0.0.1:${id.charCodeAt(0)}` },
+    elections: { [election]: `127.0.0.1:${id.charCodeAt(0)}` },
     // Longer than any test waits, so no successor leads because a lease expired.
     ttlSeconds: 60,
     ...more,
@@ -95,7 +95,7 @@ test('Confirm returns leading: true only from the leader, and only if the caller
   assert.equal(yes.retryAfterMs, 0);
   const record = yes.best.carried?.sealed.record;
   assert.ok(record?.kind === 'leader');
-  assert.equal(record.leader.address, '10.0.0.1:97');
+  assert.equal(record.leader.address, '127.0.0.1:97');
   assert.equal(record.leader.electorAddress, a.address);
 
   const sameRenewed = { ...record.version, renewal: record.version.renewal + 1_000 };
@@ -141,7 +141,7 @@ test("administrative calls are logged with the caller's identity", async () => {
     ['lineage raised by an operator', { raisedTo: 4e9 }],
   ] as const) {
     const line = lines.find((each) => each['msg'] === msg);
-    assert.match(String(line?.['by']), /^127\.0\.0\.1:\d+$/, msg);
+    assert.match(String(line?.['by']), /^127\.0\.0\.1$/, msg);
     assert.deepEqual({ ...line, ...fields }, line);
   }
 });

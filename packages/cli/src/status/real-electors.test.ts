@@ -1,5 +1,6 @@
 /** Tests `herald status` against real electors with a copied address, and with many elections. */
 import assert from 'node:assert/strict';
+import { createServer } from 'node:net';
 import { after, before, test } from 'node:test';
 import { createElector, type Elector, type ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
@@ -8,6 +9,7 @@ import {
   eventually,
   patienceMs,
   startEtcd,
+  takeFreePorts,
   type EndedProgram,
   type EtcdServer,
 } from '@herald/testbed';
@@ -46,6 +48,26 @@ test('an elector with the --advertise of another one is noticed', async () => {
     exitCodes.unwell,
     /another elector, two, advertises the address of this one/,
   );
+});
+
+test('K16: status and doctor note the closed port of a library, and the deployment check still passes', async (t) => {
+  const [port] = await takeFreePorts(1);
+  await using one = await start('one', { cluster: 'closed' });
+  await eventually('one leads', () => one.election('payments').isLeader());
+  const elections = { payments: `127.0.0.1:${port}` };
+  await using two = await start('two', { cluster: 'closed', elections, join: [one.address] });
+  await untilStatus(through(one), exitCodes.ok, /two .*standby[^]*All is well/);
+  await one.election('payments').stepDown();
+  const note = new RegExp(`its address 127.0.0.1:${port} refuses connections`);
+  await untilStatus([...through(one), '--gate'], exitCodes.ok, /1 note needs attention/);
+  await untilStatus(through(one), exitCodes.ok, note);
+  const herald = (...words: string[]) =>
+    runHere(createProgram(), [...words, ...through(one), '--timeout', '60s']);
+  assert.match((await herald('doctor')).stdout.replaceAll(/\s+/g, ' '), note);
+
+  const server = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
+  t.after(() => server.close());
+  await untilStatus(through(two), exitCodes.ok, /All is well/);
 });
 
 test('a cluster is reported as healthy even with more elections than a member can count at once', async () => {

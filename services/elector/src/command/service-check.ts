@@ -1,6 +1,5 @@
 /** `--check`: checks the health of the service beside an elector, over TCP, HTTP or gRPC. */
 import { get } from 'node:http';
-import { connect } from 'node:net';
 import {
   credentials,
   status,
@@ -10,14 +9,10 @@ import {
 } from '@grpc/grpc-js';
 import { channelOptions, clientOf, readableReason } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
-import { bareHost, hostOf, isLoopback, joinAddress } from '@herald/core';
-import { isLoopbackOnlyHere } from '@herald/program';
-import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
+import { joinAddress } from '@herald/core';
 import { NoAnswer, type HealthCheck } from '../health/health.ts';
-import { pace } from '../config.ts';
+import { addressing, connectTo, failureOf } from '../health/try-address.ts';
 import type { ElectionOptions } from '../options/options.ts';
-import type { Accepted } from '../run/index.ts';
-import { processClock } from '../time/clock.ts';
 
 /**
  * `tcp` connects to the address of each election. A URL checks that one service for all elections.
@@ -52,50 +47,6 @@ export function createHealthCheck(
   }
   if (check.protocol === 'http:') return ({ signal }) => isGoodOverHttp(check, signal);
   return async ({ signal }) => isServing(check, (await connectTo(check, signal)).ip, signal);
-}
-
-/**
- * If a lookup fails, the last known addresses are used, because the check tests the service and not
- * the name server.
- */
-const addressing = { autoSelectFamily: true, lookup: socketLookup(lookUpIPv4First) };
-
-export async function tryAddress(address: string): Promise<Accepted | 'refused' | 'unknown'> {
-  using limit = processClock.timeout(pace.health.timeoutMs);
-  try {
-    return await connectTo(new URL(`tcp://${address}`), limit.signal);
-  } catch (error) {
-    // Debian maps the name of a machine to 127.0.1.1, but only on that machine, so callers dial another address.
-    const { errors = [error as Failure] } = error as { errors?: readonly Failure[] };
-    const dialled = errors.find(({ address: ip = '' }) => !isLoopbackOnlyHere(hostOf(address), ip));
-    return dialled?.code === 'ECONNREFUSED' ? 'refused' : 'unknown';
-  }
-}
-
-type Failure = NodeJS.ErrnoException & { readonly address?: string };
-
-function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<Accepted> {
-  return new Promise((resolve, reject) => {
-    const host = bareHost(hostname);
-    const socket = connect({ ...addressing, host, port: Number(port), signal }, () => {
-      const { localAddress, localPort, remoteAddress: ip = host, remotePort } = socket;
-      // The kernel can give a free port to a connection to that same port. Without a reset, it would then stay in use.
-      if (ip === localAddress && localPort === remotePort) {
-        socket.resetAndDestroy();
-        const error = new Error(
-          `connect ECONNREFUSED ${joinAddress({ host: ip, port: Number(port) })}`,
-        );
-        reject(Object.assign(error, { address: ip, code: 'ECONNREFUSED' }));
-        return;
-      }
-      socket.destroy();
-      const isOnThisMachine = ip === localAddress || isLoopback(joinAddress({ host: ip, port: 1 }));
-      resolve({ ip, isOnThisMachine });
-    });
-    socket.once('error', (error) => {
-      reject(failureOf(error));
-    });
-  });
 }
 
 /**
@@ -160,13 +111,3 @@ interface HealthClient extends Client {
 }
 const HealthClient = clientOf<HealthClient>(healthService, 'Health');
 const silences: readonly status[] = [status.CANCELLED, status.UNAVAILABLE];
-
-/**
- * A refused connection means that the service does not listen. Any other failure can be the network's, or this
- * machine's.
- */
-function failureOf(error: NodeJS.ErrnoException): Error {
-  return error.code === 'ECONNREFUSED'
-    ? error
-    : new NoAnswer(readableReason(error.message), { cause: error });
-}

@@ -11,5 +11,4 @@ export type { RunningElector } from './runner.ts';
 export { parseStandby, standbyProblem } from './standby.ts';
 export { watchTerminal } from './terminal.ts';
 export { watchLeaderAddress, watchStandbyAddress } from './watch-address.ts';
-export type { Accepted } from './watch-address.ts';
 export { watchCommand } from './watch-command.ts';

@@ -7,6 +7,7 @@
  */
 import { splitAddress } from '@herald/core';
 import type { CandidacyRuntime } from '../candidacy-runtime.ts';
+import type { Accepted } from '../health/try-address.ts';
 import type { Term } from '../term/term.ts';
 import type { ElectorClock } from '../time/clock.ts';
 
@@ -16,11 +17,6 @@ const everyMs = { usual: 5_000, suspecting: 1_000, starting: 250 } as const;
 const findingsMin = 3;
 /** A server that accepts connections here listens on all addresses of its machine. */
 const spareLoopback = '127.0.0.254';
-
-export interface Accepted {
-  readonly ip: string;
-  readonly isOnThisMachine: boolean;
-}
 
 interface Watching {
   readonly clock: Pick<ElectorClock, 'nowMs' | 'sleep'>;

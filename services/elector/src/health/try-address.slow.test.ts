@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { ownNetwork } from '@herald/testbed';
-import { tryAddress } from './service-check.ts';
+import { tryAddress } from './try-address.ts';
 
 const network = ownNetwork();
 

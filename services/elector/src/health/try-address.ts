@@ -1,0 +1,71 @@
+/** Connects to a service's address. Only a refusal shows that nothing listens there. */
+import { connect } from 'node:net';
+import { bareHost, hostOf, isLoopback, joinAddress } from '@herald/core';
+import { isLoopbackOnlyHere } from '@herald/program/embedding';
+import { readableReason } from '@herald/wire';
+import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
+import { pace } from '../config.ts';
+import { processClock } from '../time/clock.ts';
+import { NoAnswer } from './health.ts';
+
+export interface Accepted {
+  readonly ip: string;
+  readonly isOnThisMachine: boolean;
+}
+
+/**
+ * If a lookup fails, the last known addresses are used, because the check tests the service and not
+ * the name server.
+ */
+export const addressing = { autoSelectFamily: true, lookup: socketLookup(lookUpIPv4First) };
+
+export async function tryAddress(
+  address: string,
+  signal?: AbortSignal,
+): Promise<Accepted | 'refused' | 'unknown'> {
+  using limit = processClock.timeout(pace.health.timeoutMs, signal);
+  try {
+    return await connectTo(new URL(`tcp://${address}`), limit.signal);
+  } catch (error) {
+    // Debian maps the name of a machine to 127.0.1.1, but only on that machine, so callers dial another address.
+    const { errors = [error as Failure] } = error as { errors?: readonly Failure[] };
+    const dialled = errors.find(({ address: ip = '' }) => !isLoopbackOnlyHere(hostOf(address), ip));
+    return dialled?.code === 'ECONNREFUSED' ? 'refused' : 'unknown';
+  }
+}
+
+type Failure = NodeJS.ErrnoException & { readonly address?: string };
+
+export function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<Accepted> {
+  return new Promise((resolve, reject) => {
+    const host = bareHost(hostname);
+    const socket = connect({ ...addressing, host, port: Number(port), signal }, () => {
+      const { localAddress, localPort, remoteAddress: ip = host, remotePort } = socket;
+      // The kernel can give a free port to a connection to that same port. Without a reset, it would then stay in use.
+      if (ip === localAddress && localPort === remotePort) {
+        socket.resetAndDestroy();
+        const error = new Error(
+          `connect ECONNREFUSED ${joinAddress({ host: ip, port: Number(port) })}`,
+        );
+        reject(Object.assign(error, { address: ip, code: 'ECONNREFUSED' }));
+        return;
+      }
+      socket.destroy();
+      const isOnThisMachine = ip === localAddress || isLoopback(joinAddress({ host: ip, port: 1 }));
+      resolve({ ip, isOnThisMachine });
+    });
+    socket.once('error', (error) => {
+      reject(failureOf(error));
+    });
+  });
+}
+
+/**
+ * A refused connection means that the service does not listen. Any other failure can be the network's, or this
+ * machine's.
+ */
+export function failureOf(error: NodeJS.ErrnoException): Error {
+  return error.code === 'ECONNREFUSED'
+    ? error
+    : new NoAnswer(readableReason(error.message), { cause: error });
+}

@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { Conditions } from '@herald/diagnosis';
+import type { tryAddress } from './health/try-address.ts';
+import { createTestElector } from './memory/index.ts';
+import { watchPorts } from './watch-ports.ts';
+
+type Answer = Awaited<ReturnType<typeof tryAddress>>;
+const open: Answer = { ip: '127.0.0.1', isOnThisMachine: true };
+
+function watch(
+  t: TestContext,
+  elections: Record<string, string | undefined>,
+  answers: readonly Answer[],
+) {
+  const kit = createTestElector({ elections: elections as never });
+  let nowMs = 0;
+  const conditions = new Conditions({ nowMs: () => nowMs });
+  t.after(() => conditions[Symbol.dispose]());
+  const dialled: string[] = [];
+  const connect = async (address: string) => answers[dialled.push(address) - 1] ?? 'refused';
+  Object.assign(kit.elector.member, { conditions });
+  watchPorts(kit.elector, connect, { nowMs: () => nowMs } as never);
+  /** Lets 3 s pass several times. Returns the elections that are reported after each round of probes. */
+  const rounds = async (count: number): Promise<string[]> => {
+    const reported: string[] = [];
+    while (reported.length < count) {
+      nowMs += 3_000;
+      conditions.list();
+      await setImmediate();
+      reported.push(
+        conditions
+          .list()
+          .flatMap((each) => each.elections)
+          .join(),
+      );
+    }
+    return reported;
+  };
+  return { dialled, kit, rounds };
+}
+
+for (const [service, answers, expected, dials] of [
+  ['listens', [open], ['', '', '', ''], 1],
+  ['listens on another port', [], ['', 'a', 'a', 'a'], 4],
+  ['begins to listen when it leads', ['refused', open], ['', '', '', ''], 2],
+  ['begins to listen late', ['refused', 'refused', open], ['', 'a', '', ''], 3],
+  ['cannot reach its own address', Array<Answer>(4).fill('unknown'), ['', '', '', ''], 4],
+] as const) {
+  test(`K16: the note on a leader that ${service}`, async (t) => {
+    const { dialled, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, answers);
+    await kit.grant();
+    assert.deepEqual(await rounds(4), expected);
+    assert.equal(dialled.length, dials);
+  });
+}
+
+test('K16: a standby probes nothing, and each leadership counts its refusals anew', async (t) => {
+  const { dialled, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, []);
+  assert.deepEqual([await rounds(2), dialled], [['', ''], []]);
+  for (const count of [2, 4]) {
+    await kit.grant();
+    assert.deepEqual(await rounds(2), ['', 'a']);
+    await kit.revoke();
+    assert.deepEqual([await rounds(1), dialled.length], [[''], count]);
+  }
+});
+
+test('K16: an address that has accepted is not probed in a later leadership', async (t) => {
+  const { dialled, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, [open]);
+  for (const act of ['grant', 'revoke', 'grant'] as const) {
+    await kit[act]();
+    await rounds(2);
+  }
+  assert.equal(dialled.length, 1);
+});
+
+test('K16: elections share the probe of their address, and only a host:port is probed', async (t) => {
+  const elections = { a: '127.0.0.1:1', b: '127.0.0.1:1', worker: undefined, url: '127.0.0.1:2' };
+  const { dialled, kit, rounds } = watch(t, elections, []);
+  await kit.elector.election('url').proclaim({ address: 'http://127.0.0.1:2/' });
+  for (const name of Object.keys(elections)) await kit.grant(name);
+  assert.deepEqual(await rounds(2), ['', 'a,b']);
+  assert.deepEqual(dialled, ['127.0.0.1:1', '127.0.0.1:1']);
+});
