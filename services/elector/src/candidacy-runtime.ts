@@ -1,4 +1,4 @@
-/** What stands behind a `Candidacy`: one election as Herald's own commands, services and metrics see it. */
+/** The inside of a `Candidacy`: one election as Herald's own commands, services and metrics see it. */
 import { withJson } from '@herald/base';
 import { hostOf, type Address, type ElectionName, type Leader, type NodeId } from '@herald/core';
 import type { Conditions, Finding } from '@herald/diagnosis';

@@ -29,7 +29,7 @@ import type { Retries } from './pace.ts';
 import type { DiscoveryParts } from './parts.ts';
 import type { Order, Watch } from './watch.ts';
 
-/** What the rule knows of one election. `Pace` has the times that all elections share. */
+/** The state of one election's search. `Pace` has the times that all elections share. */
 export interface Situation {
   /** The best watch that has answered. */
   kept: Watch | undefined;
@@ -91,7 +91,7 @@ function firstDue<Given>(view: Given, rules: readonly ((view: Given) => Step)[])
  * The order in which members are asked: the home, the spare, other nodes, electors, and last those that have just
  * failed.
  *
- * @param unanswered How many members were just asked in vain. Seeds then come first, because the user chose them as
+ * @param unanswered How many members have just failed to answer. Seeds then come first, because the user chose them as
  *   reachable, and after a few more failures electors do too.
  */
 export function bestMember(
@@ -148,7 +148,7 @@ function findMember(view: View): Step {
   const isHomeBack = other !== undefined && other === endpoints.home && endpoints.isSound(other);
   if (!isHomeBack && waiting.some(({ isLate }) => !isLate)) return Infinity;
   const isRefused = nowMs < pace.refusedUntilMs;
-  // Try once a member that another election's refusals have ejected, because it is still better than a silent one.
+  // Give one try to a member that another election's refusals have ejected, because it is better than a silent one.
   const isFirstTry = isRefused && kept !== undefined && search.length === 0;
   // If no sound member is left, a silent one is asked again, because a request can get lost.
   const endpoint =
@@ -309,7 +309,7 @@ function keepSpare(view: KeptView): Step {
   return isSettled && idleMs < upkeepMs ? Infinity : lookUp(endpoint, 'upkeep');
 }
 
-/** A member of the given kind that is not connected, and has not failed of late. */
+/** A member of the given kind that is not connected, and has not failed recently. */
 function newMember({ endpoints, nowMs }: View, isOfKind: (member: Endpoint) => boolean) {
   const { homeAndSpare } = endpoints;
   return endpoints.lowest(nowMs, (member) => {

@@ -11,7 +11,7 @@ import { splitAddress, type Address } from '@herald/core';
 import { readIdentity } from '@herald/wire';
 import { socketLookup } from '@herald/wire/look-up-host';
 
-/** What is true of the candidate, and not of this member. */
+/** The way in which the candidate differs from this member. */
 type Mismatch = 'insecure' | 'has-keys' | 'other-protocol';
 
 const handshakeTimeoutMs = 10_000;

@@ -20,7 +20,7 @@ export function reflectionDefinition(): PackageDefinition {
   return definitionOf('herald.v1', file);
 }
 
-/** The same for gRPC's standard health service. */
+/** The definition of gRPC's standard health service. */
 export function healthDefinition(): PackageDefinition {
   const file = readFileSync(new URL('../../generated/health-descriptor.bin', import.meta.url));
   return definitionOf('grpc.health.v1', file);

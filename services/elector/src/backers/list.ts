@@ -71,7 +71,7 @@ export class BackerList {
   needed: Backers = new Map();
   /** Whether the list is empty or may become so. Every elector may then revoke, so no pledges are enough. */
   isOpen = true;
-  /** What the list certainly names; undefined after a write whose outcome is unknown. */
+  /** The backers that the list certainly names; undefined after a write whose outcome is unknown. */
   #written: Backers | undefined = new Map();
 
   names(wanted: Backers): boolean {

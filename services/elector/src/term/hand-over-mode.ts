@@ -26,7 +26,7 @@ export interface HandOverMode {
 /** The mode of a graceful hand-over that is requested from outside the application. */
 export const planned: HandOverMode = { waitsFor: 'all' };
 
-/** The same at an operator's request. */
+/** The mode of a graceful hand-over that an operator requests. */
 export const ordered: HandOverMode = { ...planned, isOrdered: true };
 
 /**
