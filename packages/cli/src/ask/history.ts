@@ -14,7 +14,7 @@ export const historyCommand = (io: CommandIo) =>
     name: 'history',
     description:
       'Shows the last 20 leaderships of an election: who led and when, why each leadership ended, and how ' +
-      'long no calls were served afterwards. The history is stored in etcd, so it survives restarts. Exits ' +
+      'long the election then had no leader. The history is stored in etcd, so it survives restarts. Exits ' +
       'with status 4 if the history is empty.',
     options: {
       election: {

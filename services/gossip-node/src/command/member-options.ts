@@ -46,7 +46,7 @@ export const memberOptions = defineOptions({
     repeatable: true,
     schema: listOf(parsedBy((text) => parseAddress(text))),
     description:
-      'Member to join. Any will do, even this one, and a host name may resolve to several',
+      'Member to join. You can list any member, even this one, or a host name that resolves to several',
     group: commonOptionsHeading,
   },
   advertise: {
