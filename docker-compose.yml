@@ -20,8 +20,8 @@
 #   HERALD_PORT_PREFIX   all but the last two digits of the other ports on this machine (174)
 #
 # The service runs beside `herald elector`, so the electors keep their variables and HTTP routes. HAProxy is installed
-# on Node's image, so two base images are enough. Containers advertise `own-address`, because looking up the name of a
-# container that is gone blocks a thread for seconds.
+# on the Node.js image, so two base images are enough. Containers advertise `own-address`, because looking up the name
+# of a container that is gone blocks a thread for seconds.
 
 # Each container gets minimal privileges and limited resources. It is restarted when it fails, but not after it was
 # stopped by hand.
@@ -92,7 +92,7 @@ x-member: &member
   <<: *herald
   # Longer than an elector takes to step down when etcd does not answer.
   stop_grace_period: 15s
-  # The check starts a Node process, which costs more CPU than the member uses in seconds, so it runs rarely.
+  # The check starts a Node.js process, which costs more CPU than the member uses in seconds, so it runs rarely.
   healthcheck:
     test:
       - CMD
@@ -134,7 +134,7 @@ x-port-check: &port-check
   timeout: 10s
   start_period: 30s
 
-# The service needs only Node from Herald's image, and no keys.
+# The service needs only Node.js from Herald's image, and no keys.
 x-payments: &payments
   <<: *herald
   entrypoint: [node, /service/payments.js]
@@ -197,7 +197,7 @@ services:
       - operator:/certs/operator
     mem_limit: 256m
 
-  # Founds the cluster in etcd. The file `.founded` keeps it from doing that again, if etcd has lost its data.
+  # Initialises the cluster in etcd. The file `.founded` keeps it from doing that again if etcd loses its data.
   init:
     <<: *herald
     restart: 'no'

@@ -66,8 +66,8 @@ export const initCommand = () =>
         flag: '--new-only',
         schema: onOff(),
         description:
-          'For installers: only initialise a new cluster. The command then completes no upgrade, and fails if an ' +
-          'elector in --join already knows the cluster',
+          'For installers: only initialise a new cluster. The command then never finishes an upgrade, and fails if ' +
+          'an elector in --join already knows the cluster',
       },
       join: { ...join, description: 'Elector for --new-only to check' },
       json,

@@ -21,7 +21,7 @@ const leadershipEnd = message({
   /** The leader stopped taking calls between these two times, which are equal if the time is known. */
   earliestMs: optionalTime,
   latestMs: counter,
-  /** For how long nobody took calls afterwards. After the last leadership, this counts up to now. */
+  /** The time until a successor was elected, not until it served calls. Without a successor, this counts up to now. */
   gap: optional(message({ minMs: counter, maxMs: counter })),
   /** The part of the gap in which the leader refused calls, because its hand-over waited for work. */
   refusedMs: optionalTime,

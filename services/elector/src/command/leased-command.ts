@@ -60,9 +60,9 @@ export const leasedOptions = defineOptions({
     schema: oneOf(killModes),
     default: 'tree',
     description:
-      'Which of the command\'s processes get --stop-signal. "tree" signals each process once its parent has ' +
-      'exited. "all" signals them all at once. "mixed" signals the main process, and sends SIGTERM to the ' +
-      'rest after it has exited',
+      'Which of the command\'s processes get --stop-signal. "tree" signals the main process first, and each ' +
+      'child after its parent has exited. "all" signals all processes at once. "mixed" signals the main ' +
+      'process, and sends SIGTERM to the rest after it has exited',
     group: 'Command',
   },
   finishTimeoutMs: {

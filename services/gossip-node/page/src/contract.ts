@@ -154,7 +154,7 @@ export interface LeadershipEnd {
   /** The leadership ended between these two times. */
   readonly earliestMs?: number;
   readonly latestMs: number;
-  /** For how long nobody took calls afterwards. */
+  /** For how long the election then had no leader. */
   readonly gap?: { readonly minMs: number; readonly maxMs: number };
 }
 

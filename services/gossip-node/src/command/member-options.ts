@@ -57,7 +57,7 @@ export const memberOptions = defineOptions({
     description:
       'Address at which other members and clients reach this member. The port is optional, and the host ' +
       '"own-address" means this machine\'s only address; default: --listen. If that is a wildcard and etcd ' +
-      'or a seed is remote, Herald uses the service\'s host if it is local, or else "own-address"',
+      'or a seed is remote, Herald uses the service\'s host, or "own-address" if that host is not local',
     group: commonOptionsHeading,
   },
   id: {

@@ -16,7 +16,7 @@ const endSchema = z.object({
   gap: z
     .object({ minMs: z.number(), maxMs: z.number() })
     .optional()
-    .describe('For how long nobody took calls afterwards'),
+    .describe('For how long the election then had no leader'),
 });
 
 const historySchema = z.object({
