@@ -91,7 +91,7 @@ x-etcd-environment: &etcd-environment
 x-member: &member
   <<: *herald
   # Longer than an elector takes to step down when etcd does not answer.
-  stop_grace_period: 15s
+  stop_grace_period: 20s
   # The check starts a Node.js process, which costs more CPU than the member uses in seconds, so it runs rarely.
   healthcheck:
     test:

@@ -137,7 +137,7 @@ function isBetterPlace(address: Address, { endpoint }: Watch, endpoints: Endpoin
 
 /**
  * Chooses the next member to watch. Slow requests stay open beside the next one. A member that has failed is asked only
- * after a back-off, and every other time for a lookup, which also works if it has reached its limit of watches.
+ * after a back-off, by watch and lookup in turn, because a lookup also works at the member's limit of watches.
  */
 function findMember(view: View): Step {
   const { endpoints, kept, nowMs, open, pace, random, search } = view;
