@@ -17,7 +17,7 @@ import { createTestTier } from '@herald/client/testing';
 import { FencedError, leaderGuard, type LeaderGuard } from '@herald/elector';
 import { createTestElector } from '@herald/elector/memory';
 import { runtimeOf } from '@herald/elector/test-support';
-import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { getRequestListener, serve } from '@hono/node-server';
 import Fastify, { type FastifyReply } from 'fastify';
 import { Hono, type Context } from 'hono';
@@ -59,7 +59,8 @@ async function fastifyRoute(handle: (reply: FastifyReply) => unknown): Promise<S
 }
 
 async function lead(t: TestContext, start: Start, before = () => Promise.resolve()) {
-  const kit = createTestElector({ elections: ['orders'] });
+  // On a busy machine, a large answer needs more than the default stop timeout.
+  const kit = createTestElector({ elections: ['orders'], stopTimeoutMs: patienceMs });
   await kit.grant();
   const server = await start(leaderGuard(kit.elector, 'orders'), before);
   t.after(() => server.close().closeAllConnections());

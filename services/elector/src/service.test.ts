@@ -236,11 +236,12 @@ test('Status reports a duplicate elector id only after a key left by a restart w
     );
     assert.equal(asked.election(election).trouble, '', 'it is as ready as without');
   }
-  // Electors with the same id cannot connect to each other, so either may also report ISOLATED.
+  // Electors with the same id cannot connect to each other, so either may also report ISOLATED. Nothing
+  // listens at their published address.
   const listed = async () =>
     (await statusOf(first.address)).conditions
       ?.map(({ code }) => code)
-      .filter((code) => code !== 'ISOLATED');
+      .filter((code) => code !== 'ISOLATED' && code !== 'ADDRESS_REFUSES');
   assert.deepEqual(await listed(), ['TWIN']);
   await second.close();
   await eventually('the twin has gone', async () => (await listed())?.length === 0, {

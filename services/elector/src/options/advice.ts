@@ -29,7 +29,7 @@ export function conditionsOf(
   return new Conditions({ ...reporting, nowMs: () => clock.nowMs() });
 }
 
-/** Warns of a name that only this machine can reach, and of an unwritable state folder, with which it can still lead. */
+/** Warns of a name that only this machine can reach, and of an unwritable state folder. Neither stops the start. */
 export function warnOfSetUp({ logger }: GivenOptions, settings: StartSettings): void {
   const { advertise, conditions, etcd, join, keys, listen, state, warn } = settings;
   const others = [...etcd.endpoints, ...join, ...(advertise ? [advertise] : [])];
