@@ -12,8 +12,12 @@ export const lists = [
       ],
       ['K16', 'a standby probes its address', '(openTerm && address', '(address'],
       ['K16', 'one refusal is reported', 'count > 1', 'count > 0'],
-      ['K16', 'silence counts as a refusal', "'unknown' ? 0", "'unknown' ? count + 1"],
     ],
+  },
+  {
+    file: 'health/try-address.ts',
+    tests: ['./watch-ports'],
+    edits: [['K16', 'the check connects to a listening service', 'isFree && ', '']],
   },
   {
     file: 'candidacy.ts',

@@ -1,27 +1,29 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Conditions } from '@herald/diagnosis';
-import type { tryAddress } from './health/try-address.ts';
+import { needsLinux, portOf, takeFreePorts } from '@herald/testbed';
+import { isOwnPortClosed } from './health/try-address.ts';
 import { createTestElector } from './memory/index.ts';
 import { watchPorts } from './watch-ports.ts';
 
-type Answer = Awaited<ReturnType<typeof tryAddress>>;
-const open: Answer = { ip: '127.0.0.1', isOnThisMachine: true };
+const [open, closed] = [false, true];
 
 function watch(
   t: TestContext,
   elections: Record<string, string | undefined>,
-  answers: readonly Answer[],
+  answers: readonly boolean[],
 ) {
   const kit = createTestElector({ elections: elections as never });
   let nowMs = 0;
   const conditions = new Conditions({ nowMs: () => nowMs });
   t.after(() => conditions[Symbol.dispose]());
   const dialled: string[] = [];
-  const connect = async (address: string) => answers[dialled.push(address) - 1] ?? 'refused';
+  const isClosed = async (address: string) => answers[dialled.push(address) - 1] ?? true;
   Object.assign(kit.elector.member, { conditions });
-  watchPorts(kit.elector, connect, { nowMs: () => nowMs } as never);
+  watchPorts(kit.elector, isClosed, { nowMs: () => nowMs } as never);
   /** Lets 3 s pass several times. Returns the elections that are reported after each round of probes. */
   const rounds = async (count: number): Promise<string[]> => {
     const reported: string[] = [];
@@ -44,9 +46,8 @@ function watch(
 for (const [service, answers, expected, dials] of [
   ['listens', [open], ['', '', '', ''], 1],
   ['listens on another port', [], ['', 'a', 'a', 'a'], 4],
-  ['begins to listen when it leads', ['refused', open], ['', '', '', ''], 2],
-  ['begins to listen late', ['refused', 'refused', open], ['', 'a', '', ''], 3],
-  ['cannot reach its own address', Array<Answer>(4).fill('unknown'), ['', '', '', ''], 4],
+  ['begins to listen when it leads', [closed, open], ['', '', '', ''], 2],
+  ['begins to listen late', [closed, closed, open], ['', 'a', '', ''], 3],
 ] as const) {
   test(`K16: the note on a leader that ${service}`, async (t) => {
     const { dialled, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, answers);
@@ -84,3 +85,28 @@ test('K16: elections share the probe of their address, and only a host:port is p
   assert.deepEqual(await rounds(2), ['', 'a,b']);
   assert.deepEqual(dialled, ['127.0.0.1:1', '127.0.0.1:1']);
 });
+
+const { signal } = new AbortController();
+
+test('K16: a port without a listener is closed', async () => {
+  const [port] = await takeFreePorts(1);
+  for (const host of ['127.0.0.1', 'localhost'])
+    assert.equal(await isOwnPortClosed(`${host}:${port}`, signal), true, host);
+});
+
+for (const host of ['127.0.0.1', '0.0.0.0']) {
+  const skip = needsLinux('its rules for binding a port');
+  test(`K16: a server on ${host} sees no connection from the check`, { skip }, async (t) => {
+    const server = createServer().listen(0, host);
+    t.after(() => server.close());
+    await once(server, 'listening');
+    const peers: unknown[] = [];
+    server.on('connection', (socket) => peers.push(socket.remotePort) && socket.destroy());
+    assert.equal(await isOwnPortClosed(`127.0.0.1:${portOf(server)}`, signal), false);
+    // Connections are accepted in order, so one of the check would come before this one.
+    const later = connect(portOf(server), '127.0.0.1').resume();
+    await once(later, 'close');
+    assert.equal(peers.length, 1);
+    assert.equal(await isOwnPortClosed(`127.0.0.2:${portOf(server)}`, signal), host !== '0.0.0.0');
+  });
+}

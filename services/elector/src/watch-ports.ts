@@ -2,26 +2,33 @@
  * Reports a library's leader that publishes an address at which nothing listens, such as a mistyped port. That is only
  * a warning, because the service may speak UDP.
  *
- * Rule K16: A library's elector connects to a published address only while it leads, and never again once a connection
- * there was accepted. It reports only repeated refusals.
+ * Rule K16: A library's elector checks a published address only while it leads, and only until a check finds no
+ * refusal. It reports repeated refusals, and does not connect to a listening service.
  */
 import { tryRead } from '@herald/base';
 import { parseAddress } from '@herald/core';
 import { runtimeOf } from './candidacy.ts';
 import type { Elector } from './elector.ts';
-import { tryAddress } from './health/try-address.ts';
+import { isOwnPortClosed } from './health/try-address.ts';
 import { processClock } from './time/clock.ts';
 
 /** A server that listens only after it has become the leader has this long, because one refusal does not count. */
 const probeEveryMs = 3_000;
 
+interface DenoGlobal {
+  readonly permissions: { querySync(query: object): { readonly state: string } };
+}
+
 export function watchPorts(
   { elections, member }: Elector,
-  connect = tryAddress,
+  isClosed = isOwnPortClosed,
   clock = processClock,
 ): void {
+  // With a list of allowed hosts, Deno would block the process to ask for another.
+  const deno = (globalThis as { Deno?: DenoGlobal }).Deno;
+  if (deno && deno.permissions.querySync({ name: 'net' }).state !== 'granted') return;
   const campaigns = elections.map((each) => runtimeOf(each).campaign);
-  /** By address. -1 means that a connection was accepted. */
+  /** By address. -1 means that its check is over. */
   let refusals = new Map<string, number>();
   let nextAtMs = -Infinity;
   // One address follows the other, so that a thousand elections need only one socket.
@@ -30,8 +37,7 @@ export function watchPorts(
     for (const [address, count] of [...refusals]) {
       // `proclaim` also takes a text that is not host:port.
       if (count < 0 || !refusals.has(address) || !tryRead(() => parseAddress(address))) continue;
-      const answer = await connect(address, member.closing);
-      refusals.set(address, answer === 'refused' ? count + 1 : answer === 'unknown' ? 0 : -1);
+      refusals.set(address, (await isClosed(address, member.closing)) ? count + 1 : -1);
     }
     nextAtMs = clock.nowMs() + probeEveryMs;
   };

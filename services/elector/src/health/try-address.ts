@@ -1,6 +1,6 @@
 /** Connects to a service's address. Only a refusal shows that nothing listens there. */
 import { connect } from 'node:net';
-import { bareHost, hostOf, isLoopback, joinAddress } from '@herald/core';
+import { bareHost, hostOf, isLoopback, joinAddress, splitAddress } from '@herald/core';
 import { isLoopbackOnlyHere } from '@herald/program/embedding';
 import { readableReason } from '@herald/wire';
 import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
@@ -32,6 +32,22 @@ export async function tryAddress(
     const dialled = errors.find(({ address: ip = '' }) => !isLoopbackOnlyHere(hostOf(address), ip));
     return dialled?.code === 'ECONNREFUSED' ? 'refused' : 'unknown';
   }
+}
+
+/**
+ * Whether an address of this machine refuses connections. It never connects to a port that is in use, because an empty
+ * connection crashes some servers. Linux reveals a listener by refusing its port as the source of a connection.
+ */
+export async function isOwnPortClosed(address: string, signal: AbortSignal): Promise<boolean> {
+  const { host, port } = splitAddress(address);
+  const outcomeAt = (ip: string): Promise<Failure> =>
+    new Promise((resolve) => {
+      connect({ host: ip, port: 0, localAddress: ip, localPort: port }).once('error', resolve);
+    });
+  const ips = await lookUpIPv4First(host).catch(() => []);
+  const codes = (await Promise.all(ips.map(outcomeAt))).map(({ code }) => code);
+  const isFree = codes.includes('ECONNREFUSED') && !codes.includes('EADDRINUSE');
+  return isFree && (await tryAddress(address, signal)) === 'refused';
 }
 
 type Failure = NodeJS.ErrnoException & { readonly address?: string };
