@@ -20,8 +20,12 @@ function watch(
   let nowMs = 0;
   const conditions = new Conditions({ nowMs: () => nowMs });
   t.after(() => conditions[Symbol.dispose]());
-  const dialled: string[] = [];
-  const isClosed = async (address: string) => answers[dialled.push(address) - 1] ?? true;
+  const checked: string[] = [];
+  const mayDial: boolean[] = [];
+  const isClosed = async (address: string, _: AbortSignal, may: boolean) => {
+    mayDial.push(may);
+    return answers[checked.push(address) - 1] ?? true;
+  };
   Object.assign(kit.elector.member, { conditions });
   watchPorts(kit.elector, isClosed, { nowMs: () => nowMs } as never);
   /** Lets 3 s pass several times. Returns the elections that are reported after each round of probes. */
@@ -40,50 +44,50 @@ function watch(
     }
     return reported;
   };
-  return { dialled, kit, rounds };
+  return { checked, kit, mayDial, rounds };
 }
 
-for (const [service, answers, expected, dials] of [
+for (const [service, answers, expected, checks] of [
   ['listens', [open], ['', '', '', ''], 1],
   ['listens on another port', [], ['', 'a', 'a', 'a'], 4],
   ['begins to listen when it leads', [closed, open], ['', '', '', ''], 2],
   ['begins to listen late', [closed, closed, open], ['', 'a', '', ''], 3],
 ] as const) {
   test(`K16: the note on a leader that ${service}`, async (t) => {
-    const { dialled, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, answers);
+    const { kit, mayDial, rounds } = watch(t, { a: '127.0.0.1:1' }, answers);
     await kit.grant();
     assert.deepEqual(await rounds(4), expected);
-    assert.equal(dialled.length, dials);
+    assert.deepEqual(mayDial, [false, true, true, true].slice(0, checks));
   });
 }
 
 test('K16: a standby probes nothing, and each leadership counts its refusals anew', async (t) => {
-  const { dialled, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, []);
-  assert.deepEqual([await rounds(2), dialled], [['', ''], []]);
+  const { checked, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, []);
+  assert.deepEqual([await rounds(2), checked], [['', ''], []]);
   for (const count of [2, 4]) {
     await kit.grant();
     assert.deepEqual(await rounds(2), ['', 'a']);
     await kit.revoke();
-    assert.deepEqual([await rounds(1), dialled.length], [[''], count]);
+    assert.deepEqual([await rounds(1), checked.length], [[''], count]);
   }
 });
 
 test('K16: an address that has accepted is not probed in a later leadership', async (t) => {
-  const { dialled, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, [open]);
+  const { checked, kit, rounds } = watch(t, { a: '127.0.0.1:1' }, [open]);
   for (const act of ['grant', 'revoke', 'grant'] as const) {
     await kit[act]();
     await rounds(2);
   }
-  assert.equal(dialled.length, 1);
+  assert.equal(checked.length, 1);
 });
 
 test('K16: elections share the probe of their address, and only a host:port is probed', async (t) => {
   const elections = { a: '127.0.0.1:1', b: '127.0.0.1:1', worker: undefined, url: '127.0.0.1:2' };
-  const { dialled, kit, rounds } = watch(t, elections, []);
+  const { checked, kit, rounds } = watch(t, elections, []);
   await kit.elector.election('url').proclaim({ address: 'http://127.0.0.1:2/' });
   for (const name of Object.keys(elections)) await kit.grant(name);
   assert.deepEqual(await rounds(2), ['', 'a,b']);
-  assert.deepEqual(dialled, ['127.0.0.1:1', '127.0.0.1:1']);
+  assert.deepEqual(checked, ['127.0.0.1:1', '127.0.0.1:1']);
 });
 
 const { signal } = new AbortController();
@@ -91,7 +95,7 @@ const { signal } = new AbortController();
 test('K16: a port without a listener is closed', async () => {
   const [port] = await takeFreePorts(1);
   for (const host of ['127.0.0.1', 'localhost'])
-    assert.equal(await isOwnPortClosed(`${host}:${port}`, signal), true, host);
+    assert.equal(await isOwnPortClosed(`${host}:${port}`, signal, true), true, host);
 });
 
 for (const host of ['127.0.0.1', '0.0.0.0']) {
@@ -102,11 +106,14 @@ for (const host of ['127.0.0.1', '0.0.0.0']) {
     await once(server, 'listening');
     const peers: unknown[] = [];
     server.on('connection', (socket) => peers.push(socket.remotePort) && socket.destroy());
-    assert.equal(await isOwnPortClosed(`127.0.0.1:${portOf(server)}`, signal), false);
+    assert.equal(await isOwnPortClosed(`127.0.0.1:${portOf(server)}`, signal, true), false);
     // Connections are accepted in order, so one of the check would come before this one.
     const later = connect(portOf(server), '127.0.0.1').resume();
     await once(later, 'close');
     assert.equal(peers.length, 1);
-    assert.equal(await isOwnPortClosed(`127.0.0.2:${portOf(server)}`, signal), host !== '0.0.0.0');
+    assert.equal(
+      await isOwnPortClosed(`127.0.0.2:${portOf(server)}`, signal, true),
+      host !== '0.0.0.0',
+    );
   });
 }

@@ -37,7 +37,8 @@ export function watchPorts(
     for (const [address, count] of [...refusals]) {
       // `proclaim` also takes a text that is not host:port.
       if (count < 0 || !refusals.has(address) || !tryRead(() => parseAddress(address))) continue;
-      refusals.set(address, (await isClosed(address, member.closing)) ? count + 1 : -1);
+      // The first check does not dial, because a service may begin to listen at that very moment.
+      refusals.set(address, (await isClosed(address, member.closing, count > 0)) ? count + 1 : -1);
     }
     nextAtMs = clock.nowMs() + probeEveryMs;
   };

@@ -37,17 +37,26 @@ export async function tryAddress(
 /**
  * Whether an address of this machine refuses connections. It never connects to a port that is in use, because an empty
  * connection crashes some servers. Linux reveals a listener by refusing its port as the source of a connection.
+ *
+ * @param mayDial Whether to confirm that a free port refuses, since it may be redirected to another.
  */
-export async function isOwnPortClosed(address: string, signal: AbortSignal): Promise<boolean> {
+export async function isOwnPortClosed(
+  address: string,
+  signal: AbortSignal,
+  mayDial: boolean,
+): Promise<boolean> {
   const { host, port } = splitAddress(address);
+  const ips = await lookUpIPv4First(host).catch(() => []);
+  // A firewall may drop the packet.
+  using limit = processClock.timeout(pace.health.timeoutMs, signal);
   const outcomeAt = (ip: string): Promise<Failure> =>
     new Promise((resolve) => {
-      connect({ host: ip, port: 0, localAddress: ip, localPort: port }).once('error', resolve);
+      const ends = { host: ip, port: 0, localAddress: ip, localPort: port };
+      connect({ ...ends, signal: limit.signal }).once('error', resolve);
     });
-  const ips = await lookUpIPv4First(host).catch(() => []);
   const codes = (await Promise.all(ips.map(outcomeAt))).map(({ code }) => code);
   const isFree = codes.includes('ECONNREFUSED') && !codes.includes('EADDRINUSE');
-  return isFree && (await tryAddress(address, signal)) === 'refused';
+  return isFree && (!mayDial || (await tryAddress(address, signal)) === 'refused');
 }
 
 type Failure = NodeJS.ErrnoException & { readonly address?: string };
