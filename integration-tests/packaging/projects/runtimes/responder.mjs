@@ -57,9 +57,13 @@ const isWarned = /WebSocket/.test((await warned).message);
 
 const caller = new AbortController();
 await get('guarded/untyped', { signal: caller.signal });
-const isAwaited = kit.elector.election('files').term.has();
+const handingOver = kit.handOver();
+// Without work in progress, the leadership would have ended by the next turn.
+await new Promise((next) => setTimeout(next));
+const isAwaited = kit.elector.election('files').state === 'leading';
 caller.abort();
-await cancelled.promise;
+await Promise.all([cancelled.promise, handingOver]);
+await kit.grant();
 
 const reader = (await get('guarded/events')).body.getReader();
 await reader.read();
