@@ -1,5 +1,6 @@
 /** Connects to a service's address. Only a refusal shows that nothing listens there. */
 import { connect } from 'node:net';
+import { startStallTolerantTimer, timeLimit, type Timeout } from '@herald/base/time';
 import { bareHost, hostOf, isLoopback, joinAddress, splitAddress } from '@herald/core';
 import { isLoopbackOnlyHere } from '@herald/program/embedding';
 import { readableReason } from '@herald/wire';
@@ -19,11 +20,18 @@ export interface Accepted {
  */
 export const addressing = { autoSelectFamily: true, lookup: socketLookup(lookUpIPv4First) };
 
+/** A new leader may block its process for seconds, and the answer then waits in the socket. */
+function limitForAnswer(signal?: AbortSignal): Timeout {
+  return timeLimit(pace.health.timeoutMs, signal, {
+    startTimer: (delayMs, then) => startStallTolerantTimer(processClock, delayMs, then),
+  });
+}
+
 export async function tryAddress(
   address: string,
   signal?: AbortSignal,
 ): Promise<Accepted | 'refused' | 'unknown'> {
-  using limit = processClock.timeout(pace.health.timeoutMs, signal);
+  using limit = limitForAnswer(signal);
   try {
     return await connectTo(new URL(`tcp://${address}`), limit.signal);
   } catch (error) {
@@ -48,7 +56,7 @@ export async function isOwnPortClosed(
   const { host, port } = splitAddress(address);
   const ips = await lookUpIPv4First(host).catch(() => []);
   // A firewall may drop the packet.
-  using limit = processClock.timeout(pace.health.timeoutMs, signal);
+  using limit = limitForAnswer(signal);
   const outcomeAt = (ip: string): Promise<Failure> =>
     new Promise((resolve) => {
       const ends = { host: ip, port: 0, localAddress: ip, localPort: port };
