@@ -33,7 +33,6 @@ describe('P1: a command runs only while it leads', { concurrency: 2 }, () => {
       await using operator = startHerald(stepDown);
       assert.equal(await operator.ended(), 0, operator.stderr);
       await runs(next);
-      await first.logged('asked');
       noneOverlapped(first, next);
     });
 

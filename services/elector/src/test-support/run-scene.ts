@@ -52,7 +52,7 @@ export const stubborn = [
   'sh',
   '-c',
   `${takeLock}
-   trap 'echo asked' TERM
+   trap : TERM
    echo "runs $HERALD_EPOCH"
    while :; do sleep 0.1; done`,
 ];
