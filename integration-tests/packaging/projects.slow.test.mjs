@@ -36,16 +36,16 @@ const INSTALL_MS = 10 * 60_000;
 const RUN_MS = 2 * 60_000;
 
 const toolVersions = [
-  '@arethetypeswrong/cli@0.18.5',
+  '@arethetypeswrong/cli@0.18.6',
   '@vercel/ncc@0.45.0',
   ...runtimeVersions,
   esbuildVersion,
   'jest@30.5.2',
   'pnpm@10.34.10',
-  'newest-pnpm@npm:pnpm@12.31.0',
+  'newest-pnpm@npm:pnpm@12.32.0',
   'publint@0.3.25',
   'typescript@5.9.3',
-  'vitest@4.1.12',
+  'vitest@5.1.2',
   'yarn@1.22.22',
   'yarn-4@npm:@yarnpkg/cli-dist@4.19.0',
 ];
@@ -213,11 +213,11 @@ describe('Herald leads in a test', () => {
 describe("Herald fits the tools of a user's tests and logs", () => {
   let cwd;
   before(async () => {
-    const runners = ['jest@30.5.2', 'jest-environment-jsdom@30.5.2', 'vitest@4.1.12'];
+    const runners = ['jest@30.5.2', 'jest-environment-jsdom@30.5.2', 'vitest@5.1.2'];
     const mocks = [
-      'msw@2.15.0',
+      'msw@3.0.13',
       'nock@14.0.10',
-      'nock-15@npm:nock@15.0.2',
+      'nock-15@npm:nock@15.0.7',
       'node-mocks-http@1.18.1',
     ];
     cwd = await install('beside', tarballs.herald, ...runners, ...mocks, 'winston@3.19.0');
