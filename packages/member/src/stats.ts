@@ -1,11 +1,10 @@
 /** The counters of a member. */
-import type { LeaderCounters, MembershipCounters } from '@herald/core';
 import type { FrameCounts } from './links/frame-counter.ts';
 import type { RecordsRefused } from './links/record-gate.ts';
 import type { GateRefusals } from './tls/index.ts';
 
 export interface MemberStats extends FrameCounts {
-  readonly links: { readonly inbound: number; readonly outbound: number; readonly eager: number };
+  readonly links: { readonly inbound: number; readonly outbound: number };
   readonly watchers: number;
   /** Records without a trusted signature, by reason. */
   readonly recordsRefused: RecordsRefused;
@@ -15,8 +14,4 @@ export interface MemberStats extends FrameCounts {
   readonly connectionsRefused: number;
   /** How many links were refused or closed because a peer opened too many links or sent too many frames. */
   readonly peersLimited: number;
-  /** How many frames with leader records were sent and received. */
-  readonly pushes: Readonly<LeaderCounters>;
-  /** How many membership updates were received and applied. */
-  readonly membership: Readonly<MembershipCounters>;
 }

@@ -19,7 +19,7 @@ function assertNoLazyPushNeeded(stage: Stage, how: (typeof leaderLosses)[number]
 function pushesDuring({ simulation }: Stage, act: () => void): number {
   const total = (): number =>
     simulation.members
-      .flatMap(({ engine }) => Object.values(engine.leaderCounters.pushesSent))
+      .flatMap(({ engine }) => Object.values(engine.pushesSent))
       .reduce((sum, count) => sum + count);
   const before = total();
   act();

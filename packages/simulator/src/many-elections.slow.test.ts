@@ -16,7 +16,7 @@ function fleet(seed: number, pace = { everyMs: 1_000 }): Stage {
 }
 
 const repairsIn = ({ simulation }: Stage): number =>
-  simulation.members.reduce((sum, { engine }) => sum + engine.leaderCounters.pushesSent.repair, 0);
+  simulation.members.reduce((sum, { engine }) => sum + engine.pushesSent.repair, 0);
 
 describe('P14.7: with many elections of one elector', () => {
   it('P3.5: no record expires if the relays of the tree vanish', () => {
