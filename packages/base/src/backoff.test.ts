@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { Backoff } from './backoff.ts';
-import { seededRandom } from './random.ts';
+import { seededRandom } from './test-support/seeded-random.ts';
 
 test('each delay is below a ceiling that doubles with every failure, up to capMs', async () => {
   await fc.assert(

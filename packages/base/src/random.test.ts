@@ -4,7 +4,8 @@ import { describe, it } from 'node:test';
 
 import { fc } from '@herald/testbed/properties';
 
-import { jittered, pickOne, pickSome, seededRandom } from './random.ts';
+import { jittered, pickOne, pickSome } from './random.ts';
+import { seededRandom } from './test-support/seeded-random.ts';
 
 describe('randomness', () => {
   it('the same seed gives the same sequence, and the next seed gives a different one', () => {

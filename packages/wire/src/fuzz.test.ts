@@ -7,12 +7,13 @@ import { describe, it } from 'node:test';
 import type { Frame, LeaderRecord } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { WireError } from './base/errors.ts';
-import { decodeFrame, encodeFrame, type UnknownFrame } from './messages/gossip-messages.ts';
+import { encodeFrame, type UnknownFrame } from './messages/gossip-messages.ts';
 import { decodeMessage, encodeMessage, type SentMessage } from './link/link-messages.ts';
 import type { Codec } from './codec/proto.ts';
 import { decodeRecord, encodeRecord } from './messages/record-messages.ts';
 import { electorService, nodeService } from './services.ts';
 import * as arbitrary from './test-support/arbitraries.ts';
+import { decodeFrame } from './test-support/decode-frame.ts';
 import * as electors from './test-support/elector-arbitraries.ts';
 
 interface Subject<Value> {

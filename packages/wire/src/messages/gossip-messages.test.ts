@@ -10,7 +10,8 @@ import {
   type RefuseFrame,
 } from '@herald/core';
 import { WireError } from '../base/errors.ts';
-import { decodeFrame, encodeFrame } from './gossip-messages.ts';
+import { decodeFrame } from '../test-support/decode-frame.ts';
+import { encodeFrame } from './gossip-messages.ts';
 import { decodeMessage } from '../link/link-messages.ts';
 import { rawCodec } from '../codec/proto.ts';
 import { encodeRecord } from './record-messages.ts';
