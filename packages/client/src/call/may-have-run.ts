@@ -1,17 +1,5 @@
-/** Tracks whether a call's work may have run (P5.3). Only this file sets `mayHaveRun`, and it never resets the flag. */
+/** Tells the caller that work may have run (P5.3), if the error itself does not. */
 import { HeraldClientError } from '../errors.ts';
-
-export class WorkTrace {
-  #mayHaveRun = false;
-
-  get mayHaveRun(): boolean {
-    return this.#mayHaveRun;
-  }
-
-  noteRun(): void {
-    this.#mayHaveRun = true;
-  }
-}
 
 /**
  * Sets `mayHaveRun` on the error of a nested call or of a followed redirect, because the outer work or the first
