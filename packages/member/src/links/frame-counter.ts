@@ -1,28 +1,21 @@
 /** Counts the frames and bytes of all links. */
 import { gossipService, type ReceivedMessage, type SentMessage } from '@herald/wire';
 
-export interface FrameCounts {
-  readonly framesSent: number;
-  readonly framesReceived: number;
-  /** The size of the encoded frames, without HTTP/2 and TCP overhead (about 20 to 80 bytes per frame). */
-  readonly bytesSent: number;
-  readonly bytesReceived: number;
-  /** Frames of a kind that this build does not know. They are ignored. */
-  readonly framesUnknown: number;
-  /** Frames that violated the protocol. The link of each such frame was closed. */
-  readonly framesMalformed: number;
-}
+export type FrameCounts = Readonly<FrameCounter['counts']>;
 
 /** Serialiser and deserialiser of the link service. They count frames and bytes. */
 export class FrameCounter {
   readonly counts = {
     framesSent: 0,
     framesReceived: 0,
+    /** The size of the encoded frames, without HTTP/2 and TCP overhead (about 20 to 80 bytes per frame). */
     bytesSent: 0,
     bytesReceived: 0,
+    /** Frames of a kind that this build does not know. They are ignored. */
     framesUnknown: 0,
+    /** Frames that violated the protocol. The link of each such frame was closed. */
     framesMalformed: 0,
-  } satisfies FrameCounts;
+  };
 
   readonly encode = (message: SentMessage): Buffer => {
     const bytes = gossipService.link.requestSerialize(message);
