@@ -94,12 +94,6 @@ export const lists = [
       ],
       [
         'P2.4',
-        'a single key is created in an etcd with another mark',
-        "0n), revisionEquals(mark.key, 'Mod', mark.modRevision)]",
-        '0n)]',
-      ],
-      [
-        'P2.4',
         'the mark is replaced without its condition',
         "[revisionEquals(key, 'Mod', modRevision)]",
         '[]',

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Client } from '@grpc/grpc-js';
 import { eventually, startEtcd, type EtcdServer } from '@herald/testbed';
+import { createKey } from '../test-support/create-key.ts';
 import { Etcd } from './etcd.ts';
 import { openGrpcChannel } from './grpc-channel.ts';
 
@@ -42,8 +43,7 @@ describe('P6.1: gRPC streams on the etcd server', () => {
   test('leaving or aborting a watch closes its stream on the server, but keeps the connection open', async (t) => {
     using client = open();
     const { leaseId } = await client.grant(600);
-    const noMark = { key: 'no-mark', modRevision: 0n };
-    await client.create({ key: 'watched/a', value: '', leaseId }, noMark);
+    await createKey(client, { key: 'watched/a', value: '', leaseId });
     const closed = t.mock.method(Client.prototype, 'close');
     for (let count = 0; count < repeats; count++) {
       const stop = new AbortController();

@@ -4,6 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { startEtcd, type EtcdServer } from '@herald/testbed';
 import { Etcd } from '../etcd/etcd.ts';
+import { createKey } from '../test-support/create-key.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobRecord } from './record.ts';
 
@@ -31,12 +32,12 @@ describe('the record of a job', { concurrency: true }, () => {
   const twoLeaders = async (clusterPath: string) => {
     const mark = { key: `${clusterPath}/.lineage`, modRevision: 0n };
     const created = { key: mark.key, value: 'the mark', leaseId: 0n };
-    const { modRevision: markRevision } = await etcd.create(created, mark);
+    const { modRevision: markRevision } = await createKey(etcd, created);
     const accepted = { clusterId: '', lineage: 0, revision: 0n, markRevision };
     const lineageTracker = { accepted, markKey: mark.key, rememberWrite: () => undefined };
     const leader = async (name: string) => {
       const key = { key: `${clusterPath}/nightly/${name}`, value: name, leaseId: 0n };
-      const own = await etcd.create(key, { ...mark, modRevision: markRevision });
+      const own = await createKey(etcd, key, { ...mark, modRevision: markRevision });
       const election = parseElectionName('nightly');
       const store = new EtcdJobStore({
         clusterPath,
