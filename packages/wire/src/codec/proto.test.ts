@@ -3,7 +3,8 @@ import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { loadPackageDefinition } from '@grpc/grpc-js';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
-import { electorService, gossipService, nodeService, reflectionDefinition } from '../index.ts';
+import { gossipService, nodeService, reflectionDefinition } from '../index.ts';
+import { electorService } from '../services.ts';
 
 const packageDefinition = loadSync(
   ['gossip', 'node', 'elector'].map((name) => `herald/v1/${name}.proto`),
