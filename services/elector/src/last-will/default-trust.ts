@@ -5,15 +5,13 @@
 import { delimiter, resolve } from 'node:path';
 import tls from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
+import { tryRead } from '@herald/base';
 
 function pathIn(name: string): string | undefined {
   const value = process.env[name];
   const parts = name.endsWith('_DIR') ? value?.split(delimiter) : [value];
-  try {
-    return parts?.map((path) => path && resolve(path)).join(delimiter);
-  } catch {
-    return value; // The working directory has been deleted.
-  }
+  // `resolve` throws if the working directory has been deleted.
+  return tryRead(() => parts?.map((path) => path && resolve(path)).join(delimiter)) ?? value;
 }
 
 // The guardian runs in `/`. Resolve the paths on import, because the program may change its directory later.

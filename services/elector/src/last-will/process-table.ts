@@ -1,5 +1,9 @@
-/** What the kernel tells about other processes. The guardian loads this file, so it imports only Node's own modules. */
+/**
+ * What the kernel tells about other processes. A read throws if the process is gone or hidden. The guardian loads this
+ * file, so it and its imports use only Node's own modules.
+ */
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
+import { tryRead } from '@herald/base';
 
 export interface ProcessStat {
   readonly pid: number;
@@ -12,22 +16,13 @@ export interface ProcessStat {
   readonly canRun: boolean;
 }
 
-/** The result of `read`, or undefined if it throws, as it does for a process that is gone or hidden. */
-function attempt<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
-}
-
 function textOf(path: string): string {
-  return attempt(() => readFileSync(`/proc/${path}`, 'latin1')) ?? '';
+  return tryRead(() => readFileSync(`/proc/${path}`, 'latin1')) ?? '';
 }
 
 /** The `/proc` of another PID namespace does not count: its numbers name other processes. */
 export const hasProc =
-  process.platform === 'linux' && attempt(() => readlinkSync('/proc/self')) === String(process.pid);
+  process.platform === 'linux' && tryRead(() => readlinkSync('/proc/self')) === String(process.pid);
 
 /**
  * With `hidepid`, which systemd's `ProtectProc` sets, a user cannot even see its own processes if they have file
@@ -50,7 +45,7 @@ export function send(target: number, signal: NodeJS.Signals | 0): boolean {
 }
 
 export function maySignal(target: number): boolean {
-  return attempt(() => process.kill(target, 0)) === true;
+  return tryRead(() => process.kill(target, 0)) === true;
 }
 
 export function fileLockLimitOf(pid: number): number {
@@ -64,7 +59,7 @@ export function haveOtherUsers(pid: number, other: number): boolean {
 
 /** The list includes hidden children. It is empty if Linux was built without `CONFIG_PROC_CHILDREN`. */
 export function childrenOf(pid: number): readonly number[] {
-  const threads = attempt(() => readdirSync(`/proc/${pid}/task`)) ?? [];
+  const threads = tryRead(() => readdirSync(`/proc/${pid}/task`)) ?? [];
   return threads
     .flatMap((thread) => textOf(`${pid}/task/${thread}/children`).match(/\d+/g) ?? [])
     .map(Number);
@@ -72,7 +67,7 @@ export function childrenOf(pid: number): readonly number[] {
 
 export function isShell(pid: number): boolean {
   const shell = /\/(?:(?:a|ba|da|k|z)?sh|busybox)(?: \(deleted\))?$/;
-  return shell.test(attempt(() => readlinkSync(`/proc/${pid}/exe`)) ?? '');
+  return shell.test(tryRead(() => readlinkSync(`/proc/${pid}/exe`)) ?? '');
 }
 
 /**

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { isIP, type LookupFunction } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { tryRead } from '@herald/base';
 import {
   lookUpOrKeep,
   ofOwnFamilies,
@@ -49,7 +50,8 @@ export async function revokeLeases(will: Will, diedAt: string): Promise<void> {
       return { endpoint, lookup, token: will.token, signInCount: 0, revoked: [] };
     }),
   );
-  const ca = will.tls.ca ?? will.caList ?? (will.caFile && readIfThere(will.caFile));
+  // The elector has read the file at its start. If it has gone since, the default CAs may still do.
+  const ca = will.tls.ca ?? will.caList ?? tryRead(() => will.caFile && readFileSync(will.caFile));
   const untilMs = performance.now() + will.ttlMs;
   while (performance.now() < untilMs) {
     for (const member of members) {
@@ -119,13 +121,4 @@ async function signIn(session: ClientHttp2Session, user: EtcdUser): Promise<stri
   const request = [...field(1, user.username), ...field(2, user.password)];
   const { message } = await call(session, 'Auth/Authenticate', request, '', signInMsMax);
   return readField(message, 2).toString();
-}
-
-/** The elector has read the file at its start. If it has gone since, the default CAs may still do. */
-function readIfThere(path: string): Buffer | undefined {
-  try {
-    return readFileSync(path);
-  } catch {
-    return undefined;
-  }
 }
