@@ -15,19 +15,22 @@ export const historyTitles = {
 export type HistoryRow = Readonly<Record<keyof typeof historyTitles, string>>;
 
 /** Times are in milliseconds since 1970. Optional fields are undefined if their value is unknown. */
-interface HistoryEntry {
+export interface HistoryEntry {
   readonly lineage: number;
   readonly epoch: bigint | string;
   readonly leaderId?: string | undefined;
   readonly beganMs?: number | undefined;
+  /** Absent while the leader's key is in etcd. */
   readonly end?: End | undefined;
 }
 
 interface End {
-  /** Empty until the entry has settled. */
+  /** The cause, which can contain a user's text. Empty until the entry has settled. */
   readonly summary: string;
+  /** The leadership ended between these two times. */
   readonly earliestMs?: number | undefined;
   readonly latestMs: number;
+  /** For how long the election then had no leader. */
   readonly gap?: { readonly minMs: number; readonly maxMs: number } | undefined;
 }
 

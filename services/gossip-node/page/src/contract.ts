@@ -2,6 +2,7 @@
  * The data that a node sends to the page, mostly in the events of `GET /v1/overview`. An event holds the whole state of
  * its part, never a delta, so the next one brings a page up to date after a lost connection.
  */
+import type { HistoryEntry } from '@herald/diagnosis/history';
 
 export interface NodeFacts {
   readonly cluster: string;
@@ -136,26 +137,6 @@ export interface ElectionHistory {
   readonly leaderships: readonly HistoryEntry[];
   /** Why the list may be out of date or empty. */
   readonly problem?: string;
-}
-
-/** Times are in milliseconds since 1970. An absent fact is unknown. */
-export interface HistoryEntry {
-  readonly lineage: number;
-  readonly epoch: string;
-  readonly leaderId?: string;
-  readonly beganMs?: number;
-  /** Absent while the leader's key is in etcd. */
-  readonly end?: LeadershipEnd;
-}
-
-export interface LeadershipEnd {
-  /** The cause. It can contain a user's text. */
-  readonly summary: string;
-  /** The leadership ended between these two times. */
-  readonly earliestMs?: number;
-  readonly latestMs: number;
-  /** For how long the election then had no leader. */
-  readonly gap?: { readonly minMs: number; readonly maxMs: number };
 }
 
 export interface CensusEntry {

@@ -1,9 +1,10 @@
 /** A history with each form of an end. It matches the timeline of the made-up fleet. */
-import type { ElectionHistory, HistoryEntry, LeadershipEnd } from '../contract.ts';
+import type { HistoryEntry } from '@herald/diagnosis/history';
+import type { ElectionHistory } from '../contract.ts';
 
 const at = (secondsAgo: number): number => Date.UTC(2026, 0, 1, 12) - secondsAgo * 1_000;
 
-function exactEnd(secondsAgo: number, gapMs: number, summary: string): LeadershipEnd {
+function exactEnd(secondsAgo: number, gapMs: number, summary: string): HistoryEntry['end'] {
   const ms = at(secondsAgo);
   return { summary, earliestMs: ms, latestMs: ms, gap: { minMs: gapMs, maxMs: gapMs } };
 }
