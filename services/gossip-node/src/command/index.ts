@@ -1,7 +1,7 @@
 /**
  * Exports `herald node`, and what an elector's command shares with it: options, keys, and the servers for HTTP and DNS.
  */
-export { nodeCommand } from './node-command.ts';
+export { nodeCommand, nodeOptions } from './node-command.ts';
 export {
   checkMemberOptions,
   commonOptionsHeading,
