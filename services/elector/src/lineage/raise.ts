@@ -50,13 +50,10 @@ export async function raiseLineage(
   }
   // Use single-endpoint clients, so that `.lineage` is read and written on the same etcd. While the elector refuses
   // etcd, its own client keeps rotating through all endpoints, including unreachable ones.
-  const clients = context.openEach();
-  try {
-    const living = await firstToAnswer(clients, lineageTracker.markKey);
-    return await raiseAt(living, await lineageTracker.look(living), context, request, by);
-  } finally {
-    for (const client of clients) client[Symbol.dispose]();
-  }
+  using opened = new DisposableStack();
+  const clients = context.openEach().map((client) => opened.use(client));
+  const living = await firstToAnswer(clients, lineageTracker.markKey);
+  return await raiseAt(living, await lineageTracker.look(living), context, request, by);
 }
 
 async function firstToAnswer(clients: readonly Etcd[], markKey: string): Promise<Etcd> {

@@ -48,12 +48,7 @@ function branchesOf(entries: readonly CensusEntry[], leaderId?: string): Branch 
   const byHops = [...entries].sort((a, b) => a.hops - b.hops || a.ageMs - b.ageMs);
   const first = byHops.find(({ nodeId }) => nodeId === leaderId) ?? byHops[0];
   if (first === undefined) return undefined;
-  const broughtBy = new Map<string | undefined, CensusEntry[]>();
-  for (const entry of byHops) {
-    const siblings = broughtBy.get(entry.parent);
-    if (siblings === undefined) broughtBy.set(entry.parent, [entry]);
-    else siblings.push(entry);
-  }
+  const broughtBy = Map.groupBy(byHops, ({ parent }) => parent);
   const placed = new Set([first.nodeId]);
   const root: Branch = { entry: first, isBrought: false, ring: 0, children: [] };
   const grow = (start: Branch): void => {
