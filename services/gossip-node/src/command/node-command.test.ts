@@ -123,3 +123,10 @@ test('--help shows every option', async () => {
     assert.match(stdout, new RegExp(`${flag} <`));
   }
 });
+
+test('a bad zone and bad metadata are both reported, with the key', async () => {
+  const node = await run(['--zone', 'a\u0001', '--metadata', `rack=${'x'.repeat(1_025)}`]);
+  assert.equal(node.exit, 2);
+  assert.match(node.stderr, /^ +--zone: must be valid text/m);
+  assert.match(node.stderr, /^ +--metadata "rack": must be at most 1024 bytes/m);
+});
