@@ -92,3 +92,18 @@ test('the list of variables is complete, and a typo still gets a warning', async
   const { stderr } = await read('status', { HERALD_INSECURE: 'true', HERALD_JION: 'a:1' });
   assert.match(stderr, /HERALD_JION is ignored; did you mean HERALD_JOIN\?/);
 });
+
+test('no command defines a flag or a variable twice', () => {
+  for (const { name, options, service } of commands) {
+    const ofLog = ['--log-level', '--log-format', 'HERALD_LOG_LEVEL', 'HERALD_LOG_FORMAT'];
+    const names = ['--help', '--version', ...(service ? ofLog : [])];
+    for (const { env, flag } of Object.values(options)) {
+      // A switch can also be negated.
+      if (flag.includes(' ')) names.push(flag.slice(0, flag.indexOf(' ')));
+      else names.push(flag, flag.replace('--', '--no-'));
+      if (env !== undefined) names.push(env);
+    }
+    const twice = names.filter((each, index) => names.indexOf(each) !== index);
+    assert.deepEqual({ name, twice }, { name, twice: [] });
+  }
+});

@@ -372,9 +372,3 @@ test('do not include operands if the command has some', () => {
   assert.ok(outcome.kind === 'options');
   assert.deepEqual(outcome.operands, ['a', '--b']);
 });
-
-test('in a table that names a flag or variable twice are assertion failures', () => {
-  const entry = { flag: '--a <n>', schema: text(), description: '' } as const;
-  const options = { first: entry, second: entry };
-  assert.throws(() => readCommandLine({ options }, [], {}), /two options are called --a/);
-});
