@@ -308,6 +308,25 @@ describe("P12.12: guard.respond with the Response of Hono's Node server", () => 
     }
   });
 
+  for (const size of [2e5, 2e6]) {
+    test(`a middleware can make a body of ${size} bytes longer`, async (t) => {
+      replaceGlobals(t);
+      const text = 'a'.repeat(size);
+      const { post, untilIdle } = await lead(t, async (guard) => {
+        const app = new Hono().use(async (c, next) => {
+          await next();
+          c.res = new Response(`${await c.res.text()}, and more`, c.res);
+        });
+        app.post('/', (c) => guard.respond(c.req.raw, () => c.text(text)));
+        const server = createServer(getRequestListener(app.fetch));
+        await listenOnLoopback(server);
+        return server;
+      });
+      assert.equal((await (await post()).text()).slice(size), ', and more');
+      await untilIdle();
+    });
+  }
+
   test('a hand-over waits until a large Buffer has left, and it keeps its length', async (t) => {
     replaceGlobals(t);
     const size = 64e6;

@@ -328,6 +328,18 @@ export const lists = [
     ],
   },
   {
+    file: 'standard-response.ts',
+    tests: ['integration-tests/src/hand-over/frameworks'],
+    edits: [
+      [
+        'P12.12',
+        'a large Buffer is not awaited',
+        'finished(sent, () => call.close())',
+        'call.close()',
+      ],
+    ],
+  },
+  {
     file: 'fastify-reply.ts',
     tests: ['integration-tests/src/hand-over/frameworks'],
     edits: [

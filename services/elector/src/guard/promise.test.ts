@@ -124,28 +124,12 @@ describe('P12.12: guard.respond to a Request', options, () => {
     assert.deepEqual([status, own, term.has()], [500, [['herald-outcome', 'unknown']], false]);
   });
 
-  test('states the length of a large body that was given whole, and leaves the framing of others alone', async (t) => {
+  test('sets no content-length, which a middleware would copy to a body of its own', async (t) => {
     const { guard } = await lead(t);
-    const closedStream = (count: number) =>
-      new ReadableStream({
-        start(output) {
-          for (let i = 0; i < count; i++) output.enqueue(Buffer.from('ab'));
-          output.close();
-        },
-      });
-    const chunked = { headers: { 'transfer-encoding': 'chunked' } };
-    for (const [response, expected] of [
-      [new Response('grüß'), null],
-      [new Response(new Uint8Array(1e6)), null],
-      [new Response(new Uint8Array(2e6)), '2000000'],
-      [new Response(closedStream(3)), null],
-      [new Response(new Uint8Array(2e6), chunked), null],
-      [source().response, null],
-    ] as const)
-      assert.equal(
-        (await guard.respond(post(), () => response)).headers.get('content-length'),
-        expected,
-      );
+    for (const size of [1, 1e6, 2e6]) {
+      const { headers } = await guard.respond(post(), () => new Response(new Uint8Array(size)));
+      assert.equal(headers.get('content-length'), null);
+    }
   });
 
   test('warns once that it cannot close a WebSocket, unless streams may stay', async (t) => {
