@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { promises as dns } from 'node:dns';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { test, type TestContext } from 'node:test';
@@ -117,3 +118,26 @@ for (const host of ['127.0.0.1', '0.0.0.0']) {
     );
   });
 }
+
+test(
+  'K16: a name is looked up neither for a server on all addresses, nor after the close',
+  { skip: needsLinux('127.0.0.2') },
+  async (t) => {
+    const { lookup: real } = dns;
+    const lookup = t.mock.method(dns, 'lookup', (host: string, options: object) =>
+      real(host === 'own.test' ? '127.0.0.3' : host, options),
+    );
+    const lookUps = () =>
+      lookup.mock.calls.filter(({ arguments: [host] }) => host === 'own.test').length;
+    for (const [host, ending, isClosed, expected] of [
+      ['0.0.0.0', signal, false, 0],
+      ['127.0.0.1', AbortSignal.abort(), false, 0],
+      ['127.0.0.1', signal, true, 1],
+    ] as const) {
+      await using server = createServer().listen(0, host);
+      await once(server, 'listening');
+      assert.equal(await isOwnPortClosed(`own.test:${portOf(server)}`, ending, false), isClosed);
+      assert.equal(lookUps(), expected);
+    }
+  },
+);

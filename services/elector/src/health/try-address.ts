@@ -1,5 +1,6 @@
 /** Connects to a service's address. Only a refusal shows that nothing listens there. */
-import { connect } from 'node:net';
+import { once } from 'node:events';
+import { connect, isIP } from 'node:net';
 import { startStallTolerantTimer, timeLimit, type Timeout } from '@herald/base/time';
 import { bareHost, hostOf, isLoopback, joinAddress, splitAddress } from '@herald/core';
 import { isLoopbackOnlyHere } from '@herald/program/embedding';
@@ -54,17 +55,22 @@ export async function isOwnPortClosed(
   mayDial: boolean,
 ): Promise<boolean> {
   const { host, port } = splitAddress(address);
-  const ips = await lookUpIPv4First(host).catch(() => []);
-  // A firewall may drop the packet.
-  using limit = limitForAnswer(signal);
-  const outcomeAt = (ip: string): Promise<Failure> =>
-    new Promise((resolve) => {
-      const ends = { host: ip, port: 0, localAddress: ip, localPort: port };
-      connect({ ...ends, signal: limit.signal }).once('error', resolve);
-    });
-  const codes = (await Promise.all(ips.map(outcomeAt))).map(({ code }) => code);
+  // Only a server on all addresses holds 127.0.0.2. That spares a look-up, which can delay the exit of the process.
+  if (isIP(host) === 0 && (await useAsSource('127.0.0.2', port, signal)) === 'EADDRINUSE')
+    return false;
+  const ips = signal.aborted ? [] : await lookUpIPv4First(host).catch(() => []);
+  const codes = await Promise.all(ips.map((ip) => useAsSource(ip, port, signal)));
   const isFree = codes.includes('ECONNREFUSED') && !codes.includes('EADDRINUSE');
   return isFree && (!mayDial || (await tryAddress(address, signal)) === 'refused');
+}
+
+/** Connects from a port to port 0, which never accepts. Returns the code of the failure. */
+async function useAsSource(ip: string, port: number, signal: AbortSignal): Promise<unknown> {
+  // A firewall may drop the packet.
+  using limit = limitForAnswer(signal);
+  const ends = { host: ip, port: 0, localAddress: ip, localPort: port };
+  const [failure] = await once(connect({ ...ends, signal: limit.signal }), 'error');
+  return (failure as Failure).code;
 }
 
 type Failure = NodeJS.ErrnoException & { readonly address?: string };
