@@ -97,10 +97,10 @@ function parse({ ca, cert }: EtcdMaterial): Parsed {
   };
 }
 
-function validityOf(certificate: X509Certificate): Validity {
+export function validityOf(certificate: X509Certificate): Validity {
   return {
     subject: subjectOf(certificate),
-    expiresAtMs: expiryOf(certificate),
+    expiresAtMs: Date.parse(certificate.validTo),
     // On the wire, 0 means that the start is not known.
     validFromMs: Math.max(1, Date.parse(certificate.validFrom)),
   };
@@ -133,10 +133,6 @@ function subjectOf({ subject }: { readonly subject: string | undefined }): strin
   return oneLine(subject ?? '');
 }
 
-function expiryOf({ validTo }: X509Certificate): number {
-  return Date.parse(validTo);
-}
-
 function byExpiry(a: X509Certificate, b: X509Certificate): number {
-  return expiryOf(a) - expiryOf(b);
+  return Date.parse(a.validTo) - Date.parse(b.validTo);
 }
