@@ -92,18 +92,14 @@ function foldedDots(
   if (middle === undefined) return [];
   const zoneOf = ({ nodeId }: CensusEntry): string => facts.get(nodeId)?.zone ?? '';
   const hasZones = new Set(others.map(({ entry }) => zoneOf(entry))).size > 1;
-  const groups = new Map<string, CensusEntry[]>();
   const paths = new Map<TreePosition, string>();
-  for (const position of others) {
+  const groups = Map.groupBy(others, (position) => {
     // Parents come first in the list, so the path of this member's parent is already known.
     const path = (position.parent && paths.get(position.parent)) ?? `by ${position.entry.nodeId}`;
     paths.set(position, path);
     const zone = zoneOf(position.entry);
-    const name = !hasZones ? path : zone === '' ? 'no zone' : `zone ${zone}`;
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [position.entry]);
-    else group.push(position.entry);
-  }
+    return !hasZones ? path : zone === '' ? 'no zone' : `zone ${zone}`;
+  });
   const { entry } = middle;
   const leader: Dot = {
     id: entry.nodeId,
@@ -117,15 +113,15 @@ function foldedDots(
   };
   const size = groups.size + Math.sign(unaware);
   const shared = { ring: 1, standing: 'up', role: 'group' } as const;
-  const folded = [...groups].map(([id, entries], index): Dot => ({
+  const folded = [...groups].map(([id, group], index): Dot => ({
     id,
-    count: entries.length,
+    count: group.length,
     parent: leader,
     isAware: true,
     ...shared,
     angle: (2 * Math.PI * index) / size,
-    arrivalMs: Math.max(...entries.map(({ ageMs }) => ageMs)),
-    zone: hasZones && entries[0] !== undefined ? zoneOf(entries[0]) : '',
+    arrivalMs: Math.max(...group.map((each) => each.entry.ageMs)),
+    zone: hasZones && group[0] !== undefined ? zoneOf(group[0].entry) : '',
   }));
   const rest: Dot = {
     id: 'not reached',

@@ -35,13 +35,10 @@ export function changeOf({ lineage, epoch, sequence }: Version): string {
 
 export function holds({ version }: CensusEntry, change: Version): boolean {
   if (version === undefined) return false;
-  const order = (each: Version): readonly (number | bigint)[] => [
-    each.lineage,
-    BigInt(each.epoch),
-    BigInt(each.sequence),
-    each.renewal,
-  ];
-  const [mine, its] = [order(version), order(change)];
-  const at = mine.findIndex((part, index) => part !== its[index]);
-  return at === -1 || (mine[at] ?? 0) > (its[at] ?? 0);
+  const difference =
+    version.lineage - change.lineage ||
+    Number(BigInt(version.epoch) - BigInt(change.epoch)) ||
+    Number(BigInt(version.sequence) - BigInt(change.sequence)) ||
+    version.renewal - change.renewal;
+  return difference >= 0;
 }

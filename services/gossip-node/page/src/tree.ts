@@ -51,27 +51,21 @@ function branchesOf(entries: readonly CensusEntry[], leaderId?: string): Branch 
   const broughtBy = Map.groupBy(byHops, ({ parent }) => parent);
   const placed = new Set([first.nodeId]);
   const root: Branch = { entry: first, isBrought: false, ring: 0, children: [] };
-  const grow = (start: Branch): void => {
-    const open = [start];
+  const attach = (parent: Branch, entry: CensusEntry, isBrought: boolean): Branch[] => {
+    if (placed.has(entry.nodeId)) return [];
+    placed.add(entry.nodeId);
+    const ring = Math.min(ringsMax, Math.max(parent.ring + 1, entry.hops));
+    const child: Branch = { entry, isBrought, ring, children: [] };
+    parent.children.push(child);
+    return [child];
+  };
+  const grow = (open: Branch[]): void => {
     for (let next = open.pop(); next !== undefined; next = open.pop()) {
-      for (const entry of broughtBy.get(next.entry.nodeId) ?? []) {
-        if (placed.has(entry.nodeId)) continue;
-        placed.add(entry.nodeId);
-        const ring = Math.min(ringsMax, Math.max(next.ring + 1, entry.hops));
-        const child: Branch = { entry, isBrought: true, ring, children: [] };
-        next.children.push(child);
-        open.push(child);
-      }
+      const brought = broughtBy.get(next.entry.nodeId) ?? [];
+      for (const entry of brought) open.push(...attach(next, entry, true));
     }
   };
-  grow(root);
-  for (const entry of byHops) {
-    if (placed.has(entry.nodeId)) continue;
-    placed.add(entry.nodeId);
-    const ring = Math.min(ringsMax, Math.max(1, entry.hops));
-    const top: Branch = { entry, isBrought: false, ring, children: [] };
-    root.children.push(top);
-    grow(top);
-  }
+  grow([root]);
+  for (const entry of byHops) grow(attach(root, entry, false));
   return root;
 }
