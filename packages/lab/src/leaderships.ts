@@ -26,10 +26,7 @@ export class Leaderships {
 
   /** The leadership with the highest epoch, unless it has ended. */
   current(): ObservedLeadership | undefined {
-    const newest = this.#all.reduce<ObservedLeadership | undefined>(
-      (best, each) => (best === undefined || each.epoch > best.epoch ? each : best),
-      undefined,
-    );
+    const [newest] = this.#all.toSorted((a, b) => Number(b.epoch - a.epoch));
     return newest?.endMs === undefined ? newest : undefined;
   }
 
