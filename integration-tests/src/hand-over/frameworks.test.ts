@@ -318,9 +318,9 @@ describe("P12.12: guard.respond with the Response of Hono's Node server", () => 
           c.res = new Response(`${await c.res.text()}, and more`, c.res);
         });
         app.post('/', (c) => guard.respond(c.req.raw, () => c.text(text)));
-        const server = createServer(getRequestListener(app.fetch));
-        await listenOnLoopback(server);
-        return server;
+        const server = serve({ fetch: app.fetch, hostname: '127.0.0.1', port: 0 });
+        await once(server, 'listening');
+        return server as Server;
       });
       assert.equal((await (await post()).text()).slice(size), ', and more');
       await untilIdle();

@@ -69,8 +69,8 @@ async function useAsSource(ip: string, port: number, signal: AbortSignal): Promi
   // A firewall may drop the packet.
   using limit = limitForAnswer(signal);
   const ends = { host: ip, port: 0, localAddress: ip, localPort: port };
-  const [failure] = await once(connect({ ...ends, signal: limit.signal }), 'error');
-  return (failure as Failure).code;
+  const [{ code }] = (await once(connect({ ...ends, signal: limit.signal }), 'error')) as [Failure];
+  return code;
 }
 
 type Failure = NodeJS.ErrnoException & { readonly address?: string };
