@@ -21,7 +21,7 @@ const printed = new Map(
 const home = join(scratch, 'recipes');
 cpSync(join(import.meta.dirname, 'project'), home, { recursive: true });
 // tRPC's client asks for its own version of the server, even if that is not the latest.
-const flags = ['--prefer-offline', '--no-audit', '--ignore-scripts', '--legacy-peer-deps'];
+const flags = ['--no-audit', '--ignore-scripts', '--legacy-peer-deps'];
 await execute('npm', ['install', ...flags, '--install-links', assembled], { cwd: home });
 const callers = await import(pathToFileURL(join(home, 'callers.js')));
 
