@@ -95,12 +95,14 @@ async function fleetOf(cluster, program, startBroker, stack) {
   const journal = () =>
     Array.from(
       readFileSync(JOURNAL, 'utf8').matchAll(/^(\w+) (\S+) (\S+) (\d+)\n/gm),
-      ([, step, id, token, port]) => ({ step, id, token, place: ports.indexOf(port) }),
+      ([, step, id, token, place]) => ({ step, id, token, place: Number(place) }),
     );
 
   async function start(place) {
     const OPTIONS = JSON.stringify({ etcd: etcd.endpoint, cluster, listen: seeds[place] });
-    const options = { env: { ...env, OPTIONS, PORT: ports[place] } };
+    const options = {
+      env: { ...env, OPTIONS, PLACE: place, PORT: startBroker ? '' : ports[place] },
+    };
     replicas[place] = stack.use(startProgram([process.execPath, main], options));
     const count = replicas.filter(Boolean).length;
     await eventually('the replica is a candidate', async () => {

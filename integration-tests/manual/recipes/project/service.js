@@ -4,12 +4,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { aborted } from 'node:util';
 import { createElector, leaderGuard } from 'herald';
 
-const { JOURNAL, OPTIONS, PORT } = process.env;
+const { JOURNAL, OPTIONS, PLACE, PORT } = process.env;
 
 export const port = Number(PORT);
 export const elector = await createElector({
   ...JSON.parse(OPTIONS),
-  elections: { payments: `127.0.0.1:${port}` },
+  elections: port ? { payments: `127.0.0.1:${port}` } : ['payments'],
   insecure: true,
   ttlSeconds: 60,
   // If a hand-over waits for work that never ends, the replica does not exit in time.
@@ -28,7 +28,7 @@ export async function pay({ id }, { token }) {
     failed.add(id);
     throw new Error('the bank is closed');
   }
-  const write = (step) => appendFileSync(JOURNAL, `${step} ${id} ${token} ${port}\n`);
+  const write = (step) => appendFileSync(JOURNAL, `${step} ${id} ${token} ${PLACE}\n`);
   write('start');
   if (kind in outlastsMs)
     await aborted(elector.election('payments').currentLeadership().signal, elector);
