@@ -327,6 +327,18 @@ describe("P12.12: guard.respond with the Response of Hono's Node server", () => 
     });
   }
 
+  test('the connection of a large answer stays open for an upload that the handler has not read', async (t) => {
+    replaceGlobals(t);
+    const { server } = await lead(
+      t,
+      hono((c) => c.body(Buffer.alloc(8e6), 200, { 'content-type': 'application/zip' })),
+    );
+    const upload = { method: 'POST', body: Buffer.alloc(2e6) };
+    const answer = await fetch(`http://127.0.0.1:${portOf(server)}`, upload);
+    assert.equal(answer.headers.get('connection'), 'keep-alive');
+    assert.equal((await answer.arrayBuffer()).byteLength, 8e6);
+  });
+
   test('a hand-over waits until a large Buffer has left, and it keeps its length', async (t) => {
     replaceGlobals(t);
     const size = 64e6;
