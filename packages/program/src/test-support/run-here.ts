@@ -1,5 +1,5 @@
 /** Runs programs within the process of a test. This is enough unless the test is about signals or exits. */
-import { Output, type EndedProgram, type ProgramExit } from '@herald/testbed';
+import { Output, patienceMs, type EndedProgram, type ProgramExit } from '@herald/testbed';
 import type { Command, Environment } from '../command.ts';
 import { runCommandLine, type ProgramDefinition } from '../run-program.ts';
 
@@ -14,7 +14,10 @@ export class ProgramHere extends Output implements AsyncDisposable {
     const [print, note] = [this.#linesOf('stdout'), this.#linesOf('stderr')];
     this.#ended = runCommandLine(program, {
       argv,
-      env,
+      // Other tests can keep this process busy for longer than an elector waits by default.
+      env: /^(elector|run)$/.test(argv[0] ?? '')
+        ? { HERALD_ETCD_WAIT: `${patienceMs}ms`, ...env }
+        : env,
       print,
       note,
       signal: this.#stopping.signal,
