@@ -6,6 +6,7 @@
  */
 import { promises as dns } from 'node:dns';
 import { setTimeout as delay } from 'node:timers/promises';
+import { dropOldest } from '@herald/base';
 import type { Addresses } from './ip-addresses.ts';
 
 interface LookUp {
@@ -100,8 +101,7 @@ async function timedQuery(host: string): Promise<Addresses> {
     if (lookUpsInProgress.get(host) === lookUp) {
       promptHosts.delete(host);
       if (performance.now() - startedAtMs < nameServerTimeoutMs) promptHosts.add(host);
-      const [oldest = host] = promptHosts;
-      if (promptHosts.size > promptHostsMax) promptHosts.delete(oldest);
+      dropOldest(promptHosts, promptHostsMax);
     }
   }
 }
